@@ -11,7 +11,8 @@ from __future__ import annotations
 import importlib
 from typing import TYPE_CHECKING
 
-# Imported at once, because an exception before the first call must end the other processes.
+# Import this module at once, because under MPI an exception before the first call must
+# still end the other processes.
 from ._processes import process
 
 if TYPE_CHECKING:

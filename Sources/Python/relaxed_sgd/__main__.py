@@ -12,7 +12,8 @@ from ._library import c_strings, library
 
 
 def main() -> int:
-    # Python changes these signals at its start. The command expects their defaults.
+    # Python changes the handlers of these signals at start-up. The command expects the
+    # defaults.
     for number in (signal.SIGINT, signal.SIGPIPE, signal.SIGXFSZ):
         signal.signal(number, signal.SIG_DFL)
     # The command ends MPI itself.

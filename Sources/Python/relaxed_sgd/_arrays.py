@@ -64,7 +64,10 @@ def as_number(value: Any, keyword: str) -> float:
 
 
 def as_count(value: Any, keyword: str, least: int = 1, bits: int = 63) -> int:
-    """The value as a whole number that C can hold. ctypes would drop higher bits."""
+    """Converts the value to an integer that C can hold.
+
+    The range is checked here, because ctypes would silently drop the higher bits.
+    """
     is_whole = hasattr(value, "__index__") and np.ndim(value) == 0
     if not (is_whole and least <= operator.index(value) < 1 << bits):
         found = repr(value) if np.ndim(value) == 0 else type(value).__name__

@@ -17,7 +17,7 @@ from ._arrays import Floats, as_count, as_floats, as_numpy
 
 
 class _Coder:
-    """What Codec and ErrorFeedback share."""
+    """The base class of Codec and ErrorFeedback."""
 
     def __init__(self, name: str, seed: int, *, has_feedback: bool) -> None:
         if not isinstance(name, str):
@@ -159,7 +159,8 @@ class ErrorFeedback(_Coder):
         super().__init__(name, own_seed if seed is None else seed, has_feedback=True)
         self._shape: tuple[int, ...] | None = None
         self._step_size = 1.0
-        # A residual that the library does not have: after a copy, or a refused array.
+        # A residual that is held here instead of in the library. This happens after a
+        # copy, and after the library has refused an array.
         self._carried: Floats | None = None
 
     @overload
@@ -187,7 +188,8 @@ class ErrorFeedback(_Coder):
                 values = as_floats(
                     values + factor * self._carried.astype(np.float64), "array"
                 )
-            # The library forgets its residual if it refuses numbers, which only huge ones cause.
+            # The library clears its residual when it refuses an array. Only huge values
+            # can cause that, so the residual is saved only for those.
             is_huge = not np.einsum("i,i", values.ravel(), values.ravel()) < 1e9
         before = self.residual if is_huge else None
         try:
@@ -203,7 +205,7 @@ class ErrorFeedback(_Coder):
 
     @property
     def residual(self) -> Floats | None:
-        """A copy of what the messages so far have lost. None before the first one."""
+        """A copy of the accumulated compression error. None before the first message."""
         if self._shape is None:
             return None
         if self._carried is not None:
@@ -250,7 +252,8 @@ def _bytes_of(buffer: Any, keyword: str) -> NDArray[np.uint8]:
 
 
 def _writable(out: Any, shape: tuple[int, ...]) -> Floats:
-    # The type of `out` itself counts: a converted copy would lose the result.
+    # Check the type of `out` itself. If it were converted, the result would be written
+    # to a copy and lost.
     is_float32 = str(getattr(out, "dtype", "")) in ("float32", "torch.float32")
     if is_float32 and not getattr(out, "is_sparse", False):
         array = as_numpy(out, "out")

@@ -14,7 +14,7 @@ from ._point import flattened
 
 Record = dict[str, Any]
 
-# Other names of a point's keys, with their divisors and labels.
+# Aliases for the keys of a point. Each maps to the key, a divisor and an axis label.
 _AXES = {
     "minutes": ("seconds", 60, "minutes"),
     "hours": ("seconds", 3600, "hours"),
@@ -25,7 +25,7 @@ _AXES = {
 
 
 def series(records: Sequence[Record]) -> list[tuple[str, list[int]]]:
-    """The series of `relaxed report`: the name of each, and the places of its seeds."""
+    """Groups runs as `relaxed report` does. Returns each name and run indices."""
     if not records:
         return []
     file = json.dumps({"schema": 1, "runs": records}).encode()
@@ -58,16 +58,17 @@ def kept_point(record: Record) -> dict[str, Any]:
 
 
 def metrics(records: Sequence[Record]) -> list[str]:
-    """The names of the user's own figures."""
+    """The names of the user's own metrics."""
     points = (point for record in records for point in record["points"])
     return sorted({name for point in points for name in point.get("figures") or {}})
 
 
 def table(records: Sequence[Record], columns: Sequence[str]) -> str:
-    """A line for each run, with these figures of the model that it has kept."""
+    """A table with a line for each run, showing these metrics of its kept model."""
     lines = [["run", *columns, "status"]]
     for label, record in zip(labels(records), records):
-        # A run that has diverged has kept an earlier model, which is no result.
+        # Show no values for a diverged run, because the model it kept is an earlier
+        # one.
         point = {} if record["status"] == "diverged" else kept_point(record)
         values = [_value(point, column) for column in columns]
         cells = ["-" if math.isnan(value) else f"{value:.5g}" for value in values]
@@ -101,7 +102,7 @@ def plot(records: Sequence[Record], x: str, y: str, ax: Any, *, band: bool) -> A
         seeds = [records[place] for place in places]
         curves = [_curve(record, x, y) for record in seeds]
         markers = ["x" if record["status"] == "diverged" else "." for record in seeds]
-        # A mean would hide that a seed has diverged.
+        # Draw no mean if a seed has diverged, because the mean would hide that.
         if (
             band
             and len(seeds) > 1
@@ -129,7 +130,7 @@ def _curve(record: Record, x: str, y: str) -> Any:
 
 
 def _draw_band(curves: list[Any], label: str, ax: Any) -> None:
-    """Draws the mean at the evaluations of the shortest run."""
+    """Draws the mean of the curves, at the evaluations of the shortest run."""
     places = min(curves, key=lambda curve: curve[0, -1])[0]
     heights = np.array(
         [y if np.array_equal(x, places) else np.interp(places, x, y) for x, y in curves]

@@ -10,17 +10,17 @@ from typing import Any, NamedTuple, Protocol
 
 from ._arrays import Floats, Indices
 
-# "loss", and other figures such as "accuracy".
+# Metrics by name: "loss", and others such as "accuracy".
 Figures = dict[str, float]
 # A model's state besides its parameters, by name.
 Buffers = dict[str, Any]
-# The buffers of one moment: by client, and under SHARED those of the common model.
+# All buffers at one moment, by client. The key SHARED has those of the common model.
 Snapshot = dict[int, Buffers]
 SHARED = -1
 
 
 class RunState:
-    """What the computers of one run share."""
+    """The state that all `Computer` objects of one run share."""
 
     def __init__(
         self, has_clients: bool = False, seed: int = 0, steps: int = 0
@@ -29,14 +29,16 @@ class RunState:
         self.has_clients = has_clients
         # `steps` says how the workers' steps are related, as in RELAXED_BEGIN.
         self.seed, self.steps = seed, steps
-        # The buffers of the workers that have trained in the latest round, and those that
-        # they began it with.
+        # `workers` has the buffers of the workers that trained in the latest round.
+        # `common` has the buffers with which they began that round.
         self.workers: dict[int, Buffers] = {}
         self.round = 0
         self.common: Buffers | None = None
-        # Whether own loops have begun. They may compute their first minibatch twice.
+        # Whether the loops of a user's algorithm have begun. Such a loop may compute
+        # its first minibatch twice.
         self.has_loops = False
-        # By the checksum of an evaluated x. The run may keep an earlier one than its last.
+        # The buffers of each evaluated x, by its checksum. All are stored, because the
+        # run may keep an earlier model than its last.
         self.evaluated: dict[int, Snapshot] = {}
 
     def snapshot_at(self, x: Floats) -> Snapshot | None:
@@ -45,7 +47,7 @@ class RunState:
 
 class Minibatch(NamedTuple):
     indices: Indices
-    # -1 for a gradient that only measures something.
+    # The worker's rank, or -1 for a gradient that is only measured.
     rank: int
     step: int
     run_seed: int
@@ -53,7 +55,8 @@ class Minibatch(NamedTuple):
     @property
     def seed(self) -> int:
         """A seed for this minibatch alone. It has 31 bits, which every generator takes."""
-        # The first row tells apart the parts of a minibatch that is larger than max_rows.
+        # The first row distinguishes the parts of a minibatch that is larger than
+        # max_rows.
         key = struct.pack("<QqQq", self.run_seed, self.rank, self.step, self.indices[0])
         digest = hashlib.blake2s(key, digest_size=4).digest()
         return int.from_bytes(digest, "little") >> 1
@@ -86,16 +89,19 @@ class WorkerModel(Protocol):
     def gradient(
         self, x: Floats, minibatch: Minibatch, out: Floats, state: RunState
     ) -> None:
-        """As for a `Computer`."""
+        """Writes the mean gradient to `out`, as `Computer.gradient` does."""
 
     def check_parameters(self) -> None:
         """Raises unless all parameters are still views of x."""
 
     def take_gradients(self) -> None:
-        """Copies the gradients that the loop has replaced to the vector. None counts as 0."""
+        """Copies each `.grad` that the loop has replaced into the gradient vector.
+
+        A `.grad` of None counts as 0.
+        """
 
     def show_gradients(self) -> None:
-        """Makes all gradients views of the vector, before that is overwritten."""
+        """Makes each `.grad` a view of the gradient vector, before it is overwritten."""
 
     def descending(self) -> AbstractContextManager[None]:
-        """Surrounds a step, which then leaves parameters without a gradient as they are."""
+        """A context for a step, in which parameters without a gradient do not move."""

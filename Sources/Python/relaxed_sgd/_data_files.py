@@ -12,7 +12,7 @@ from ._arrays import as_numbers
 
 
 def path_of(data: Any, keyword: str, folder: Path) -> str:
-    """The path of a file, or that of a new file in `folder` with a pair (rows, labels)."""
+    """Returns `data` if it is a path, or else writes (rows, labels) to `folder`."""
     if isinstance(data, (str, os.PathLike)):
         path = os.fsdecode(data)
         if "\0" in path:
@@ -35,7 +35,8 @@ def path_of(data: Any, keyword: str, folder: Path) -> str:
             f"{keyword}: found rows of the shape {rows.shape} and labels of the shape"
             f" {labels.shape}, expected one label for each row"
         )
-    # The library's messages and tables then name the keyword. It finds the format itself.
+    # Name the file after the keyword, so that the library's messages and tables show
+    # that name. The library detects the format itself.
     file = folder / keyword
     if is_sparse:
         _write_libsvm(rows, labels.ravel(), file)
@@ -46,7 +47,7 @@ def path_of(data: Any, keyword: str, folder: Path) -> str:
 
 
 def aligned(test: Any, data: Any) -> Any:
-    """The test rows with their columns in the order of the training rows, if both have names."""
+    """Reorders the test columns to match the training columns, if both have names."""
     if not all(
         isinstance(pair, (tuple, list))
         and len(pair) == 2

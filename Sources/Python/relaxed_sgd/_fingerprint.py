@@ -1,4 +1,4 @@
-"""Hashes the user's code and all that it reads, equally in every process."""
+"""Hashes the user's code and the values it reads. Every process gets the same hash."""
 
 from __future__ import annotations
 
@@ -26,14 +26,16 @@ from ._inspection import bytecode, checksum
 from ._inspection.packages import is_own, version_at, version_of
 
 _PLAIN = (type(None), bool, int, float, complex, str, range, type(...))
-# After this many names, only whole variables are named, not the items in them.
+# Once this many names are recorded, only whole variables get a name, and their items do
+# not.
 _MOST_NAMES = 512
-# Longer lists are sampled.
+# A list with more items than this is hashed from a sample.
 _MOST_ITEMS = 1 << 20
-# Their objects only show or log what they are given.
+# Objects from these packages only display or log values, so they are not hashed.
 _DISPLAYS = {"logging", "tqdm", "rich", "tensorboard", "tensorboardX", "wandb"}
 _CONTAINERS = (list, dict, collections.deque, collections.defaultdict)
-# Their state has no effect, or depends on how far other threads have come.
+# Types that are not hashed. Their state has no effect on results, or depends on the
+# progress of other threads.
 _IGNORED = (
     concurrent.futures.Executor,
     queue.Queue,
@@ -59,13 +61,13 @@ _OF_EVERY_CLASS = {
 
 
 class IfPossible(NamedTuple):
-    """An object whose attributes count as far as they can be hashed."""
+    """Wraps an object so that only its hashable attributes enter the fingerprint."""
 
     value: Any
 
 
 class _Named(NamedTuple):
-    """A variable, or without a `home` an item of the enclosing value."""
+    """A named value: a variable, or an item of a container if `home` is None."""
 
     name: str
     value: Any
@@ -74,7 +76,7 @@ class _Named(NamedTuple):
 
 
 def fingerprint(value: Any) -> str:
-    """Raises a ValueError if a part of the value cannot be read."""
+    """Hashes the value. Raises a ValueError if a part of it cannot be read."""
     read = Reading(value)
     if read.failure:
         raise ValueError(read.failure)
@@ -102,7 +104,8 @@ class Reading:
         self.reached: list[Any] = []
         self.collections: list[Any] = []
         self.failure = ""
-        # By id. `reached` keeps each object, so that no other one can get its id.
+        # The text of each object that was already read, by id. `reached` keeps these
+        # objects alive, so that no id is reused.
         self._seen: dict[int, str] = {}
         self._files = functools.cache(checksum.mapped_files)
         # The name of the value that is being read, and whether it belongs to a module.
@@ -112,7 +115,7 @@ class Reading:
         self.digest = _hashed(self._text(_Named("", value, "")).encode())[1:17]
 
     def _text(self, value: Any) -> str:
-        """A text that stands for the value."""
+        """A text that represents the value in the hash."""
         kind = type(value)
         if kind in _PLAIN:
             return ascii(value)
@@ -149,7 +152,7 @@ class Reading:
         if path and (home is not None or len(self.values) < _MOST_NAMES):
             is_number = value is None or isinstance(value, (int, float, np.number))
             shown = str(value) if is_number else _hashed(text.encode())[:17]
-            # Several values can have one name.
+            # Different values can have the same name.
             if self.values.setdefault(path, shown) != shown:
                 both = self.values.pop(path) + shown
                 self.values[path] = _hashed(both.encode())[:17]
@@ -159,13 +162,14 @@ class Reading:
         return text
 
     def _parts(self, value: Any) -> Any:
-        """Simpler values that stand for this one."""
+        """Breaks the value into simpler values that represent it in the hash."""
         kind, torch = type(value), sys.modules.get("torch")
         if kind is list and len(value) > _MOST_ITEMS:
             self.sampled.add(self._path or "the data")
             return len(value), value[:: len(value) >> 12]
         if kind is list and len(value) > _MOST_NAMES:
-            # Rows of data need no names, which would take longer than the hashing.
+            # Do not name rows of data, because that would take longer than hashing
+            # them.
             return tuple(
                 ("dict", *v, *v.values()) if type(v) is dict else v for v in value
             )
@@ -196,7 +200,8 @@ class Reading:
             content = self._of_array(checksum.array_of(value))
             return f"{value.dtype} {tuple(value.shape)} {value.requires_grad} {content}"
         if torch is not None and isinstance(value, torch.nn.Module):
-            # Hooks are numbered in the order in which the process has made them.
+            # Ignore the keys of hooks, which only reflect the order in which this
+            # process created them.
             return kind, tuple(
                 (k, tuple(v.values()) if "_hooks" in k and isinstance(v, dict) else v)
                 if k.startswith("_")
@@ -247,7 +252,7 @@ class Reading:
         return named, tuple(variables), imported, vars(function)
 
     def _used(self, variable: _Named, uses: set[bytecode.Use]) -> Any:
-        """As much of a variable as a function can read with these uses."""
+        """The parts of a variable that a function can read through these `uses`."""
         value = variable.value
         if type(value) in _CONTAINERS:
             uses = uses - {bytecode.COLLECTION}
@@ -287,7 +292,7 @@ def _is_display(kind: type) -> bool:
 
 
 def _package(module: str | None) -> tuple[Any, ...]:
-    """An installed module counts by its name and its package's version."""
+    """Represents an installed module by its name and its package's version."""
     if not (module and (version := version_of(module))):
         return (module,)
     return module, _Named(f"the version of {module.partition('.')[0]}", version, "")
@@ -320,7 +325,8 @@ def _of_code(value: Any) -> tuple[Any, ...] | None:
         members = _attributes(value, vars(value).keys() - _OF_EVERY_CLASS)
         named = _Named(value.__qualname__, members, value.__module__)
         return value.__name__, value.__bases__, named
-    # Such as the results of jax.jit and functools.cache.
+    # Unwrap functions that an installed package has wrapped, such as the results of
+    # jax.jit and functools.cache.
     is_installed = not is_own(type(value).__module__)
     if is_installed and callable(value) and hasattr(value, "__wrapped__"):
         return type(value), value.__wrapped__
@@ -333,7 +339,10 @@ def _attributes(owner: Any, names: Any, home: str | None = None) -> tuple[Any, .
 
 
 def _is_exported(function: types.FunctionType) -> bool:
-    """Whether an installed package has this name. A wrapper may have borrowed its name."""
+    """Whether an installed package really exports this function under its name.
+
+    The name alone is not enough, because a wrapper may have copied it.
+    """
     found: Any = sys.modules.get(function.__module__)
     for name in function.__qualname__.split("."):
         found = getattr(found, name, None)
@@ -345,7 +354,7 @@ def _is_exported(function: types.FunctionType) -> bool:
 
 
 def _own_module(name: str, function: types.FunctionType) -> Any:
-    """A module of the user's that a function imports. None for an installed one."""
+    """The user's own module `name`, which `function` imports. None if installed."""
     package = function.__globals__.get("__package__")
     spec = importlib.util.find_spec(name.partition(".")[0]) if name else None
     if spec is None:

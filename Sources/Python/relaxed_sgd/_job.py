@@ -18,12 +18,16 @@ from ._keywords import respell
 from ._own.part import Answer, Part
 from ._problem import Problem
 
-# The longest wait in the library on the caller's thread, which cannot see Ctrl-C there.
+# The longest time that the caller's thread waits inside the library, where it cannot
+# see Ctrl-C.
 POLL_SECONDS = 0.05
 
 
 class Job:
-    """Call `start` inside of `with`, so that Ctrl-C cannot come between them."""
+    """One job of the library.
+
+    Call `start` inside the `with` block, so that Ctrl-C cannot leave a job unclosed.
+    """
 
     def __init__(self) -> None:
         self._library = c.library()
@@ -34,8 +38,8 @@ class Job:
 
     def __exit__(self, *exception: object) -> None:
         self.cancel()
-        # If it fails, the job was never started, or a second Ctrl-C has abandoned a thread
-        # that still uses the job's memory.
+        # Ignore the result. Closing fails only if the job never started, or if a second
+        # Ctrl-C has abandoned a thread that still uses the job's memory.
         self._library.relaxed_job_close(self._handle)
 
     def start(
@@ -47,7 +51,7 @@ class Job:
         reports_points: bool = False,
         fingerprints: Sequence[str] = ("",),
     ) -> None:
-        """`fingerprints` are that of the problem, and one for each part."""
+        """Starts the job. `fingerprints` has the problem's, then one for each part."""
         for part, fingerprint in zip(parts, fingerprints[1:]):
             part.details.fingerprint = fingerprint.encode()
         described = None
@@ -108,7 +112,7 @@ class Job:
         )
 
     def reply_and_take(self, rank: int, seconds: float, request: c.CRequest) -> int:
-        """Says that the gradient of `request` is written, and then does what `take` does."""
+        """Reports that the gradient of `request` is written, then takes the next one."""
         call = self._library.relaxed_reply_and_next
         return c.check(call(self._handle, rank, seconds, request))
 
@@ -179,7 +183,7 @@ class Job:
 class _Hold:
     def __init__(self) -> None:
         self.handle = ctypes.c_uint64()
-        # Not at exit, when other handlers may still read a view.
+        # Do not release the memory at exit, when other handlers may still read a view.
         weakref.finalize(self, c.library().relaxed_release, self.handle).atexit = False
 
     def view(self, address: int, count: int) -> Floats:

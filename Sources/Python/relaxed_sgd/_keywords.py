@@ -1,4 +1,7 @@
-"""Describes the library's options as keywords. The wheel's build uses it, without numpy."""
+"""Describes the library's options as keywords.
+
+It must not import numpy, because the wheel's build uses it.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ _TAKING_OBJECTS = {
     "test": "Any",
 }
 
-# The keywords that are no options of the command, with their types and help.
+# The keywords that the command does not have as options, with their types and help.
 _OWN = {
     "resume": (
         "bool | None",
@@ -46,7 +49,7 @@ _OWN = {
     ),
 }
 
-# Keywords of other trainers, and what to do here.
+# Keywords of other trainers, each with a hint on what to use here instead.
 _ELSEWHERE = {
     "device devices gpu gpus cuda accelerator use_cuda": "runs use only the CPU",
     "dtype fp16 bf16 amp precision mixed_precision": "parameters are float32;"
@@ -96,7 +99,7 @@ def declared(verb: str) -> dict[str, Option]:
 
 
 def unknown(keyword: str, verb: str) -> str:
-    """What to tell a user who gives this keyword."""
+    """The error message for a keyword that the verb does not have."""
     message = f"{keyword}: {verb} has no such keyword"
     if verb != "report":
         for names, answer in _ELSEWHERE.items():
@@ -115,14 +118,17 @@ def unknown(keyword: str, verb: str) -> str:
         verb != "report" and keyword not in known
     ):
         return f'{message}; write a setting of an algorithm as algorithm="NAME:{setting}=VALUE"'
-    # Only a slip of the finger is this close.
+    # The cutoff is high, so that only typos get a suggestion.
     for close in difflib.get_close_matches(keyword_of(keyword), known, 1, 0.8):
         return f"{message}; did you mean {known[close]}?"
     return f"{message}; keywords({verb!r}) lists all"
 
 
 def respell(message: str) -> str:
-    """The message with `step_size` for `--step-size`. Quoted text is the user's, and stays."""
+    """Replaces options such as `--step-size` by keywords such as `step_size`.
+
+    Quoted text comes from the user, and is left unchanged.
+    """
     options = {**declared("report"), **declared("staleness"), **declared("train")}
 
     def respelled(match: re.Match[str]) -> str:
@@ -158,9 +164,9 @@ def keywords(verb: str = "train") -> str:
 
 class Keyword(NamedTuple):
     name: str
-    # As Python source.
+    # The type annotation, as Python source.
     type: str
-    # Empty for another name of a keyword.
+    # The help text. It is empty if this keyword is an alias of another.
     help: str
 
 

@@ -239,7 +239,7 @@ def library() -> ctypes.CDLL:
 
 
 def check(result: int, respell: Callable[[str], str] = str) -> int:
-    """Returns a relaxed_result that is no error, and raises for the others."""
+    """Returns a relaxed_result that is not an error, and raises for an error."""
     if result >= 0:
         return result
     message = respell(library().relaxed_last_error().decode(errors="replace"))

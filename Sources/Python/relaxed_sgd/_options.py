@@ -16,7 +16,7 @@ from ._library import description
 
 @dataclass(frozen=True)
 class Text:
-    """A value of a sweep whose characters mean nothing to the library."""
+    """Wraps a swept value so that the library takes it literally, without parsing."""
 
     value: object
 
@@ -50,10 +50,11 @@ def _words_of(option: Option, keyword: str, value: Any) -> list[str]:
         return [f"--sweep={text_of(item, keyword)}" for item in _items(value, keyword)]
     items = _items(value, keyword)
     if option["value"] == "file" and isinstance(items[0], (numbers.Real, np.bool_)):
-        # json=True would write a file named "yes".
+        # Refuse values that are not paths. Otherwise json=True would write a file named
+        # "yes".
         raise ValueError(f"{keyword}: found {value!r}, expected a path")
     if name in ("seed", "seeds") and is_list(value):
-        # --seeds 7 would be seven seeds.
+        # Pass a list of one seed as --seed, because --seeds 7 would mean seven seeds.
         return [f"--{'seeds' if len(items) > 1 else 'seed'}={text_of(items, keyword)}"]
     is_one_list = option["value"] in LISTS or name == "workers"
     is_cpus = name == "placement" and not any(isinstance(i, str) for i in items)

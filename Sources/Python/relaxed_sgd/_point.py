@@ -46,6 +46,6 @@ class Point(Mapping[str, Any]):
 
 
 def flattened(point: Mapping[str, Any]) -> dict[str, Any]:
-    """A record's point with its further figures next to the others."""
+    """A record's point as one dict, with the metrics under `figures` moved up."""
     own = {key: value for key, value in point.items() if key != "figures"}
     return {**(point.get("figures") or {}), **own}

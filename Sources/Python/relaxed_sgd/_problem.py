@@ -143,15 +143,16 @@ class Problem:
             distinct = np.unique(as_floats(values, "labels"))
             if len(distinct) == len(values) or not np.isfinite(values).all():
                 return as_floats(array, "labels").flatten()
-        # Names, and numbers that float32 cannot tell apart, become classes.
+        # Replace labels by class numbers if they are names, or numbers that float32
+        # cannot tell apart.
         return as_floats(classes, "labels").flatten()
 
     def _computer(self, *, is_alone: bool) -> Computer:
-        """A computer for one thread. `is_alone` says that no other thread computes."""
+        """Makes a `Computer` for one thread. `is_alone`: no other thread computes."""
         return _FunctionComputer(self, is_alone=is_alone)
 
     def _during_job(self) -> contextlib.AbstractContextManager[None]:
-        """Surrounds all computations of a call of train or staleness, on its thread."""
+        """A context around a whole call of train or staleness, on the caller's thread."""
         return contextlib.nullcontext()
 
     def _check_unchanged(self) -> None:
@@ -162,7 +163,7 @@ class Problem:
         return None
 
     def _fingerprinted(self) -> object:
-        """All that decides the results of a run."""
+        """Everything that determines the results of a run, for the fingerprint."""
         return vars(self)
 
     def _averages_buffers(self) -> bool:
@@ -175,7 +176,7 @@ class Problem:
         """Prepares a thread that serves one worker."""
 
     def _notes(self) -> list[str]:
-        """What the table should say about the problem."""
+        """Notes on the problem, to print with the table."""
         return []
 
     def _snapshot(self, x: Floats, state: RunState) -> Snapshot | None:
@@ -183,7 +184,7 @@ class Problem:
         return None
 
     def _client_figures(self, x: Floats, snapshot: Snapshot | None) -> list[Figures]:
-        """The figures of each client, or an empty list."""
+        """The metrics of each client, or an empty list."""
         if self._client_loss is None:
             return []
         point = _read_only(x.copy(), self._x0.shape)
@@ -202,7 +203,7 @@ class Problem:
         raise ValueError("model needs a TorchProblem; use parameters")
 
     def _attached(self, x: Floats, gradient: Floats) -> WorkerModel:
-        """A worker's own model on its vectors."""
+        """Makes a worker's own model, whose parameters are views of these vectors."""
         raise ValueError("model needs a TorchProblem; use x and gradient")
 
 
@@ -210,19 +211,22 @@ class _FunctionComputer:
     def __init__(self, problem: Problem, *, is_alone: bool) -> None:
         self._problem, self._is_alone = problem, is_alone
         self._shape = problem.x0.shape
-        # A parameter with a default, such as step=0.1, has a meaning of the user's own.
+        # Pass only parameters without a default. One with a default, such as step=0.1,
+        # means something else to the user.
         further = required_parameters(problem.gradient)[2:]
         self._wanted = [name for name in further if name in ("rank", "step", "seed")]
 
     def gradient(
         self, x: Floats, minibatch: Minibatch, out: Floats, state: RunState
     ) -> None:
-        # Only the first run measures the time of a gradient, and those draws must not shift its own.
+        # Reseed at the first minibatch. Only the first run measures the time of a
+        # gradient, and the random numbers used for that must not change its results.
         is_first = minibatch.step == 0 and minibatch.rank >= 0
         if is_first and self._is_alone and not state.has_loops:
             _randomness.seed_all(minibatch.seed)
         keywords = {name: getattr(minibatch, name) for name in self._wanted}
-        # A copy, because the run changes its x. A list of iterates, or JAX, may keep theirs.
+        # Pass a copy, because the run changes its x, and the user's code or JAX may
+        # keep the array.
         point = _read_only(x.copy(), self._shape)
         result = self._problem.gradient(point, minibatch.indices, **keywords)
         array = as_numbers(result, "gradient")

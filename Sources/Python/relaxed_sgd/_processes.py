@@ -47,7 +47,10 @@ def is_follower() -> bool:
 
 
 def warn_if_launched() -> None:
-    """For a call that names no clock. Its user may have forgotten "mpi"."""
+    """Warns if mpiexec has launched a call that names no clock.
+
+    The user may have forgotten clock="mpi".
+    """
     launched = ctypes.c_int64()
     c.check(c.library().relaxed_mpi_launched(launched))
     if launched.value > 1:
@@ -58,7 +61,7 @@ def warn_if_launched() -> None:
 
 
 def broadcast(data: bytes, root: int = 0) -> bytes:
-    """The data of process `root`."""
+    """Returns the data of process `root` in every process."""
     call, length = c.library().relaxed_mpi_broadcast, ctypes.c_int64(len(data))
     c.check(call(root, ctypes.byref(length), 8))
     buffer = ctypes.create_string_buffer(data[: length.value], length.value)
@@ -67,12 +70,12 @@ def broadcast(data: bytes, root: int = 0) -> bytes:
 
 
 def of_leader(value: Any) -> Any:
-    """The value of process 0, as JSON has it."""
+    """Returns the value of process 0 in every process, after a trip through JSON."""
     return json.loads(broadcast(json.dumps(value).encode()))
 
 
 def first_finding(text: str | None, who: str = "process") -> str:
-    """The text of the first process that has one, after its number. Empty if none has."""
+    """The text of the first process that has one, prefixed by its number, or ""."""
     own = f"{who} {process()}: {text}".encode() if text else b""
     texts = (broadcast(own, root) for root in range(_count.value))
     return next(filter(None, texts), b"").decode()
@@ -85,7 +88,8 @@ def require_same_calls(runs: list[list[str]]) -> None:
         f"found a {call}, expected a {expected} as on rank 0"
         for own, first in zip(runs, firsts)
         for call, expected in zip(own, first)
-        # A process that was no worker in some runs of a sweep cannot pair them.
+        # Compare only if the numbers of runs match. A process that was not a worker in
+        # some runs of a sweep cannot pair them up.
         if call != expected and len(runs) == len(firsts)
     )
     if error := first_finding(next(errors, None), "rank"):
@@ -105,7 +109,8 @@ def together() -> Iterator[None]:
             if torch is not None:
                 stack.callback(torch.set_num_threads, torch.get_num_threads())
                 torch.set_num_threads(min(len(cores), torch.get_num_threads()))
-            # Python would handle Ctrl-C only after a long call of compiled code.
+            # Python would handle Ctrl-C only after a long call into compiled code has
+            # returned.
             usual = signal.default_int_handler
             is_main = threading.current_thread() is threading.main_thread()
             if (
@@ -118,14 +123,15 @@ def together() -> Iterator[None]:
             yield
     except BaseException as error:
         if _count.value > 1:
-            # Most errors happen in all processes, and then process 0 alone reports them.
+            # Let process 0 go first. Most errors happen in all processes, and should be
+            # reported only once.
             time.sleep(1.5 * is_follower())
             abort(error)
         raise
 
 
 def _own_cores(allowed: set[int]) -> list[list[int]]:
-    """Divides the cores among the processes of this machine that the launcher has bound alike."""
+    """Divides the cores among the local processes that have the same CPU affinity."""
     own = f"{os.uname().nodename} {sorted(allowed)}".encode()
     rivals = [k for k in range(_count.value) if broadcast(own, k) == own]
     cores: dict[object, list[int]] = {}
@@ -180,7 +186,11 @@ def _others_wait() -> bool:
 
 
 def _watch_exceptions() -> None:
-    """Hooks at exit run only after all threads have ended, which may be never."""
+    """Makes an uncaught exception end all processes at once.
+
+    An exit hook is not enough: it runs only after all threads have ended, which may
+    never happen.
+    """
     earlier = sys.excepthook
 
     def end(*error: Any) -> None:
@@ -196,7 +206,8 @@ def at_exit() -> None:
     if _count:
         c.library().relaxed_mpi_on_stall(None)
     if _others_wait():
-        # Only the C library tells a hook the exit code, such as that of sys.exit(3).
+        # Use the C library's on_exit, because Python's atexit does not get the exit
+        # code, such as that of sys.exit(3).
         ctypes.CDLL(None).on_exit(c.library().relaxed_mpi_end, None)
     elif _count and os.getpid() == _OWNER:
         c.library().relaxed_mpi_end(0)

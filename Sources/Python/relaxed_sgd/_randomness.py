@@ -1,4 +1,4 @@
-"""Seeds the global random generators that the user's code draws from, as dropout does."""
+"""Seeds the global random generators that the user's code uses, such as dropout."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ def seed_of(minibatch: Minibatch) -> int:
     gradients. The generators here mix their seeds themselves.
     """
     indices, rank, step, run_seed = minibatch
-    # The first row tells apart the parts of a minibatch that is larger than max_rows.
+    # The first row distinguishes the parts of a minibatch that is larger than max_rows.
     first: int = indices.item(0)
     mixed = (
         0x9E3779B97F4A7C15 * run_seed
@@ -109,7 +109,7 @@ def seeded(
 
 @contextmanager
 def preserved() -> Iterator[None]:
-    """Gives all generators their state back at the end."""
+    """A context that restores the states of all generators at its end."""
     states = [(generator, generator.state()) for generator in in_use()]
     try:
         yield

@@ -19,7 +19,7 @@ from ._torch_problem import TorchProblem
 
 
 def results(job: Job, session: Session, study: Study, folder: str) -> Runs:
-    """`folder` has temporary files, and is left out of the table."""
+    """Collects the runs of a job. The temporary `folder` is hidden in the table."""
     finished = defaultdict(list)
     for _, run in sorted(study.runs.items()):
         finished[key_of(run.record["identity"])].append(run)
@@ -36,7 +36,7 @@ def results(job: Job, session: Session, study: Study, folder: str) -> Runs:
     amend([*records, *runs_in(content)], made)
     tables = [respell(job.text(c.OUTPUT).replace(folder, ""))]
     if runs and runs[-1].status == "interrupted":
-        # The command has not reached its table.
+        # The command ended before it printed its table, so make one from the records.
         tables = [Runs(runs, "", "").table()]
     elif names := _comparison.metrics(records):
         tables.append(_comparison.table(records, names))
@@ -51,7 +51,7 @@ def results(job: Job, session: Session, study: Study, folder: str) -> Runs:
 
 
 def shared(runs: Runs, session: Session) -> Runs:
-    """The runs of process 0, in all processes."""
+    """Sends the runs of process 0 to all processes, and returns them."""
     own = runs._table, runs._records, runs._notes, *(run._as_data() for run in runs)
     table, records, notes, *data = _wire.decoded(
         _processes.broadcast(_wire.encoded(own))
@@ -64,7 +64,8 @@ def shared(runs: Runs, session: Session) -> Runs:
 def _attached(run: Run, session: Session) -> Run:
     if isinstance(session.problem, TorchProblem):
         run._problem = session.problem
-    # A run that was saved or sent has the names of its clients as JSON has them.
+    # Restore the clients' original names, which saving or sending as JSON may have
+    # changed.
     for client, name in zip(run.clients, getattr(session.problem, "_clients", ())):
         client["client"] = name
     return run

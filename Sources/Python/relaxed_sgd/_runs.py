@@ -98,7 +98,8 @@ class Run:
         return f"<Run {self.algorithm} {text}: {self.status}, loss {self.loss:.5g}>"
 
     def __reduce__(self) -> tuple[Any, ...]:
-        # The problem would bring the model and all its data.
+        # Do not pickle the problem, because it would include the model and all its
+        # data.
         return Run, (self.record, self.parameters, None, self._snapshot, self.clients)
 
     def _as_data(self) -> tuple[Any, ...]:
@@ -131,7 +132,8 @@ class Run:
         tau = {} if tau.get("method") == "off" else tau
         point = self._kept_point()
         if self.status == "diverged":
-            # The run has kept an earlier model, whose loss would look like a result.
+            # Drop the metrics. The run has kept an earlier model, whose loss would look
+            # like a result.
             point = {key: point.get(key) for key in ("epoch", "updates", "seconds")}
             point["loss"] = math.nan
         return {
@@ -159,7 +161,7 @@ def warn(text: str) -> None:
 
 
 def _followed_by(text: str, notes: Sequence[str], kind: str = "note") -> str:
-    """The text, and those of the notes that it does not have yet."""
+    """Appends to the text those of the notes that it does not contain yet."""
     known = "".join(text.split())
     lines = [
         textwrap.fill(
@@ -177,7 +179,7 @@ class Runs(Sequence[Run]):
     `a + b` joins the runs of two calls, for one table, plot or report.
     """
 
-    # The files of records of the calls that were added to the first.
+    # The record files of other calls whose runs were added with `+`.
     _added: tuple[str, ...] = ()
     # The notes that no record has, such as those on the user's model.
     _notes: tuple[str, ...] = ()
@@ -207,7 +209,7 @@ class Runs(Sequence[Run]):
         return joined._with_table()._with_notes([*self._notes, *other._notes])
 
     def _with_table(self) -> Runs:
-        """Makes the printed text from the records, for runs that no single call has made."""
+        """Rebuilds the printed text from the records, for runs from several calls."""
         notes = []
         # The names of the series that have each warning.
         warned: dict[str, list[str]] = {}
@@ -288,12 +290,14 @@ class Runs(Sequence[Run]):
             for figures in (run.record["points"] if points else [run._summary()])
         ]
         frame = pandas.json_normalize(self._summaries() if summary else rows)
-        # As in a report, each column of a summary keeps that of its standard error.
+        # Drop empty columns. As in a report, an empty standard error stays if its own
+        # column has values.
         empty = set(frame.columns[frame.isna().all()]) - {"loss"}
         frame = frame.drop(
             columns=[n for n in empty if n.removesuffix("StandardError") in empty]
         )
-        # Records have swept values as text, which would sort 16 before 4.
+        # Convert swept values to numbers. Records store them as text, which would sort
+        # 16 before 4.
         for column in frame.columns:
             if column.startswith(("varied.", "stepSize")):
                 try:

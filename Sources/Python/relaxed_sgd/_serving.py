@@ -27,7 +27,7 @@ _WORKER_POLL_SECONDS = 0.5
 
 
 def serve(job: Job, session: Session, between_requests: Callable[[], None]) -> None:
-    """Returns when the job has ended. Raises the first exception of any thread."""
+    """Serves the job until it ends. Raises the first exception of any thread."""
     problem, request, result = session.problem, c.CRequest(), c.TIMEOUT
     workers = _WorkerThreads(job, session)
     server = _Server(job, session, c.ANY_RANK, POLL_SECONDS)
@@ -42,7 +42,8 @@ def serve(job: Job, session: Session, between_requests: Callable[[], None]) -> N
             while result == c.TIMEOUT or (result == c.OK and request.kind == c.CALL):
                 between_requests()
                 result = server.advance(request, result)
-            # The run waits for this reply, so starting the threads is not part of its time.
+            # Start the threads before replying. The run waits for this reply, so their
+            # start-up is not part of its time.
             if result == c.OK and (count := job.progress().threads):
                 server = _Server(job, session, c.NO_RANK, POLL_SECONDS)
                 workers.start(count)
@@ -50,7 +51,8 @@ def serve(job: Job, session: Session, between_requests: Callable[[], None]) -> N
                 between_requests()
                 result = server.advance(request, result)
         except BaseException as error:
-            # The others would take an abandoned job for the error, and report that first.
+            # Abort first. Otherwise the other processes would report the abandoned job
+            # instead of the real error.
             if session.parts.spans_processes:
                 _processes.abort(error)
             job.abandon(request)
@@ -78,17 +80,17 @@ class _Server:
         self._serial = 0
         self._views: dict[tuple[int, int], tuple[Floats, Floats]] = {}
         self._own: tuple[Floats, Floats] | None = None
-        # The model of the next point.
+        # The evaluated model that belongs to the next point.
         self._evaluated: Floats | None = None
 
     def advance(self, request: c.CRequest, result: int) -> int:
-        """Answers the request if the last `result` was OK, and takes the next in its place."""
+        """Answers `request` if the last `result` was OK, then takes the next request."""
         if result == c.OK:
             return self._answer(request)
         return self._job.take(self._rank, self._seconds, request)
 
     def reset(self) -> None:
-        """Lets go of the last run's memory."""
+        """Releases the last run's memory."""
         if self._computer is not None:
             self._computer.reset()
         self._views.clear()
@@ -136,7 +138,8 @@ class _Server:
             (own or computer).gradient(x, minibatch, out, state)
             session.observer.gradient(request)
         else:
-            # The library cannot keep this memory mapped for views that outlive the reply.
+            # Use our own buffers, because the library cannot keep this request's memory
+            # mapped after the reply.
             if self._own is None:
                 self._own = (
                     np.empty(self._count, np.float32),
@@ -154,7 +157,8 @@ class _Server:
             return Answer(number=self._ends_at_point(call))
         problem = self._session.problem
         if call.kind == c.FINISHED and parts.running and problem is not None:
-            # A loop reaches the frozen parameters through worker.model.
+            # Check the frozen parameters, which a loop could have changed through
+            # worker.model.
             problem._check_unchanged()
         if c.PLAN <= call.kind < c.APPLY:
             return self._session.answer(call, request.serial)
@@ -163,11 +167,12 @@ class _Server:
             return part.answer(call)
         parts.running = part
         if self._computer is None:
-            # The runs of a built-in model have no serial, so the views would pile up.
+            # Clear the views here. The runs of a built-in model have no serial number,
+            # so nothing else would clear them.
             self._views.clear()
         else:
             state = self._session.states[request.serial]
-            # Measuring the time of a gradient may have left buffers.
+            # Drop any buffers that are left from measuring the time of a gradient.
             state.workers.pop(call.rank, None)
             state.has_loops = True
         return part.start(call, *self._lent(request, call.count))
@@ -183,7 +188,8 @@ class _Server:
             x.reshape(problem.x0.shape).copy(),
             lambda: problem._model_at(x, snapshot),
         )
-        # A logger's result, such as a count of bytes, must not end the run.
+        # Only a truth value can end the run. Other results, such as a logger's count of
+        # bytes, are ignored.
         return bool(truth_of(callback(point)))
 
     def _lent(self, request: c.CRequest, count: int) -> tuple[Floats, Floats]:

@@ -30,11 +30,14 @@ class Follower(Protocol):
         """The reply to RELAXED_PLAN."""
 
     def add(self, place: int, run: Run) -> None:
-        """Takes the finished run that has this place in the plan."""
+        """Receives the finished run that has the index `place` in the plan."""
 
 
 class Observer:
-    """Sees the results of the user's code before the library does. This one ignores them."""
+    """Sees the results of the user's code before the library does.
+
+    This base class ignores them.
+    """
 
     def figures(
         self, compute: Callable[[], Figures], x: Floats, is_test: bool
@@ -42,7 +45,7 @@ class Observer:
         return compute()
 
     def gradient(self, request: c.CRequest) -> None:
-        """The thread of a worker calls it."""
+        """Called on a worker's thread after each gradient."""
 
     def answered(self, call: c.CCall, answer: Answer) -> None:
         pass
@@ -58,15 +61,17 @@ class Session:
         self.problem, self.parts, self.callback = problem, parts, callback
         self.follower: Follower
         self.observer = Observer()
-        # By the serial of a run. Only the caller's thread adds one.
+        # The state of each run, by its serial number. Only the caller's thread adds
+        # entries.
         self.states: dict[int, RunState] = defaultdict(RunState)
         # The states of the global generators at the beginning of the run.
         self._generators: list[Any] = []
-        # The run's lowest test loss, the checksum of its x, and what was evaluated for that x.
+        # The run's lowest test loss, the checksum of the x that had it, and the
+        # parameters that were evaluated for that x.
         self._best: tuple[float, int, Floats] | None = None
 
     def notes(self) -> list[str]:
-        """What the table and the records say about the user's problem."""
+        """The notes on the user's problem, for the table and the records."""
         if self.problem is None:
             return []
         own = "across processes, buffers are averaged only for evaluations, and not before each round"
@@ -86,7 +91,8 @@ class Session:
                 call.number, self.run(record, x, serial, with_figures=True)
             )
         elif call.kind == c.BEGIN:
-            # Workers that share a generator draw different numbers, so processes must, too.
+            # Simulated workers share one generator and so draw different numbers.
+            # Separate processes need their number in the seed to do the same.
             process = [_processes.process()] if self.parts.spans_processes else []
             _randomness.seed_all(_randomness.seed_from(call.seed, *process))
             self._generators = _randomness.states()
@@ -113,11 +119,15 @@ class Session:
         return Answer()
 
     def _has_raced_for_numbers(self, record: Any) -> bool:
-        """Whether threads may have drawn in any order. Only a TorchProblem seeds each gradient."""
+        """Whether threads may have drawn random numbers in an unpredictable order.
+
+        Only a TorchProblem prevents that, by seeding each gradient.
+        """
         return (
             self.problem is not None
             and not isinstance(self.problem, TorchProblem)
-            # Own parts move the generators by seeding them.
+            # User-defined parts change the generators' states by seeding them, which
+            # would look like a race.
             and not self.parts.all
             and record["identity"]["clock"] in ("native", "wall")
             and record["settings"]["workers"] > 1
@@ -125,7 +135,7 @@ class Session:
         )
 
     def evaluated(self, x: Floats) -> Floats:
-        """The parameters to evaluate and keep in the place of the run's x."""
+        """The parameters to evaluate and keep instead of the run's x."""
         if self._best is not None and self._best[1] == zlib.crc32(x.data):
             return self._best[2].copy()
         for part in self.parts.all:
@@ -133,14 +143,18 @@ class Session:
         return x
 
     def note_test(self, loss: float, x: Floats, evaluated: Floats) -> None:
-        """With `early_stop` the run keeps this x, when the optimizers have moved on."""
+        """Remembers the evaluated parameters that have the lowest test loss so far.
+
+        With `early_stop` the run returns to this x, after the optimizers' state has
+        moved on.
+        """
         if evaluated is not x and loss < (self._best or (math.inf,))[0]:
             self._best = loss, zlib.crc32(x.data), evaluated
 
     def run(
         self, record: Any, x: Floats, serial: int, *, with_figures: bool = False
     ) -> Run:
-        """The result of the latest run. `with_figures` evaluates each client."""
+        """Builds the `Run` of the latest run. `with_figures` evaluates each client."""
         problem = self.problem
         if problem is None:
             return Run(record, x, None)

@@ -132,7 +132,8 @@ class TorchProblem(Problem):
             owners=None if joined[0] is None else joined[0].owners,
             drop_last=drop_last,
             shapes=objective.shapes,
-            # The library would weight parts by their rows, so it must never split.
+            # The library must never split a minibatch, because it would weight the
+            # parts by their rows.
             max_rows=1 << 62,
             step_size=step_size,
             name=type(model).__name__ if name is None else name,
@@ -165,7 +166,8 @@ class TorchProblem(Problem):
         )
 
     def _labels(self) -> Floats | None:
-        # Sequences and vectors are no labels, but "iid" and "consecutive" need none.
+        # Targets that are sequences or vectors give no labels. That is fine for the
+        # partitions "iid" and "consecutive".
         if (
             self._found_labels is None
             and (found := self._objective.labels()) is not None
@@ -194,7 +196,8 @@ class TorchProblem(Problem):
     def _during_job(self) -> Iterator[None]:
         import torch
 
-        # Inside of the caller's autocast, the cache would keep the first weights for all steps.
+        # Disable the autocast cache. Inside the caller's autocast, it would keep the
+        # initial weights for all steps.
         had_cache = torch.is_autocast_cache_enabled()
         torch.set_autocast_cache_enabled(False)
         try:

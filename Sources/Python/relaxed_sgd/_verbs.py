@@ -34,9 +34,11 @@ from ._studies.study import Study
 from ._studies.trials import Trials
 from ._studies.watch import Watch
 
-# Some back ends of joblib use threads, which share the generators and the user's objects.
+# Lets only one share of the runs execute at a time. Some back ends of joblib use
+# threads, which share the generators and the user's objects.
 _ONE_SHARE = threading.RLock()
-# The values that the user's modules have had in this process. Its shares may change them.
+# The values that the user's modules have had in this process. Earlier runs in the
+# process may have changed them.
 _SEEN: set[tuple[str, str]] = set()
 _BY_CLIENT = "by:client"
 _ON_CLIENTS = (
@@ -120,14 +122,14 @@ def _run_and_save(verb: str, data: Any, given: dict[str, Any]) -> Runs:
 
 
 def _listed(value: Any) -> Any:
-    """The options with lists for their iterators, so that other processes can read them, too."""
+    """Converts iterators in the options to lists, which other processes can read."""
     if isinstance(value, Mapping):
         return {key: _listed(item) for key, item in value.items()}
     return list(value) if isinstance(value, Iterator) else value
 
 
 class _Caller(NamedTuple):
-    """The process that has shared out its runs."""
+    """The process that has distributed its runs to other processes."""
 
     process: tuple[str, int]
     folder: str
@@ -167,7 +169,8 @@ def _run_study(
     caller: _Caller | None = None,
 ) -> Runs:
     given = dict(whole)
-    # --quiet would also drop the table, which is printed only on request here.
+    # Do not pass --quiet on, because it would also drop the table, which Python keeps
+    # for printing later.
     is_quiet = bool(_options.words(verb, {"quiet": given.pop("quiet", None)}))
     problem = data if isinstance(data, Problem) else None
     callback = given.pop("callback", None)
@@ -226,7 +229,8 @@ def _run_study(
 
 def _check_modules(caller: _Caller, code: Code) -> None:
     """Raises if the modules of this process were imported with other values than the caller's."""
-    # Pickling can change a fingerprint without changing any result.
+    # Use the caller's fingerprints, because pickling can change a fingerprint without
+    # changing any result.
     code.fingerprints = caller.fingerprints
     if caller.process != _this_process():
         _SEEN.update(item for own in code.imported.values() for item in own.items())
@@ -272,7 +276,7 @@ def _runs_of(
     folder: str,
     advice: str,
 ) -> Runs:
-    """`advice` follows an error about the partition or the workers."""
+    """Runs the job. `advice` is appended to an error about partition or workers."""
     bar, problem, parts = ProgressBar(quiet=is_quiet), session.problem, session.parts
     study.show_progress = lambda *state: bar.draw(*state) if bar.is_due() else None
 

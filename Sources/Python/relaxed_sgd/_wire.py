@@ -35,7 +35,7 @@ def is_tensor(value: Any) -> bool:
 
 
 def encoded(data: Any) -> bytes:
-    """Takes arrays, tensors, bytes, numbers, texts, None, and tuples and dicts of these."""
+    """Encodes arrays, tensors, bytes, numbers, strings, None, tuples and dicts."""
     blocks: list[Any] = []
 
     def described(value: Any) -> Any:
@@ -97,7 +97,7 @@ def _taken_apart(value: Any) -> tuple[Any, ...]:
 
 
 def decoded(data: bytes) -> Any:
-    """Raises a ValueError if the bytes are damaged."""
+    """Decodes the result of `encoded`. Raises a ValueError if the bytes are damaged."""
     rest = memoryview(data)
 
     def take(count: int) -> memoryview:
@@ -136,7 +136,7 @@ def decoded(data: bytes) -> Any:
 
 
 def texts_in(file: BinaryIO) -> list[str]:
-    """The texts of the encoded tuple that follows in a file. Its arrays are not read."""
+    """Reads the strings of the next encoded tuple in a file, skipping its arrays."""
     length = min(
         int.from_bytes(file.read(8), "little"), os.fstat(file.fileno()).st_size
     )

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 # A kind of use, and the name of the attribute or item.
 Use = tuple[str, str]
 WHOLE: Use = "whole", ""
-# As T0 in time.time() - T0.
+# The variable is only used as a start time, like T0 in time.time() - T0.
 START_TIME: Use = "start time", ""
-# As log in log["loss"].append(value).
+# The variable is only appended to, like log in log["loss"].append(value).
 COLLECTION: Use = "collection", ""
 
 _LOADS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_DEREF", "LOAD_CLASSDEREF")
@@ -33,7 +33,7 @@ def instructions(
 
 
 def uses(code: types.CodeType) -> dict[str, set[Use]]:
-    """How the code uses each global variable, and each of an enclosing function."""
+    """How the code uses each global variable and each variable of a closure."""
     found: dict[str, set[Use]] = defaultdict(set)
     steps = list(instructions(code))
     for k, step in enumerate(steps):

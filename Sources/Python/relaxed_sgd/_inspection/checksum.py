@@ -19,19 +19,26 @@ _SAMPLED_FLOATS = 1 << 14
 
 
 def crc(array: Any) -> int:
-    # CRC-32 is several times as fast as SHA-256, and nobody forges these arrays.
+    # CRC-32 is several times as fast as SHA-256, and forgery is no concern here.
     return zlib.crc32(array.view(np.uint8))
 
 
 def sample_at(address: int, count: int) -> Floats:
-    """Evenly spaced floats of a vector. An odd stride reaches all columns of most layers."""
+    """Samples evenly spaced floats of a vector.
+
+    The stride is odd, so that it reaches all columns of most layers.
+    """
     memory: Any = (ctypes.c_float * count).from_address(address)
     vector: Floats = np.frombuffer(memory, np.float32)
     return vector[:: count // _SAMPLED_FLOATS | 1].copy()
 
 
 def checksum(array: Any, *, is_sampled: bool = False) -> str:
-    """Of all elements, or of evenly spaced pieces that include the first and the last."""
+    """The checksum of an array.
+
+    With `is_sampled`, it covers only evenly spaced pieces, including the first and the
+    last.
+    """
     length = max(1, (_SAMPLE_BYTES if is_sampled else _BLOCK_BYTES) // array.itemsize)
     starts: Any = range(0, array.size, length)
     if is_sampled:
@@ -69,7 +76,7 @@ def mapped_files() -> list[range]:
 
 
 def array_of(tensor: Any) -> Any:
-    """A view of a dense tensor. It has integers, because numpy lacks some types of PyTorch."""
+    """A numpy view of a dense tensor, as integers: numpy lacks some PyTorch types."""
     import torch
 
     kinds = {1: torch.uint8, 2: torch.int16, 4: torch.int32, 8: torch.int64}

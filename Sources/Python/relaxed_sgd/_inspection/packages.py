@@ -1,4 +1,4 @@
-"""Tells the user's own modules from installed packages, wherever those are installed."""
+"""Distinguishes the user's own modules from installed packages, in any location."""
 
 from __future__ import annotations
 
@@ -27,10 +27,11 @@ def version_of(module: str | None) -> str | None:
 
 
 def version_at(place: str) -> str | None:
-    """The same for the folder of a package, or the file of a single module."""
+    """Like `version_of`, for a package's folder or a single module's file."""
     path = Path(place).resolve()
     name = path.name.partition(".")[0]
-    # An editable install has no such folder beside its code, or one without a version.
+    # Look for the package's metadata folder next to its code. An editable install has
+    # none there, or one without a version.
     infos = path.parent.glob("*-*.*-info")
     for info in sorted(infos, key=lambda info: not info.name.startswith(name)):
         for listing in (info / "RECORD", info / "top_level.txt"):

@@ -1,4 +1,4 @@
-"""Runs the methods of an object in copies of this process, where they change nothing else."""
+"""Runs the methods of an object in forked processes, so they have no side effects."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Sandbox:
     def __init__(self, subject: object) -> None:
         self._connection, theirs = Pipe()
         self._process = 0
-        # Why no call can succeed, or "".
+        # The reason why no call can succeed, or "" if calls can.
         self._failure = ""
         # Python and JAX warn that the child of a process with threads may stall.
         with theirs, warnings.catch_warnings():
@@ -71,14 +71,18 @@ class Sandbox:
         except (OSError, EOFError):
             result, failure = None, "the forked process has ended"
         if failure == _STALLED:
-            # Further calls would only wait as long.
+            # Remember the failure, because further calls would wait just as long and
+            # then fail.
             self._failure = failure
         if failure:
             raise Impossible(failure)
         return result
 
     def _receive(self) -> tuple[Any, str]:
-        """The outcome of a call. Its exit status follows, or comes alone after a crash."""
+        """Receives the result of a call and its failure text.
+
+        The child's exit status follows the result, or arrives alone after a crash.
+        """
         message = self._connection.recv()
         if isinstance(message, int):
             return None, _STALLED if message == signal.SIGALRM else _CRASHED
@@ -98,18 +102,19 @@ class Sandbox:
 
 
 def note_progress() -> None:
-    """Gives the function that runs in a sandbox its whole time again."""
+    """Restarts the time limit of the function that runs in a sandbox."""
     limit = signal.getitimer(signal.ITIMER_REAL)[1]
     signal.setitimer(signal.ITIMER_REAL, limit, limit)
 
 
 def _isolate(kept: int) -> None:
-    """Cuts what a fork shares with its parent: signals, open files and shared memory."""
+    """Detaches a fork from its parent's signals, open files and shared memory."""
     os.setsid()
     for number in (signal.SIGALRM, signal.SIGCHLD):
         signal.signal(number, signal.SIG_DFL)
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    # The finalizers of the parent's garbage could delete its files.
+    # Freeze the garbage collector, because finalizers of inherited objects could delete
+    # the parent's files.
     gc.freeze()
     for descriptor in set(map(int, os.listdir("/proc/self/fd"))) - {kept}:
         with contextlib.suppress(OSError):
@@ -130,7 +135,7 @@ def _isolate(kept: int) -> None:
 
 
 def _protect_files() -> None:
-    """Ends a call before it writes to a file by name, unless that is a new temporary file."""
+    """Aborts a call before it writes to any file but a new temporary one."""
     allowed = {os.devnull}
 
     def check(event: str, arguments: tuple[Any, ...]) -> None:
@@ -151,7 +156,7 @@ def _protect_files() -> None:
     sys.dont_write_bytecode = True
     sys.addaudithook(check)
     if torch := sys.modules.get("torch"):
-        # It opens its file in C++, which raises no audit event.
+        # torch.save opens its file in C++, which raises no audit event, so wrap it.
         save = torch.save
 
         def checked_save(obj: Any, f: Any, *arguments: Any, **keywords: Any) -> None:
@@ -165,18 +170,20 @@ def _serve(connection: Connection, subject: object) -> None:
     while True:
         patience, method, arguments = connection.recv()
         if (child := os.fork()) == 0:
-            # For code that spins, or that stalls with the interpreter's lock.
+            # A hard time limit, for code that spins or that stalls while it holds the
+            # GIL.
             signal.setitimer(signal.ITIMER_REAL, 30 * patience, 30 * patience)
             connection.send(_outcome(method, (subject, *arguments), patience))
             os._exit(0)
-        # The caller waits for this, so that it cannot end this process and orphan the child.
+        # Send the exit status last. The caller waits for it, so it cannot end this
+        # process and orphan the child.
         connection.send(os.waitpid(child, 0)[1])
 
 
 def _outcome(
     function: Callable[..., Any], arguments: Any, patience: float
 ) -> tuple[Any, str]:
-    """The function's result and "", or None and why it has no result."""
+    """Returns (result, "") if the function succeeds, and otherwise (None, reason)."""
     outcomes = [(None, _STALLED)]
     autocast = _autocast()
 
@@ -189,7 +196,8 @@ def _outcome(
         except BaseException as error:  # noqa: BLE001
             outcomes.append((None, f"a forked process raises {error!r}"))
 
-    # On the thread that has forked, OpenMP would wait for the parent's pool of threads.
+    # Run on a new thread. On the thread that forked, OpenMP would wait for the parent's
+    # thread pool, which does not exist here.
     thread = threading.Thread(target=contextvars.copy_context().run, args=(work,))
     thread.start()
     while thread.is_alive():
@@ -202,7 +210,7 @@ def _outcome(
 
 
 def _others_sleep() -> bool:
-    """False if another thread only waits for a core or a disk, as on a busy machine."""
+    """Whether all other threads sleep. Waiting for a core or a disk is not sleep."""
     for thread in Path("/proc/self/task").iterdir():
         with contextlib.suppress(OSError):
             state = (thread / "stat").read_text().rpartition(")")[2].split()[0]
@@ -212,7 +220,7 @@ def _others_sleep() -> bool:
 
 
 def _autocast() -> Any:
-    """Gives another thread the mixed precision that PyTorch has on this one."""
+    """Copies this thread's PyTorch autocast (mixed precision) to another thread."""
     torch = sys.modules.get("torch")
     if torch is None or not torch.is_autocast_cpu_enabled():
         return contextlib.nullcontext()

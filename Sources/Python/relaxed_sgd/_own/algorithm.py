@@ -1,4 +1,4 @@
-"""Runs the coroutines of an own algorithm, one for each rank."""
+"""Runs the coroutines of a user-defined algorithm, one for each rank."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ class Algorithm:
                     f" or Algorithm({self._name}, {key}=...)"
                 )
         self._given = [key for key in settings if _is_setting(settings[key])]
-        # The given ones come first, in their order.
+        # The settings that the user gave come first, in the given order.
         keys = [*self._given, *(k for k, v in self._values.items() if _is_setting(v))]
         self._settings = {key: self._values[key] for key in keys}
 
@@ -93,12 +93,12 @@ class Algorithm:
         return f"<Algorithm {self._name}{':' * bool(given)}{','.join(given)}>"
 
     def _fingerprinted(self) -> object:
-        """The identity of a run has the settings, but not their types."""
+        """The values to hash. Settings add only their types, as the run identity has the rest."""
         values = {k: type(v) if _is_setting(v) else v for k, v in self._values.items()}
         return self._home, self._loops, sorted(values.items())
 
     def _texts(self) -> set[str]:
-        """The settings that may hold any character."""
+        """The names of the string settings, which may contain any character."""
         return {
             _dashed(k)
             for k, v in self._settings.items()
@@ -106,14 +106,14 @@ class Algorithm:
         }
 
     def _identity(self) -> object:
-        """Equal for algorithms that differ only in the values of their given settings."""
+        """A key that is equal for algorithms that differ only in their settings' values."""
         values = {
             k: type(v) if _is_setting(v) else id(v) for k, v in self._values.items()
         }
         return self._name, self._home, self._loops, values
 
     def _begin(self, worker: Worker, lines: str) -> Coroutine[Any, Any, None]:
-        """The rank's coroutine, with the settings of the run."""
+        """Creates the rank's coroutine, with the settings of the run."""
         values = dict(self._values)
         texts = dict(line.split("=", 1) for line in lines.split("\0")[:-1])
         for key, default in self._values.items():
@@ -126,7 +126,7 @@ class Algorithm:
 
 class _Run(NamedTuple):
     exchange: Exchange
-    # Those of this process, by rank.
+    # The programs of the ranks in this process, by rank.
     programs: dict[int, Program]
     # The number of each worker's rows.
     rows: list[int]
@@ -160,7 +160,7 @@ class OwnAlgorithm(Part):
         return _Run(exchange, {}, [])
 
     def start(self, call: c.CCall, x: Floats, gradient: Floats) -> Answer:
-        """Begins a rank, whose vectors are the run's own memory."""
+        """Starts a rank. `x` and `gradient` are views of the run's own memory."""
         problem = self._problem
         run: _Run = self._state(call, self._new_run)
 
@@ -182,7 +182,8 @@ class OwnAlgorithm(Part):
             attach=attach,
         )
         if not run.programs:
-            # Ranks that share a generator draw different numbers, so processes must, too.
+            # Simulated ranks share one generator and so draw different numbers.
+            # Separate processes need the rank in their seed to do the same.
             labels = [call.rank] if self.spans_processes else []
             _randomness.seed_all(_randomness.seed_from(call.seed, *labels))
         loop = self._algorithm._begin(worker, bytes_of(call).decode())
@@ -213,7 +214,7 @@ class OwnAlgorithm(Part):
         return next(iter(self._latest().values())).worker.step
 
     def waits(self) -> list[str]:
-        """Where the ranks of the latest run wait."""
+        """The source lines at which the ranks of the latest run are waiting."""
         places: dict[str, list[int]] = {}
         for rank, program in self._latest().items():
             if place := program.place():

@@ -23,7 +23,8 @@ _WARNING = "coroutine '(.*)' was never awaited"
 class _Running(threading.local):
     rank: Rank | None = None
     error: str | None = None
-    # A collection may free coroutines of other code, such as those of an earlier failure.
+    # Whether the garbage collector is running. It may free coroutines of other code,
+    # such as those of an earlier failure.
     is_collecting = False
 
 
@@ -34,7 +35,10 @@ _listeners = 0
 
 
 def resume(loop: Coroutine[Any, Any, None], rank: Rank, result: object) -> Any:
-    """What the loop awaits next, or StopIteration. Raises if it has forgotten an await."""
+    """Resumes the loop, and returns what it awaits next.
+
+    Raises StopIteration at the loop's end, and an error if it has forgotten an await.
+    """
     _running.rank = rank
     try:
         return loop.send(result)
@@ -67,7 +71,8 @@ def listening() -> Iterator[None]:
 def _hooked() -> Iterator[None]:
     def show(message: Any, kind: Any, file: str, line: int, *more: Any) -> None:
         rank, found = _running.rank, re.match(_WARNING, str(message))
-        # A loop that awaits each result one step later has one left at its end.
+        # Ignore a rank that has ended. A loop that awaits each result one step later
+        # rightly has one coroutine left at its end.
         if not found or rank is None or rank.has_ended or _running.is_collecting:
             earlier(message, kind, file, line, *more)
         elif _running.error is None:
@@ -77,7 +82,8 @@ def _hooked() -> Iterator[None]:
     def note(phase: str, details: object) -> None:
         _running.is_collecting = phase == "start"
 
-    # catch_warnings would also undo the filters of modules that the run imports.
+    # Avoid warnings.catch_warnings, which would also undo the filters of modules that
+    # the run imports.
     module: Any = warnings
     earlier, module.showwarning = module.showwarning, show
     warnings.filterwarnings("always", _WARNING, RuntimeWarning)

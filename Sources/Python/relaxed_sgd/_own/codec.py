@@ -82,7 +82,7 @@ class OwnCodec(Part):
     def _decode(self, codec: Any, call: c.CCall, keywords: dict[str, Any]) -> None:
         message = bytes_of(call)
         count = [call.count] if self._takes_count else []
-        # All receivers of a message draw the same numbers.
+        # Seed from the message, so that all its receivers draw the same random numbers.
         seed = zlib.crc32(message[:4096])
         result = seeded(
             in_use(), seed, lambda: codec.decode(message, *count, **keywords)

@@ -1,4 +1,4 @@
-"""Runs the collectives of an own algorithm, at once or beside its loop."""
+"""Runs the collectives of a user's algorithm, either blocking or in the background."""
 
 from __future__ import annotations
 
@@ -20,13 +20,14 @@ Operation = Coroutine[Any, Any, Any]
 
 
 class Collectives:
-    """One rank's part in them. `Worker` describes each."""
+    """One rank's side of the collectives. `Worker` documents each of them."""
 
     def __init__(self, rank: Rank, exchange: Exchange, inbox: Inbox) -> None:
         self._rank, self._exchange, self._inbox = rank, exchange, inbox
         # The number of collectives that have become tasks.
         self.started = 0
-        # Those in flight by number, each with its first operation until that is made.
+        # The collectives in flight, by number. Each holds its first operation until the
+        # library has taken it.
         self._tasks: dict[int, tuple[Operation, Pending, list[Answer]]] = {}
 
     async def sum(
@@ -88,7 +89,10 @@ class Collectives:
     async def run(
         self, begin: Callable[[], Operation], called: float, name: str
     ) -> Any:
-        """Chooses the channel of a collective that was `called` at that time."""
+        """Runs a collective, in the loop itself or as a separate task.
+
+        `called` is the time on the rank's clock at which the user's code called it.
+        """
         if self._rank.task:
             return await begin()
         if self._rank.seconds > called:

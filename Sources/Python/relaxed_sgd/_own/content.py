@@ -19,7 +19,7 @@ def like(array: Any, values: Floats) -> Any:
 
 
 def copied(message: Any) -> tuple[Any, int]:
-    """A copy of the message, and its bytes. A Python number has 8."""
+    """Returns a copy of the message and its size in bytes. A number counts as 8."""
     if isinstance(message, (bytes, bytearray, memoryview)):
         content = bytes(message)
         return content, len(content)

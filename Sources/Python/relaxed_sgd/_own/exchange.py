@@ -1,4 +1,4 @@
-"""Defines how the content of messages gets from one rank of an own algorithm to another."""
+"""Defines how message contents travel between the ranks of a user's algorithm."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ from .window import Apply, Window
 
 
 class Exchange(ABC):
-    """Serves the ranks of one run in this process. The library orders and prices messages."""
+    """Carries messages for the ranks of one run in this process.
+
+    The library decides their order and their modelled time.
+    """
 
     def __init__(self, window: Window) -> None:
         self.window = window
@@ -26,7 +29,7 @@ class Exchange(ABC):
 
     @abstractmethod
     async def send(self, rank: Rank, message: Any, to: int, grows: bool) -> bool:
-        """Returns whether the message will arrive."""
+        """Sends a message, and returns whether it will arrive."""
 
     @abstractmethod
     def take(self, rank: Rank, arrival: c.CCall) -> Any:
@@ -36,25 +39,25 @@ class Exchange(ABC):
     async def push(
         self, worker: object, message: Any, apply: Apply, grows: bool
     ) -> int:
-        """Returns tau, or -1 if the message makes no update."""
+        """Pushes to the server. Returns tau, or -1 if the message makes no update."""
 
     def apply(self, arrival: c.CCall) -> int:
-        """Answers RELAXED_APPLY, which only follows a push whose content has travelled."""
+        """Answers RELAXED_APPLY, which arrives only for a push that carried content."""
         raise NotImplementedError
 
     @abstractmethod
     def join(self, rank: Rank, call: str) -> None:
-        """Notes the rank's next collective, which must be the same on all workers."""
+        """Records the rank's next collective, which must be the same on all workers."""
 
     @abstractmethod
     def needs_task(self, rank: Rank, name: str) -> bool:
         """Whether the next collective that the loop awaits needs a channel of its own."""
 
     def begin_collective(self, rank: Rank) -> None:
-        """Precedes the first message of a collective or mix."""
+        """Called before the first message of a collective or mix."""
 
     def note_started_receive(self) -> None:
-        """Says that messages may be in flight during later collectives."""
+        """Records that messages may be in flight during later collectives."""
 
     def end_task(self, rank: Rank) -> None:
         """Forgets the rank's current task."""

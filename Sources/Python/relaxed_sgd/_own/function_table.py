@@ -48,7 +48,8 @@ class FunctionTable:
                 if inspect.isfunction(inspect.getattr_static(value, name, None)):
                     self._add(getattr(value, name))
         for inner in filter(inspect.iscode, code.co_consts):
-            # One that assigns to a variable of the loop would change only a copy.
+            # Leave out functions that assign to a variable of the loop. In the server's
+            # process they would change only a copy.
             if not any(
                 i.opname == "STORE_DEREF" and i.argval in inner.co_freevars
                 for i in dis.get_instructions(inner)

@@ -1,4 +1,4 @@
-"""Receives the messages of one rank of an own algorithm."""
+"""Receives the messages of one rank of a user-defined algorithm."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class Inbox:
         self._claims: dict[int, deque[Pending]] = {}
 
     def claim(self, source: int, timeout: float | None) -> Pending:
-        """Reserves the next message of a rank. It travels whether or not anybody waits."""
+        """Reserves the next message from `source` for a receive in the background."""
 
         async def wait() -> None:
             await self.next(source, claim._deadline, claim)
@@ -59,7 +59,10 @@ class Inbox:
     async def next(
         self, source: int, deadline: float, own: Pending | None = None
     ) -> tuple[int, Any] | None:
-        """The next message that no started receive takes. It stops once `own` has its result."""
+        """Waits for the next message that no background receive has reserved.
+
+        If `own` is given, it stops as soon as that receive has its result.
+        """
         while own is None or not own._result:
             firsts = {r: q[0] for r, q in self._claims.items() if source in (r, -1)}
             until = min([deadline, *(claim._deadline for claim in firsts.values())])

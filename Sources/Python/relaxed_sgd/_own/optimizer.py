@@ -19,7 +19,7 @@ from .._processes import process
 from .._torch.replica import Replica
 from .part import Answer, Part, required_parameters, write
 
-# These treat each element alone, so they can step along a part of a tensor.
+# These optimizers treat each element separately, so they can update a part of a tensor.
 _ELEMENTWISE = {
     *("SGD", "ASGD", "Adam", "AdamW", "Adamax", "NAdam", "RAdam", "SparseAdam"),
     *("Adagrad", "Adadelta", "RMSprop", "Rprop"),
@@ -28,15 +28,15 @@ _ELEMENTWISE = {
 
 @dataclass
 class _Range:
-    """The optimizers of one instance for the parameters from `first` to before `end`."""
+    """The optimizers of one instance for the parameters in range(first, end)."""
 
     first: int
     end: int
     resets: int
     optimizers: list[Any]
-    # The rate of each group at the optimizer's own step size.
+    # The learning rate of each parameter group, before the run's schedule is applied.
     rates: list[float | None]
-    # What tells its random numbers from those of other ranges.
+    # Part of the seed, so that this range draws other random numbers than the others.
     label: int
     steps: int = 0
 
@@ -63,7 +63,8 @@ class OwnOptimizer(Part):
         self._ends = list(itertools.accumulate(view.numel() for view in self._views))
         self._replica.point_at(self._views)
 
-        # One step shows errors before the run, and the size of the state.
+        # Make one trial step. It reveals errors before the run, and the size of the
+        # state.
         with randomness.preserved():
             optimizers, self._rates = self._made()
             try:
@@ -105,7 +106,7 @@ class OwnOptimizer(Part):
             g *= np.float32(call.factor)
         ranges = self._state(call, dict)
         if first not in ranges or ranges[first].resets != call.number:
-            # Workers that must agree get the same draws.
+            # Workers that must stay identical get the same random numbers.
             agrees = self._run.steps == c.SAME_STEPS or self._keyword != "optimizer"
             label = 0 if agrees else next(self._labels)
             seed = randomness.seed_from(self._run.seed, label)
@@ -121,7 +122,10 @@ class OwnOptimizer(Part):
         self._states.clear()
 
     def evaluated(self, x: Floats) -> Floats:
-        """The mean of the points to which the instances' `eval()` moves x."""
+        """The parameters to evaluate, for optimizers with an `eval()` method.
+
+        This is the mean over the instances of the point to which `eval()` moves x.
+        """
         is_of_clients = (
             self._keyword == "optimizer" and self._run.steps == c.STEPS_OF_CLIENTS
         )
@@ -156,13 +160,14 @@ class OwnOptimizer(Part):
         randomness.seeded(
             self._draws, seed, lambda: self._step(own.optimizers, own.first, own.end)
         )
-        # A step may change its own rate. The run's schedule stays a factor on that.
+        # An optimizer may change its own learning rate in a step. Keep that change, and
+        # apply the run's schedule on top of it.
         for index, (group, rate) in enumerate(zip(groups, own.rates)):
             if rate is not None and factor > 0 and group["lr"] != rate * factor:
                 own.rates[index] = float(group["lr"]) / factor
 
     def _refuse_closures(self, optimizers: list[Any]) -> None:
-        """Raises if an optimizer whose step has failed makes it with a closure."""
+        """Raises a clear error if an optimizer's step failed for lack of a closure."""
         for optimizer in optimizers:
             if _fails(optimizer.step) and not _fails(
                 optimizer.step, lambda *_: torch.ones((), requires_grad=True)
@@ -201,7 +206,7 @@ class OwnOptimizer(Part):
         return optimizers, [None if rate is None else float(rate) for rate in rates]
 
     def _step(self, optimizers: list[Any], first: int, end: int) -> None:
-        """Moves the parameters from `first` to before `end`. Others may get garbage."""
+        """Updates the parameters in range(first, end). The others may get garbage."""
         parameters = self._replica.parameters
         for p, gradient, stop in zip(parameters, self._gradients, self._ends):
             start = stop - p.numel()

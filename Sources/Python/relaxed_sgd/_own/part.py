@@ -16,7 +16,7 @@ from .._computer import RunState
 
 
 class Answer(NamedTuple):
-    """A relaxed_answer."""
+    """Mirrors the C struct relaxed_answer."""
 
     operation: int = 0
     number: int = 0
@@ -24,19 +24,23 @@ class Answer(NamedTuple):
     real: float = 0
     values: Floats | None = None
     content: bytes | None = None
-    # For relaxed_reply_text, in the place of all else.
+    # If set, this text is sent with relaxed_reply_text, and the other fields are
+    # ignored.
     text: str | None = None
 
 
 class Part:
-    """Answers the library's calls for one name. Only the caller's thread uses it."""
+    """A user-defined optimizer, codec, schedule or algorithm.
+
+    It answers the library's calls. Only the caller's thread uses it.
+    """
 
     def __init__(self, name: str, kind: int, **facts: Any) -> None:
         self.name = name
         self.facts = {"kind": kind, **facts}
         self.details = c.CPartDetails()
         self.spans_processes = False
-        # Across processes: `ProcessExchange.calls` of each run.
+        # With several processes: the list `ProcessExchange.calls` of each run.
         self.calls: list[list[str]] = []
         self._states: dict[int, Any] = {}
         self._oldest = 0
@@ -48,16 +52,16 @@ class Part:
         """Prepares a run of the user's problem."""
 
     def evaluated(self, x: Floats) -> Floats:
-        """The parameters to evaluate and keep in the place of x."""
+        """The parameters to evaluate and keep instead of x."""
         return x
 
     def forget(self, below: float) -> None:
-        """Drops the states of the instances below this one."""
+        """Drops the states of the instances whose numbers are less than `below`."""
         for instance in [i for i in self._states if i < below]:
             self._drop(self._states.pop(instance))
 
     def _state(self, call: c.CCall, make: Callable[[], Any]) -> Any:
-        """The state of the call's instance, which `make` creates at first."""
+        """The state of the call's instance. `make` creates it at its first use."""
         if call.oldest_instance > self._oldest:
             self._oldest = call.oldest_instance
             self.forget(self._oldest)
@@ -69,7 +73,8 @@ class Part:
         pass
 
 
-# User code only gets copies: a traceback could keep a view after its memory is gone.
+# User code gets only copies, because a traceback could keep a view alive after its
+# memory is freed.
 def floats_at(
     address: int, count: int, divisor: int = 1, out: Floats | None = None
 ) -> Floats:
@@ -100,7 +105,7 @@ def write(floats: Floats, address: int) -> None:
 
 
 def truth_of(result: Any) -> bool | None:
-    """The result of the user's function, if that is a truth value of any library."""
+    """Converts a boolean of any array library to bool. None for other results."""
     is_truth = "bool" in str(getattr(result, "dtype", type(result)))
     return bool(result) if is_truth and math.prod(np.shape(result)) == 1 else None
 

@@ -1,4 +1,4 @@
-"""Gives the user's own objects names, which options can have like those of built-in parts."""
+"""Gives the user's objects names, so that options can name them like built-in parts."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from .schedule import OwnSchedule
 
 
 class Parts:
-    """The own parts of one call of train or staleness."""
+    """The user-defined parts of one call of train or staleness."""
 
     def __init__(self, problem: Problem | None, *, spans_processes: bool) -> None:
         self._problem, self.spans_processes = problem, spans_processes
@@ -26,11 +26,12 @@ class Parts:
         # The user's object of each part.
         self.sources: list[Any] = []
         self._identities: list[object] = []
-        # The algorithm whose ranks have started last, until another run begins.
+        # The algorithm whose ranks started most recently. It is reset when another run
+        # begins.
         self.running: OwnAlgorithm | None = None
 
     def named(self, options: Mapping[str, Any]) -> dict[str, Any]:
-        """The options with a name in the place of each own object."""
+        """Returns the options with each of the user's objects replaced by its name."""
         named = {key: self._value(key, value) for key, value in options.items()}
         if isinstance(named.get("sweep"), Mapping):
             sweep = named["sweep"].items()

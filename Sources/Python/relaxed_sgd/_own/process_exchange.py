@@ -17,7 +17,7 @@ _MOST_COMPARED_CALLS = 1000
 
 
 class ProcessExchange(Exchange):
-    """The library carries the encoded content of a message."""
+    """Sends the encoded content of each message through the library."""
 
     def __init__(self, window: Window, functions: FunctionTable) -> None:
         super().__init__(window)
@@ -53,5 +53,5 @@ class ProcessExchange(Exchange):
             self.calls.append(call)
 
     def needs_task(self, rank: Rank, name: str) -> bool:
-        # Only these two could take a message of the loop for their own.
+        # Only these two collectives could mistake a message of the loop for their own.
         return name in ("gather", "broadcast")

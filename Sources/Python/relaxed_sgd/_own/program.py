@@ -1,4 +1,4 @@
-"""Runs the loop of one rank of an own algorithm, from one `await` to the next."""
+"""Runs the loop of one rank of a user's algorithm, from one `await` to the next."""
 
 from __future__ import annotations
 
@@ -18,8 +18,9 @@ class Program:
     ) -> None:
         self.worker = worker
         self._name, self._rank, self._loop = name, worker._rank, loop
-        # The started collectives that the library knows, and an operation that waits
-        # until it knows all.
+        # `_announced` counts the background collectives that the library has been told
+        # about. `_held` is an operation that is held back until it has been told about
+        # all.
         self._announced = 0
         self._held: Answer | None = None
 
@@ -39,7 +40,7 @@ class Program:
         return Answer(asked.operation + c.WITHOUT_STEP_SIZE, *asked[1:])
 
     def place(self) -> str | None:
-        """The line in which the loop or its helper waits, unless it has ended."""
+        """The source line at which the loop or its helper waits. None after its end."""
         place = None
         call: object = self._loop
         while frame := getattr(call, "cr_frame", None):
@@ -49,7 +50,8 @@ class Program:
         return place
 
     def close(self) -> None:
-        # A loop that awaits in `finally` cannot be closed. Its run is over.
+        # A loop that awaits in `finally` cannot be closed. Ignore that, because its run
+        # is over.
         with contextlib.suppress(RuntimeError):
             self._loop.close()
 

@@ -1,4 +1,4 @@
-"""Says where one rank of an own algorithm is, and lets it ask the library."""
+"""Holds the state of one rank of a user's algorithm, and its calls to the library."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class Rank:
 
     @property
     def leader(self) -> int:
-        """The rank that counts the steps of this one."""
+        """The rank that counts this rank's steps: the server if there is one."""
         return self.workers if self.home == c.SERVER else self.number
 
     def peer(self, rank: Any, keyword: str, *, may_be_own: bool = False) -> int:

@@ -14,20 +14,23 @@ from .window import Apply, Window
 
 
 class SimulatedExchange(Exchange):
-    """The library gets only the length of a message. Its content waits here."""
+    """Keeps the content of messages in Python. The library gets only their lengths."""
 
     def __init__(self, window: Window) -> None:
         super().__init__(window)
-        # By receiver and task, then by sender, each with the sender's count in `_begun`.
+        # The queued messages by receiver and task, then by sender. Each is stored with
+        # the sender's count in `_begun`.
         self._mail: dict[tuple[int, int], dict[int, deque[tuple[int, Any]]]] = (
             defaultdict(dict)
         )
-        # By rank: the collectives that it has joined, has awaited at once, and has begun
-        # on the channel of its loop.
+        # Three counts of collectives for each rank: those it has joined, those it has
+        # awaited immediately, and those it has begun on its loop's own channel.
         self._joined, self._awaited, self._begun = (Counter[int]() for _ in range(3))
-        # By the number of a collective: its first caller and call, and its callers so far.
+        # For each unfinished collective, by number: the first rank that called it, that
+        # call, and the number of callers so far.
         self._open: dict[int, tuple[int, str, int]] = {}
-        # The first awaited collective during which a started receive may be in flight.
+        # The number of the first awaited collective during which a background receive
+        # may be in flight.
         self._first_apart = math.inf
 
     async def send(self, rank: Rank, message: Any, to: int, grows: bool) -> bool:
@@ -76,7 +79,7 @@ class SimulatedExchange(Exchange):
         return self._awaited[rank.number] >= self._first_apart
 
     def begin_collective(self, rank: Rank) -> None:
-        """Refuses unread messages, which a collective or mix would take for its own."""
+        """Raises if there are unread messages, which the collective would consume."""
         if rank.task:
             return
         begun = self._begun[rank.number] = self._begun[rank.number] + 1

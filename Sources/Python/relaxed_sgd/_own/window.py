@@ -1,4 +1,4 @@
-"""Applies the pushes of an own algorithm to the model of its server."""
+"""Applies the pushes of a user-defined algorithm to the model of its server."""
 
 from __future__ import annotations
 
@@ -16,16 +16,17 @@ _MOST_IDLE_PASSES = 1000
 
 
 class Window:
-    """What one process knows of the window of one run."""
+    """This process's state for the window (the server's model) of one run."""
 
     def __init__(self, shape: tuple[int, ...]) -> None:
         self._shape = shape
         self._state: dict[str, Any] = {}
-        # One count for all ranks: one that lets no time pass keeps the others from running.
+        # All ranks share one count, because a rank that lets no time pass keeps the
+        # others from running.
         self._idle_passes = self._newest_step = 0
 
     def apply(self, apply: Apply, message: Any, arrival: c.CCall) -> int:
-        """Returns the operation that answers the arrival."""
+        """Applies an arrived push, and returns the operation to answer the library with."""
         x = floats_at(arrival.values, arrival.count).reshape(self._shape)
         more = [self._state] if len(required_parameters(apply)) > 4 else []
         result = apply(x, message, arrival.step_size, arrival.number, *more)
@@ -35,7 +36,7 @@ class Window:
         return c.RETURN
 
     def note_progress(self) -> None:
-        """Says that a push has brought the run closer to its end, even if it was lost."""
+        """Records that a push has advanced the run, even if the push was lost."""
         self._idle_passes = 0
 
     def count_pass(self, rank: Rank) -> None:

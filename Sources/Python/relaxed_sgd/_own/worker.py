@@ -1,4 +1,7 @@
-"""Defines what the loop of an own algorithm can do. The caller's thread runs all loops."""
+"""Defines what the loop of a user-defined algorithm can do.
+
+The caller's thread runs all loops.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,7 @@ class Neighbours(NamedTuple):
 
 
 def _collective(method: Method) -> Method:
-    """Lets a collective know when it was called, and chooses its channel."""
+    """Wraps a collective to record when it was called, and to choose its channel."""
 
     @functools.wraps(method)
     def call(self: Worker, *arguments: Any, **keywords: Any) -> Operation:
@@ -139,7 +142,7 @@ class Worker:
     # Steps
 
     def steps(self) -> AsyncIterator[int]:
-        """Counts the steps from 0. Here the run pauses for evaluations, and ends."""
+        """Yields the step numbers from 0. The run pauses for evaluations and ends here."""
         require(self._rank.leader == self.rank, "steps", "to be called by the server")
         return _Steps(self._rank, self._exchange.window)
 
@@ -166,7 +169,7 @@ class Worker:
             await ask(c.DESCEND, real=amount(size, "step_size"))
 
     async def compute(self, seconds: float) -> None:
-        """Lets this much time pass, and more for a straggler."""
+        """Advances this rank's clock by `seconds`, or by more if it is a straggler."""
         await ask(c.COMPUTE, real=amount(seconds, "seconds"))
 
     async def record_staleness(self, tau: int) -> None:
@@ -264,12 +267,12 @@ class Worker:
     async def broadcast(
         self, message: Any = None, root: int = 0, *, grows: bool = True
     ) -> Any:
-        """The message of `root`, which travels along a binomial tree."""
+        """Returns the message of rank `root`, broadcast along a binomial tree."""
         return await self._collectives.broadcast(message, root, grows)
 
     @_collective
     async def gather(self, message: Any, *, grows: bool = True) -> list[Any]:
-        """The messages of all workers by rank, which travel around the ring."""
+        """Returns the messages of all workers by rank, gathered around the ring."""
         return await self._collectives.gather(message, grows)
 
     @_collective
@@ -279,7 +282,11 @@ class Worker:
         return await self._collectives.mix(array, grows)
 
     async def neighbours(self) -> Neighbours:
-        """The graph's next round, for an exchange of your own. It takes no time."""
+        """Returns the neighbours in the graph's next round, for an exchange of your
+        own.
+
+        It takes no time.
+        """
         self._require_graph("neighbours")
         result = await ask(c.NEIGHBOURS)
         ranks = ranks_of(result)

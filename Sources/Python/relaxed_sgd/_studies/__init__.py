@@ -1,1 +1,1 @@
-"""Saves, resumes and shares out the runs of a call."""
+"""Saves and resumes the runs of a call, and distributes them among processes."""

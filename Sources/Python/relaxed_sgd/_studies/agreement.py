@@ -18,7 +18,11 @@ _ROUNDING = 1e-4
 
 
 def require_agreement(code: Code, trials: Trials, *, is_overruled: bool) -> list[str]:
-    """Raises in all processes if a value differs and matters. Otherwise returns warnings."""
+    """Checks that the user's code has the same values in all processes.
+
+    Raises in all processes if a difference affects the results. Otherwise returns
+    warnings.
+    """
     # Only process 0 calls the callback.
     own = {name: values for name, values in code.values.items() if name != CALLBACK}
     values, times = _processes.of_leader([own, code.start_times])
@@ -48,7 +52,7 @@ def require_agreement(code: Code, trials: Trials, *, is_overruled: bool) -> list
 
 
 def _sketch(floats: Floats) -> list[float]:
-    """The norm, and a projection that is about as large."""
+    """Summarises a vector by its norm and a fixed projection of similar size."""
     own = floats.astype(np.float64)
     return [float(np.linalg.norm(own)), float(own @ np.cos(np.arange(own.size) ** 2))]
 

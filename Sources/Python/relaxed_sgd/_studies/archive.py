@@ -23,19 +23,26 @@ _OTHER_VERSION = "another version has saved them, whose checks cannot be compare
 
 
 class Archive:
-    """A record's `witness` is a label. Seeds are pooled only if they have the same one."""
+    """Saves and resumes the runs of one call.
+
+    Each saved record gets a label under the key `witness`, derived from what the user's
+    code computed. Seeds are averaged together only if their labels are equal.
+    """
 
     def __init__(self, saved: SavedRuns, *, resumes: bool) -> None:
         self._saved = saved
         self._call = uuid.uuid4().hex
-        # The library replaces the record with one that has only the runs of this call.
+        # Remember the earlier runs, because the library overwrites the record file with
+        # only the runs of this call.
         self._earlier = runs_in(saved.content()) if resumes else None
-        # The newest first.
+        # The saved runs, newest first.
         self.entries = saved.entries()[::-1] if resumes else []
-        # By series: the label of this call's runs, and those whose runs have failed a check.
+        # For each series, `_labels` has the label of this call's runs, and `_refuted`
+        # has the labels of saved runs that failed a check.
         self._labels: dict[object, str | None] = {}
         self._refuted: dict[object, set[str | None]] = defaultdict(set)
-        # By series: the warning that its new runs get, because they join overruled ones.
+        # For each series, the warning for new runs that are averaged with runs that
+        # ignore_mismatch has reused.
         self._pooled: dict[object, list[str]] = {}
 
     def save(self, run: Run, witness: Witness, code: Code) -> None:
@@ -46,7 +53,8 @@ class Archive:
             label = self._labels.get(series)
             refuted = () if label else self._refuted[series]
             record["witness"] = label or _label(witness)
-            # A run that computes something else needs another label and another file.
+            # A run with different results needs a different label, so that it gets its
+            # own file.
             while record["witness"] in refuted or self._is_taken(record, witness):
                 record["witness"] = fingerprint(record["witness"])
             self._labels[series] = record["witness"]
@@ -63,7 +71,7 @@ class Archive:
     def resume(
         self, plan: list[Any], code: Code, checker: Checker | None, *, overrules: bool
     ) -> tuple[dict[int, Run], list[str]]:
-        """The runs to reuse by their places, and notes."""
+        """Returns the saved runs to reuse, by their index in the plan, and notes."""
         series = defaultdict(list)
         for place, planned in enumerate(plan):
             series[key_of(planned["identity"], "seed")].append(place)
@@ -78,7 +86,8 @@ class Archive:
                 seed = identity["seed"]
                 own = [e for e in entries if e.record["identity"]["seed"] == seed]
                 mismatches: list[str] = []
-                # The verdict on another seed says whether a new run is pooled with it.
+                # Check the saved runs of other seeds, too. That decides whether a new
+                # run is averaged with them.
                 for entry in own if overrules and own else own + entries:
                     verdict = self._verdict(
                         entry, plan[place], code, checker, overrules
@@ -112,7 +121,8 @@ class Archive:
                     add_notes(runs[place].record, notes[-1:], are_warnings=True)
                 warn(notes[-1])
         if (note := _NOT_RESUMED.format(_OTHER_VERSION)) in notes:
-            # The user can still decide before the runs are made again.
+            # Warn at once, so that the user can still stop before the runs are
+            # repeated.
             warn(note)
         if compared and code.sampled:
             notes.append(f"the fingerprint only samples {', '.join(code.sampled[:4])}")
@@ -120,7 +130,7 @@ class Archive:
         return runs, [f"resuming: {len(runs)} of {len(plan)} runs{checks}", *notes]
 
     def _closest_first(self, identity: Identity, code: Code) -> list[Entry]:
-        """The entries with these settings, by how many parts and values differ, then by age."""
+        """The saved runs with these settings, most similar code first, then newest first."""
         values, settings = code.values_of(identity), _settings(identity)
 
         def distance(entry: Entry) -> tuple[int, int, int]:
@@ -173,7 +183,7 @@ def _settings(identity: Identity) -> object:
 
 
 def _label(witness: Witness) -> str:
-    """A hash of the results that all seeds share. It ignores a run's length, and rounding."""
+    """Hashes the results that all seeds share, ignoring run length and rounding."""
     losses = [f"{loss:.3g}" for _, loss in witness.trails[EVALUATION]]
     return fingerprint([losses, [block[1] for block in witness.trails[SIZES][:1]]])
 

@@ -1,4 +1,4 @@
-"""Tells the callbacks that can change a run from those that only watch it."""
+"""Distinguishes callbacks that can change a run from those that only watch it."""
 
 from __future__ import annotations
 
@@ -15,9 +15,10 @@ from .._inspection.packages import is_own
 _VARIABLE_STORES = ("STORE_GLOBAL", "STORE_DEREF")
 _STORES = (*_VARIABLE_STORES, "STORE_ATTR", "STORE_SUBSCR", "STORE_SLICE")
 _COLLECTING = {"append", "extend", "put"}
-# Functions of these names change an object, a tensor or a scheduler.
+# Functions with these names modify an object, a tensor or a scheduler.
 _CHANGING = {*_COLLECTING, "update", "setattr", "fill", "copy_", "mul_", "step"}
-# Functions of these names return no truth value. The `update` of tqdm does.
+# Functions with these names never return a truth value. `update` is not listed, because
+# tqdm's does.
 _LOGGING = {"print", ".write", ".writerow", ".info", ".log", ".add_scalar"}
 _LOGGING |= {f".{name}" for name in _COLLECTING}
 
@@ -28,7 +29,7 @@ def collects(callback: Any) -> bool:
 
 
 def may_stop(callback: Any) -> bool:
-    """Whether it may return True, which ends a run."""
+    """Whether the callback may return True, which ends a run."""
     if callback is None or isinstance(callback, types.BuiltinFunctionType):
         return False
     steps = _instructions(callback)
@@ -36,7 +37,7 @@ def may_stop(callback: Any) -> bool:
 
 
 def steers(callback: Any, others: list[Reading]) -> bool:
-    """Whether it, or a function that it calls, changes something that the `others` read."""
+    """Whether the callback, or a function it calls, changes what the `others` read."""
     if not (steps := _instructions(callback)):
         return False
     own = Reading(callback)
@@ -80,8 +81,12 @@ def _returns_nothing(steps: list[dis.Instruction]) -> bool:
 
 
 def _only_logs(steps: list[dis.Instruction]) -> bool:
-    """As `lambda point: log.append(point["loss"])` does."""
-    # POP_TOP ends a statement, so the function would return the result of another call.
+    """Whether the code only returns the result of a logging call.
+
+    An example is `lambda point: log.append(point["loss"])`.
+    """
+    # Give up on branches and on several statements. POP_TOP ends a statement, so the
+    # returned value would come from another call.
     if any("JUMP" in s.opname or s.opname == "POP_TOP" for s in steps):
         return False
     return steps[-2].opname.startswith("CALL") and bytecode.callee(steps) in _LOGGING

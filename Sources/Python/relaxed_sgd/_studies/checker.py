@@ -1,4 +1,4 @@
-"""Checks in a sandbox whether the user's code still computes what a witness has."""
+"""Checks in a sandbox whether the user's code still reproduces a saved witness."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from .witness import EVALUATION, SIZES, STEPS, Trail, Witness, first_difference
 
 
 class Verdict(NamedTuple):
-    # The kinds of trails that are equal.
+    # The kinds of trails (see `Witness`) that were compared and found equal.
     equal: tuple[str, ...] = ()
-    # Why others were not compared.
+    # Why the other kinds were not compared.
     skipped: str = ""
     mismatch: str = ""
 
@@ -21,7 +21,8 @@ class Verdict(NamedTuple):
 class Checker:
     def __init__(self, trials: Trials) -> None:
         self._sandbox = Sandbox(trials)
-        # By the trail that was compared, or for steps by their series and call.
+        # Cached verdicts. The key is the compared trail, or for first steps the series
+        # and the call.
         self._known: dict[str, Verdict] = {}
 
     def close(self) -> None:
@@ -30,7 +31,10 @@ class Checker:
     def verdict(
         self, planned: Any, record: Record, witness: Witness, call: str = ""
     ) -> Verdict:
-        """The first steps of one seed stand for all seeds that one `call` has made."""
+        """Checks whether the user's code reproduces the witness of a saved run.
+
+        The first steps are checked for only one seed of each series and `call`.
+        """
         found, series = Verdict(), planned["series"]
         for kind in filter(witness.trails.get, (SIZES, EVALUATION, STEPS)):
             key = repr((series, call) if kind == STEPS else witness.trails[kind])
@@ -43,7 +47,7 @@ class Checker:
         return found
 
     def verdict_when_repeated(self) -> Verdict:
-        """Compares two runs that follow each other, as runs do in one process."""
+        """Checks that a second run in the same process gives the same results."""
         try:
             pairs = self._sandbox.call(0, Trials.survey, 2)
         except Impossible as reason:
@@ -57,7 +61,8 @@ class Checker:
         self, kind: str, series: int, record: Record, witness: Witness
     ) -> Verdict:
         task = witness.seconds, Trials.repeat, kind, series, record, witness
-        # A mismatch is confirmed by two trials in a row, which also evaluate as a run does.
+        # If the first trial differs, confirm the mismatch with two consecutive trials,
+        # which also evaluate the model as a real run does.
         for times in (1, 2):
             try:
                 found = self._sandbox.call(*task, times)

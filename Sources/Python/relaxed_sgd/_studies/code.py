@@ -9,15 +9,17 @@ from .._fingerprint import Reading, fingerprint
 from . import callbacks
 
 PROBLEM, CALLBACK = "the problem", "the callback"
-# Another seed of a model changes every tensor, and a note cannot list them all.
+# The maximum number of names in a note. A model with another seed differs in every
+# tensor.
 _MOST_SHOWN = 8
 
-# By the name of a part: `Reading.values`, and under "" the part's fingerprint.
+# Maps the name of each part to its `Reading.values`. The key "" has the part's
+# fingerprint.
 Values = dict[str, dict[str, str]]
 
 
 class Code:
-    """What a call's problem, own parts and callback read, before any run has changed it."""
+    """The values that the user's problem, parts and callback read, before any run."""
 
     def __init__(
         self,
@@ -33,12 +35,14 @@ class Code:
         if self.callback_steers or callbacks.may_stop(callback):
             readings[CALLBACK] = Reading(callback)
         self.values: Values = {}
-        # The values that another process finds in its own modules, and those without effect.
+        # `imported` has the values that another process gets from its own modules.
+        # `start_times` has values that do not affect results.
         self.imported: Values = {}
         self.start_times: Values = {}
         self.sampled = sorted({n for read in readings.values() for n in read.sampled})
         self.failures: list[str] = []
-        # Those of the problem with the callback, and of each part.
+        # One fingerprint for the problem and the callback together, then one for each
+        # part.
         self.fingerprints: list[str] = []
         for name, read in readings.items():
             self.values[name] = {} if read.failure else {**read.values, "": read.digest}
@@ -67,7 +71,7 @@ class Code:
 
 
 def changes(here: Values, there: Values) -> dict[str, list[str]]:
-    """By part: the names whose values differ, the inner ones first."""
+    """For each part, the names whose values differ, innermost first."""
     found = {
         part: [n for n in own if there.get(part, {}).get(n, own[n]) != own[n]]
         for part, own in here.items()
@@ -76,7 +80,10 @@ def changes(here: Values, there: Values) -> dict[str, list[str]]:
 
 
 def difference(here: Values, there: Values) -> str | None:
-    """Names the first part that differs, with some of its numbers or else its innermost value."""
+    """Describes the first part that differs. None if all are equal.
+
+    It lists up to four differing numbers, or else the innermost value that differs.
+    """
     for part, names in changes(here, there).items():
         numbers = _numbers(names, here[part], there[part], "{}, not {}")
         return _differs(part, list(numbers.values())[:4] or names[:1])
@@ -84,12 +91,13 @@ def difference(here: Values, there: Values) -> str | None:
 
 
 def all_differences(now: Values, saved: Values, form: str) -> str:
-    """Names every part that differs, with its innermost values. `form` shows two numbers."""
+    """Describes every part that differs. `form` formats a new and a saved number."""
     texts = []
     for part, names in changes(now, saved).items():
         numbers = _numbers(names, now[part], saved[part], form)
         known = {"", *numbers, *(name.rpartition(".")[0] for name in names)}
-        # A function has the name "f()", and the variable that holds it "f".
+        # Do not list a function twice. It has the name "f()", and the variable that
+        # holds it has the name "f".
         known |= {n.rpartition(".")[2][:-2] for n in names if n.endswith("()")}
         shown = [*numbers.values(), *(name for name in names if name not in known)]
         if len(shown) > _MOST_SHOWN:

@@ -11,7 +11,8 @@ from .._runs import add_notes
 
 Identity = dict[str, str]
 
-# The record of an overruled run has the identity of the call, and under this key its own.
+# A run that ignore_mismatch has reused gets the identity of the current call. This key
+# keeps its original identity.
 SAVED_AS = "savedIdentity"
 
 # The keys that describe the process that wrote the file.
@@ -30,7 +31,10 @@ def runs_in(content: dict[str, Any]) -> list[Record]:
 
 
 def amend(records: Iterable[Record], known: Iterable[Record]) -> None:
-    """Adds to the library's records what only Python knows, from the last equal run in `known`."""
+    """Adds the fields that only Python knows to the library's records.
+
+    They are copied from the last run in `known` that has the same identity.
+    """
     by_identity = {key_of(record["identity"]): record for record in known}
     for record in records:
         if "witness" not in record:
@@ -42,7 +46,7 @@ def amend(records: Iterable[Record], known: Iterable[Record]) -> None:
 
 
 def with_runs(content: dict[str, Any], records: list[Record]) -> dict[str, Any]:
-    """The content with other runs, and their summary."""
+    """The file's content with its runs replaced by `records`, and a new summary."""
     changed = {key: content[key] for key in _HEAD if key in content}
     changed["runs"] = [{k: v for k, v in r.items() if k not in _HEAD} for r in records]
     if summary := _comparison.summaries(records):

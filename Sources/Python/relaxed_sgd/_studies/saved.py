@@ -53,12 +53,12 @@ def load(path: str | os.PathLike[str]) -> Runs:
 
 
 class Entry(NamedTuple):
-    """A saved run without its model. Its checksum has not been compared."""
+    """A saved run without its model. The file's checksum has not been verified."""
 
     record: Record
     values: Values
     witness: Witness
-    # The call that has made it. Empty if an older version has saved it.
+    # The id of the call that made the run. Empty if an older version saved it.
     call: str = ""
 
 
@@ -92,12 +92,12 @@ class SavedRuns:
         return Run._from_data(_wire.decoded(data)) if is_intact else None
 
     def entries(self) -> list[Entry]:
-        """The oldest first."""
+        """All saved runs, oldest first."""
         paths = sorted(self._files(), key=lambda p: (p.stat().st_mtime_ns, p))
         return list(filter(None, map(self.entry, paths)))
 
     def entry(self, path: Path) -> Entry | None:
-        """None if the file is missing, or its beginning is damaged."""
+        """Reads one entry. None if the file is missing, or its beginning is damaged."""
         errors = OSError, ValueError, LookupError, TypeError
         with contextlib.suppress(*errors), path.open("rb") as file:
             file.seek(_CHECKSUM_BYTES)
@@ -112,7 +112,7 @@ class SavedRuns:
         return None
 
     def content(self) -> dict[str, Any]:
-        """The record file. It has no runs if it is missing or damaged."""
+        """The content of the record file. It has no runs if it is missing or damaged."""
         with contextlib.suppress(OSError, ValueError, TypeError):
             content = dict(json.loads(self._record.read_bytes()))
             _comparison.series(runs_in(content))
@@ -122,12 +122,13 @@ class SavedRuns:
     def completed(
         self, content: dict[str, Any], earlier: Iterable[Record] = ()
     ) -> dict[str, Any]:
-        """The content with the finished runs that only `earlier` or the folder has."""
+        """Adds to `content` the finished runs that only `earlier` or the folder has."""
         saved, own = [entry.record for entry in self.entries()], runs_in(content)
-        # An override lasts for one call. Afterwards the run is listed as it was saved.
+        # ignore_mismatch lasts for one call. Afterwards the run is listed again as it
+        # was saved.
         earlier = [r for r in earlier if SAVED_AS not in r]
         earlier = [r for r in earlier if r["status"] != "interrupted"]
-        # A call that was killed has not amended its record.
+        # Amend old records, too, because a call that was killed could not do so.
         amend((r for r in [*own, *earlier] if not self.path(r).exists()), saved)
         others = {self.path(record).name: record for record in earlier}
         listed = {self.path(r).name for r in own if r["status"] != "interrupted"}
@@ -139,9 +140,13 @@ class SavedRuns:
         return with_runs(content, [*added, *own]) if added else content
 
     def amend_record(self, made: list[Record], earlier: list[Record] | None) -> None:
-        """Amends what the library has written. Unless `earlier` is None, it also gets all other runs."""
+        """Amends the record file that the library has written.
+
+        Unless `earlier` is None, this also adds all other finished runs to the file.
+        """
         files = None
-        # Another call may have finished meanwhile, and this one replaced its record.
+        # Repeat while the folder changes. Another call may finish meanwhile, and its
+        # runs must not be lost.
         while files != (files := self._files()):
             content = self.content()
             written = json.dumps(content)
@@ -162,7 +167,8 @@ class SavedRuns:
 
 
 def _replace(path: Path, *pieces: bytes) -> None:
-    # Processes on two machines can have the same id.
+    # Use a UUID in the name, because processes on two machines can have the same
+    # process id.
     partial = path.with_name(f".{uuid.uuid4().hex}.partial")
     try:
         with partial.open("wb") as file:

@@ -1,4 +1,4 @@
-"""Shares out the runs of a call among the processes of `jobs`."""
+"""Distributes the runs of a call among the processes of `jobs`."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from .witness import Witness
 
 
 class Mismatch(Exception):
-    """Other processes would not give the results of this one."""
+    """Raised if other processes would give different results than this one."""
 
 
 class Share(NamedTuple):
-    """The runs of a call that one process makes, by their places among all."""
+    """The runs that one process executes, as indices into the plan of the call."""
 
     places: list[int]
     # Finished runs that pass on their tuned step size, or their measured time of a minibatch.
@@ -46,7 +46,7 @@ def made(
         for own in results:
             yield from own
     finally:
-        # After a mismatch, joblib would warn of the results that nobody takes.
+        # Suppress joblib's warning about unused results, which would follow a mismatch.
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")
             if isinstance(results, Generator):
@@ -84,7 +84,7 @@ def shares(
 
 @contextlib.contextmanager
 def one_thread() -> Iterator[None]:
-    """PyTorch's sums depend on its threads, which must not depend on the number of jobs."""
+    """Limits PyTorch to one thread, so that its sums do not depend on `jobs`."""
     torch = sys.modules.get("torch")
     with contextlib.ExitStack() as stack:
         if torch is not None:

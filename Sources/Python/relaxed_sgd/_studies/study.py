@@ -1,4 +1,4 @@
-"""Decides which runs of a call are taken from files, and which other processes make."""
+"""Decides which runs of a call are loaded from files, and which other processes run."""
 
 from __future__ import annotations
 
@@ -33,7 +33,8 @@ class Study:
         self.overrules = overrules
         self._share = share
         self.code = Code()
-        # None unless witnesses are taken, and unless they are checked.
+        # `watch` is None unless witnesses are recorded, and `checker` unless they are
+        # checked.
         self.watch: Watch | None = None
         self.checker: Checker | None = None
         self.plan: list[Any] = []
@@ -42,7 +43,7 @@ class Study:
         # Notes on the call, and warnings that the records of its new runs get.
         self.notes: list[str] = []
         self.warnings: list[str] = []
-        # The number of processes, and what each does with its share.
+        # The number of processes, and the function that each runs on its share.
         self.processes: tuple[int, Callable[[Share], Made]] | None = None
         self.show_progress: Callable[[float, str], None] = lambda fraction, text: None
 
@@ -59,7 +60,8 @@ class Study:
         self._keep(place, run, witness)
 
     def close(self) -> None:
-        # It refers to this study, which would keep the problem until a collection.
+        # Break the reference cycle, which would keep the problem alive until the next
+        # garbage collection.
         self.watch = None
         if self.checker is not None:
             self.checker.close()

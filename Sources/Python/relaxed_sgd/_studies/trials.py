@@ -33,7 +33,11 @@ _NOT_IN_SURVEYS = ("tune", "codec_time", "placement", "ranks_per_process")
 
 
 class Trials:
-    """`options` have the user's objects, and `words` makes a command line once these have names."""
+    """Repeats the first steps of runs.
+
+    `options` contains the user's objects. `words` turns the options into a command
+    line, once those objects have names.
+    """
 
     def __init__(
         self,
@@ -51,14 +55,18 @@ class Trials:
     def repeat(
         self, kind: str, series: int, record: Record, witness: Witness, times: int
     ) -> list[Trail]:
-        """Computes a trail of a witness `times` times. A single trial skips the evaluations."""
+        """Recomputes one trail of a witness `times` times.
+
+        If `times` is 1, evaluations are skipped.
+        """
         if witness.torch_threads and (torch := sys.modules.get("torch")):
             torch.set_num_threads(witness.torch_threads)
         saved, seed = witness.trails[kind], record["settings"]["seed"]
         if kind != STEPS:
             compute: Any = self._sizes if kind == SIZES else self._loss
             return [[[r[0], compute(*r)] for r in saved] for _ in range(times)]
-        # The record of a second seed passes on a tuned step size or a measured time.
+        # Add a second seed, whose saved record supplies the tuned step size or the
+        # measured time.
         options = {**self._options, "seeds": [seed, seed % 2 + 1]}
 
         def choose(run: Any) -> bool:
@@ -68,10 +76,14 @@ class Trials:
         return [self._made(options, task).steps[: task.length] for _ in range(times)]
 
     def survey(self, times: int, describe: Any = crc) -> list[list[Trail]]:
-        """The first steps of `times` virtual runs in a row, for each combination of own parts."""
+        """Records the first steps of `times` consecutive virtual runs.
+
+        It does so for each combination of user-defined parts.
+        """
         options = {k: v for k, v in self._options.items() if k not in _NOT_IN_SURVEYS}
         if options["clock"] != "virtual":
-            # The workers of a real run may not fit into one process, and two show the same code.
+            # Use two workers. The workers of a real run may not fit into one process,
+            # and two exercise the same code.
             options["workers"] = None if getattr(self._problem, "_clients", ()) else 2
         options.update(clock="virtual", compute=options.get("compute") or "1ms")
         found: dict[str | None, list[Trail]] = {}
@@ -124,11 +136,11 @@ class _Task(NamedTuple):
 
 
 class _Enough(BaseException):
-    """Ends a trial."""
+    """Raised to end a trial early."""
 
 
 class _Trial(Watch):
-    """Begins the first run of a plan that its task chooses."""
+    """Runs the beginning of the first run in the plan that the task selects."""
 
     def __init__(self, session: Session, code: Code, task: _Task) -> None:
         self.chosen: Any = None

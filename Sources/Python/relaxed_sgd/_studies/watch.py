@@ -1,4 +1,4 @@
-"""Takes a witness from what each run does anyway."""
+"""Records a run's witness from the results that the run computes anyway."""
 
 from __future__ import annotations
 
@@ -22,10 +22,12 @@ from .code import Code
 from .witness import EVALUATION, LOSSES, SIZES, STEPS, Trail, Witness
 
 _STEPS = 3
-# For a loop that never exchanges anything, and for very many workers.
+# Limits on the recording. They apply to a loop that never exchanges anything, and to
+# runs with very many workers.
 _MOST_STEPS = 1024
 _MOST_RESULTS = 4096
-# The library measures the time of a minibatch on rank 0 alone, and ends that at step 10.
+# The latest steps by rank when the library has just timed a minibatch. It does that on
+# rank 0 alone, and stops at step 10.
 _MEASURED = {0: 10}
 _EXCHANGES = (c.SUM, c.MIX, c.SEND, c.PUSH, c.PUSH_OWN)
 
@@ -54,20 +56,23 @@ class Watch(Observer):
         self._began = time.monotonic()
         # The time until the last result, from which a check derives its time limit.
         self._seconds = 0.0
-        # The instance of the own loop that runs. A search makes one for each trial.
+        # The instance of the user's loop that is running. A step size search makes one
+        # for each trial.
         self._loop: int | None = None
         self._follows_others = self._has_gradient = False
         self._restart()
 
     def witness(self, planned: Any, record: Any) -> Witness:
-        """That of the run that has just finished."""
+        """Returns the witness of the run that has just finished."""
         is_repeatable = (
             planned["identity"]["clock"] == "virtual" or record["deterministic"]
         )
-        # With a built-in model, only an own loop shows where a search ends and the run begins.
+        # With a built-in model, only a user-defined loop shows where a search ends and
+        # the run begins.
         has_search = record.get("tuning") or record.get("pilot")
         is_alone = self._x0 is not None or self._models or not has_search
-        # No check calls the callback, so none can repeat what the callback has changed.
+        # Checks never call the callback, so they cannot repeat steps that the callback
+        # has changed.
         has_steps = is_repeatable and is_alone and not self._is_steered
         steps = self.steps if has_steps and planned is self._run else []
         torch = sys.modules.get("torch")
@@ -134,15 +139,17 @@ class Watch(Observer):
         self.has_ended = not (identity.get("clock") == "virtual" or is_single)
         self.steps: Trail = []
         used = (own for part, own in self._parts if part.facts["kind"] != c.SCHEDULE)
-        # The fingerprints of the run's own parts that have not acted yet.
+        # The fingerprints of the run's user-defined parts that have not acted yet.
         self._awaited = {own for own in used if own in identity.get("code", "")}
-        # The part that has changed x, unless an earlier result shows another.
+        # The part that is blamed if x differs, unless an earlier result points to
+        # another.
         self._mover = "the algorithm"
-        # By the rank of an own loop: the address and the length of its x.
+        # For each rank of a user-defined loop: the address and the length of its x.
         self._models: dict[int, tuple[int, int]] = {}
         # By rank: the step of its latest gradient.
         self._minibatches: dict[int, int] = {}
-        # The steps that each rank has begun: all, and those since no part is awaited.
+        # The steps that each rank has begun. `_begun_later` counts only the steps after
+        # all parts have acted.
         self._begun: Counter[object] = Counter()
         self._begun_later: Counter[object] = Counter()
         self._is_past_first_steps = False
@@ -174,7 +181,8 @@ class Watch(Observer):
         self.has_ended = self._begun[rank] > most or len(self.steps) >= _MOST_RESULTS
 
     def _add(self, part: str, floats: Floats) -> None:
-        # The steps until a part acts show in the x that follows.
+        # Skip later steps while waiting for a part to act. Their effect shows in the
+        # next recorded x.
         if not (self._is_past_first_steps and self._awaited):
             self.steps.append([part, self._describe(floats)])
             self._seconds = time.monotonic() - self._began

@@ -1,4 +1,7 @@
-"""Holds what the user's code has computed in a run, and compares such results."""
+"""Defines a witness: a few results that the user's code computed in a run.
+
+Before a saved run is reused, these results are recomputed and compared.
+"""
 
 from __future__ import annotations
 
@@ -8,17 +11,19 @@ from typing import Any
 
 SIZES, EVALUATION, STEPS = "step sizes", "first evaluation", "first steps"
 LOSSES = "the loss", "the test loss"
-# Each result has the name of its part, and a checksum or a loss. Step sizes also have their steps.
+# A list of results. Each has the name of its part, and a checksum or a loss. Step sizes
+# also have their range of steps.
 Trail = list[list[Any]]
 
 
 @dataclass
 class Witness:
-    # By SIZES, EVALUATION and STEPS.
+    # The trails by their kind: SIZES, EVALUATION or STEPS.
     trails: dict[str, Trail] = field(default_factory=dict)
     seconds: float = 0
     torch_threads: int = 0
-    # Whether earlier runs or measurements of its call may have changed the user's objects.
+    # Whether earlier runs or measurements of the same call may have changed the user's
+    # objects.
     follows_others: bool = False
 
 

@@ -13,7 +13,7 @@ from torch.nn.modules.batchnorm import _NormBase
 from .._computer import Buffers
 from .rows import Rows
 
-# The training rows from which statistics are estimated.
+# The number of training rows from which statistics are estimated.
 _SAMPLE_ROWS = 2048
 
 
@@ -29,7 +29,7 @@ def norms(model: torch.nn.Module) -> dict[str, Any]:
 
 
 def statistics(model: torch.nn.Module) -> list[str]:
-    """The names of those layers' buffers."""
+    """The names of the running statistics of the layers that `norms` returns."""
     return [
         name
         for prefix, module in norms(model).items()
@@ -81,7 +81,8 @@ def averaged(workers: Mapping[int, Buffers], rows: Sequence[int] | None) -> Buff
     for name, first in mean.items():
         own = [workers[rank][name].detach() for rank in ranks]
         if first.is_floating_point() and all(b.shape == first.shape for b in own):
-            # As differences, so that equal buffers keep their bits.
+            # Average the differences from the first buffer, so that equal buffers keep
+            # their exact bits.
             first += sum(w * (b - first) for w, b in zip(weights, own)) / sum(weights)
     return mean
 
@@ -104,7 +105,8 @@ def estimate(model: torch.nn.Module, rows: Rows, batch_size: int) -> None:
         sample, max(1, min(math.ceil(len(sample) / batch_size), len(sample) // 2))
     )
     for count, indices in enumerate(parts, 1):
-        # This weights all parts equally. InstanceNorm would take None as 0.
+        # Choose a momentum that weights all parts equally. None would not work, because
+        # InstanceNorm takes it as 0.
         for layer in layers:
             layer.momentum = 1 / count
         rows.batch(indices).output_of(model)

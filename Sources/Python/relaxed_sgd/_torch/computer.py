@@ -1,4 +1,4 @@
-"""Computes the gradients and figures of a PyTorch model on one thread."""
+"""Computes the gradients and metrics of a PyTorch model on one thread."""
 
 from __future__ import annotations
 
@@ -39,9 +39,11 @@ class TorchComputer:
         self._places = buffers.Places(self._replica.model, objective.tracked)
         self._draws = objective.draws
         if is_alone and not self._draws.forward:
-            # The probe misses draws that depend on the data. Alone, the lock costs nothing.
+            # Seed anyway, because the probe misses random draws that depend on the
+            # data. With one thread, the lock costs nothing.
             self._draws = self._draws._replace(forward=[randomness.TORCH])
-        # By the id of a vector. The vector is kept, so that no other one can get its id.
+        # The views of each vector, by its id. The vector is kept alive, so that its id
+        # is not reused.
         self._views: dict[int, tuple[Floats, list[torch.Tensor]]] = {}
         self._x: Floats | None = None
         self._out: Floats | None = None
@@ -90,7 +92,7 @@ class TorchComputer:
         replica = self._evaluated[1]
         replica.point_at(replica.views(x))
         figures = objective.figures(replica.model, snapshot, is_test=is_test)
-        # Only its buffers are worth their memory.
+        # Free the replica's parameters. Only its buffers are worth keeping.
         replica.point_at([p.data for p in objective.template.parameters])
         return figures
 
@@ -118,11 +120,13 @@ class TorchComputer:
 
     def _batch(self, minibatch: Minibatch) -> Batch:
         indices = minibatch.indices
-        # BatchNorm refuses one row, and a measurement must not end the run.
+        # Duplicate a single row in a measurement, because BatchNorm refuses one row and
+        # a measurement must not end the run.
         rows = (
             indices.repeat(2) if minibatch.rank < 0 and len(indices) == 1 else indices
         )
-        # Another seed, or dropout would repeat the numbers of data augmentation.
+        # Use a different seed here. Otherwise dropout would repeat the random numbers
+        # of data augmentation.
         seed = randomness.seed_of(minibatch) | 1 << 31
         read = functools.partial(self._objective.train.batch, rows)
         return randomness.seeded(self._draws.rows, seed, read)
@@ -138,7 +142,7 @@ class TorchComputer:
         randomness.seeded(self._draws.backward, seed ^ 1, loss.backward)
 
     def _backward_in_parts(self, parts: list[Minibatch], out: Floats) -> None:
-        """Computes the gradient of the whole minibatch with the memory of one part."""
+        """Computes the gradient of a large minibatch in parts, to save memory."""
         objective, draws, model = self._objective, self._draws, self._replica.model
         if objective.task.is_custom and self._backward_joined(parts):
             return

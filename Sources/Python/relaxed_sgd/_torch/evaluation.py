@@ -16,7 +16,8 @@ from .rows import Batch
 
 Metrics = Mapping[str, Callable[..., Any]]
 
-# Outputs are joined up to this size. A loss may compare all pairs of rows, so it gets fewer.
+# The outputs of parts are joined up to this many numbers. A loss gets at most
+# MOST_JOINED_ROWS rows, because it may compare all pairs of rows.
 _MOST_NUMBERS = 1 << 26
 MOST_JOINED_ROWS = 8192
 
@@ -31,7 +32,7 @@ COUPLED_ROWS = (
 
 
 class Joined:
-    """The outputs and targets of several parts, for as long as they fit together."""
+    """Collects the outputs and targets of several parts, up to a size limit."""
 
     def __init__(self) -> None:
         self._parts: list[tuple[Any, Any]] = []
@@ -67,16 +68,17 @@ def evaluate(
     warn: Callable[[str], None],
     couples_rows: Callable[[], bool],
 ) -> Figures:
-    """The figures of all parts together. `warn` is told if they depend on the parts."""
+    """The metrics over all parts. Calls `warn` if they depend on the split."""
     of_outputs = {n: f for n, f in metrics.items() if not _takes_loss(f)}
     for_loss, for_metrics = Joined(), Joined()
     # Each part's rows, loss, weight and hits.
     seen: list[tuple[int, float, float | None, Any]] = []
     rows = 0
     sums = dict.fromkeys(of_outputs, 0.0)
-    # Metrics may fail on a small part, so they only see one once the parts cannot be joined.
+    # The parts that metrics have not seen yet. Metrics may fail on a small part, so
+    # they get single parts only if the parts cannot be joined.
     pending: list[tuple[Any, Batch]] = []
-    # The same holds for a loss of the user's own.
+    # The parts that a custom loss has not seen yet, for the same reason.
     unjudged: list[tuple[Any, Batch]] = []
 
     def record(count: int, watched: Watched) -> None:
@@ -141,7 +143,7 @@ def _mean(
     if len(weights) < len(parts):
         weights = [part[0] for part in parts]
         warn(UNKNOWN_WEIGHTS)
-    # The mean over no targets is NaN.
+    # Skip parts without targets, whose mean is NaN.
     total = sum(w * part[1] for w, part in zip(weights, parts) if w > 0)
     return total / sum(weights) if any(weights) else math.nan
 

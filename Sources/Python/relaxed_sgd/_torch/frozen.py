@@ -8,7 +8,10 @@ from .._inspection.checksum import array_of, checksum
 
 
 class Frozen:
-    """It keeps checksums, because a copy would double the memory of a model with adapters."""
+    """Detects changes of frozen parameters.
+
+    It keeps checksums, because a copy would double the memory of a model with adapters.
+    """
 
     def __init__(self, model: torch.nn.Module) -> None:
         self._parameters = [

@@ -25,8 +25,8 @@ _BY_ELEMENT = (
 )
 _DIVISIONS = ("div", "true_divide", "__truediv__")
 _PRODUCTS = ("mul", "__mul__", "__rmul__", "neg", "float", "squeeze")
-# In the place of a denominator: the number is a sum; the tensor lists single numbers, such
-# as several losses.
+# Special values instead of a denominator. _SUM marks a number that is a sum. _MIXED
+# marks a tensor of separate numbers, such as several losses.
 _SUM, _MIXED = -1.0, -2.0
 
 
@@ -53,14 +53,15 @@ class Task:
         self.function = function
         name = getattr(function, "__name__", "")
         is_stock = type(function).__module__ == torch.nn.modules.loss.__name__
-        # Whether the function may be no mean over single rows, as a contrastive loss.
+        # Whether the function might not be a mean over single rows. A contrastive loss
+        # is an example.
         self.is_custom = function is not None and not (
             is_stock or getattr(functional, name, None) is function
         )
         self._takes_logits = False
 
     def adapt(self, output: Any, target: Any) -> Any:
-        """The first loss. It shows whether the function wants only an output's logits."""
+        """Computes the first loss, and learns whether the function wants only logits."""
         try:
             return self.loss(output, target)
         except (AttributeError, TypeError, KeyError):
@@ -70,7 +71,7 @@ class Task:
         return self.loss(output, target)
 
     def argument(self, output: Any) -> Any:
-        """What the function gets of a model's output."""
+        """The part of a model's output that is passed to the loss function."""
         return logits_of(output) if self._takes_logits else output
 
     def loss(self, output: Any, target: Any) -> Any:
@@ -113,11 +114,12 @@ def _member(output: Any, name: str) -> Any:
 
 
 class _Watcher(TorchFunctionMode):  # type: ignore[misc]
-    """Notes the denominators of all single numbers, and the predictions of classes."""
+    """Watches a loss function, to record its denominators and predicted classes."""
 
     def __init__(self) -> None:
         super().__init__()
-        # By id. The tensor is kept, so that no other one can get its id.
+        # The denominator of each tensor, by its id. The tensor is kept alive, so that
+        # its id is not reused.
         self._known: dict[int, tuple[Any, float]] = {}
         self.hits: list[Any] = []
 
@@ -160,7 +162,8 @@ class _Watcher(TorchFunctionMode):  # type: ignore[misc]
             )
         is_constant = second is None or isinstance(second, numbers.Real)
         if name in _DIVISIONS and is_constant and known is not None:
-            # Any divisor may be the count. The others are the same for all parts.
+            # Multiply in every divisor, since any may be the count of targets. The
+            # other divisors are equal for all parts, so they do no harm.
             return known * abs(float(second))
         return known if name in _DIVISIONS + _PRODUCTS and is_constant else None
 

@@ -21,7 +21,8 @@ from .probe import check_model, couples_rows, note_on_modes, probe
 from .replica import Replica
 from .rows import Batch, Rows
 
-# For the largest output of a module in an evaluation. A loss makes a few copies of it.
+# The limit on the largest output of a module in an evaluation. A loss makes a few
+# copies of that output.
 _MOST_OUTPUT_BYTES = 32 << 20
 
 _BUFFER_NOTES = {
@@ -32,7 +33,7 @@ _BUFFER_NOTES = {
 
 
 class Objective:
-    """It never changes the user's model."""
+    """The model, loss and data that all threads share. The user's model is unchanged."""
 
     def __init__(
         self,
@@ -127,12 +128,13 @@ class Objective:
             with randomness.preserved(), torch.enable_grad():
                 yield
         finally:
-            # Threads of workers have also changed the default for future threads.
+            # Restore the thread count, because the workers' threads have also changed
+            # the default for future threads.
             torch.set_num_threads(threads)
 
     def on_worker_thread(self) -> None:
-        # A worker is one core, whatever N is. PyTorch sets a thread's count at its first
-        # use, which would undo this one.
+        # Each worker uses one core, whatever N is. Query the count first, because
+        # PyTorch initialises it at a thread's first use, which would undo our setting.
         torch.get_num_threads()
         torch.set_num_threads(1)
 
@@ -157,7 +159,7 @@ class Objective:
         return self._evaluated(model, snapshot, groups)
 
     def client_figures(self, x: Any, snapshot: Snapshot | None) -> list[Figures]:
-        """Each client's figures on its test rows, or else on its training rows."""
+        """Each client's metrics on its test rows, or else on its training rows."""
         model = self.finished_model(x, snapshot)
         return [
             self._evaluated(model, snapshot, {client: rows}) if rows.count else {}
@@ -188,7 +190,7 @@ class Objective:
     def finished_replica(
         self, x: Floats, snapshot: Snapshot | None, client: int = SHARED
     ) -> Replica:
-        """The same on the memory of x."""
+        """Like `finished_model`, but the parameters are views of x instead of copies."""
         replica = self._replica_at(x)
         model = replica.model
         if snapshot is None or self._is_pooled:
@@ -204,7 +206,8 @@ class Objective:
     ) -> None:
         self.frozen.check()
         state = self.finished_model(x, snapshot, client).state_dict()
-        # load_state_dict would raise only after it has copied the tensors that fit.
+        # Check the shapes first. load_state_dict would raise only after it has copied
+        # the tensors that fit.
         ours, theirs = _shapes(state), _shapes(model.state_dict())
         for name in {**ours, **theirs}:
             if ours.get(name) != theirs.get(name):

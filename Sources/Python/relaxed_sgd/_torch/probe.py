@@ -57,7 +57,7 @@ def check_model(model: Any) -> None:
 
 
 def note_on_modes(model: torch.nn.Module) -> list[str]:
-    """A note if the model, or a part that behaves differently there, is in evaluation mode."""
+    """A note if the model is in evaluation mode, or a part for which that matters."""
     if not model.training:
         return ["the model is in evaluation mode, but its gradients use training mode"]
     layers = [
@@ -99,8 +99,9 @@ def probe(replica: Replica, task: Task, rows: Rows) -> tuple[Draws, int]:
         lambda: task.adapt(batch.output_of(replica.model), batch.target)
     )
     _check_value(value, replica)
-    # Checkpointing repeats the forward pass within the backward pass, and sets the
-    # generator for it. It restores the generator, so only the calls of modules show this.
+    # Count the calls of modules to detect gradient checkpointing. It repeats the
+    # forward pass within the backward pass, but restores the generator, so the
+    # generator's state does not reveal it.
     calls: list[object] = []
     for module in replica.model.modules():
         module.register_forward_pre_hook(lambda module, _: calls.append(module))
@@ -142,7 +143,8 @@ def couples_rows(model: torch.nn.Module, task: Task, rows: Rows) -> bool:
 
 
 def _fingerprint(p: torch.nn.Parameter) -> tuple[object, ...]:
-    # Changes through `.data` do not count as a version.
+    # Compare checksums, because changes through `.data` do not increase a tensor's
+    # version.
     values = zlib.crc32(p.detach().contiguous().numpy().tobytes())
     return p._version, values, p.data_ptr(), p.grad is not None and p.grad.data_ptr()
 

@@ -28,7 +28,8 @@ class Replica:
     """A copy of a model for one thread. It has its own buffers, and no parameter memory."""
 
     def __init__(self, model: torch.nn.Module) -> None:
-        # deepcopy takes these in place of copies.
+        # Pre-fill deepcopy's memo, so that it uses these aliases instead of copying the
+        # parameters.
         ready: dict[int, Any] = {id(p): _alias(p) for p in model.parameters()}
         for module in model.modules():
             # weight_norm and prune store computed tensors, which deepcopy refuses.
@@ -54,7 +55,8 @@ class Replica:
     def views(self, vector: Floats) -> list[torch.Tensor]:
         """A part of the vector for each parameter, with its shape."""
         ends = np.cumsum([p.numel() for p in self.parameters])
-        # Each gets a storage of its own, or pickle would save the whole vector for each.
+        # Give each view its own storage object. Otherwise pickle would save the whole
+        # vector for each.
         parts = map(torch.from_numpy, np.split(vector, ends[:-1]))
         return [part.view(p.shape) for part, p in zip(parts, self.parameters)]
 
@@ -91,7 +93,7 @@ def _alias(parameter: torch.nn.Parameter) -> torch.nn.Parameter:
 
 
 def _hooks(parameter: torch.nn.Parameter) -> list[tuple[str, Any]]:
-    """Each hook on the gradient, after the method that registers it."""
+    """The hooks on the parameter's gradient, each with the method to register it."""
     return [
         (method, hook)
         for method, attribute in _HOOKS.items()

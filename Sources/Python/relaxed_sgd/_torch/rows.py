@@ -35,9 +35,10 @@ class Rows:
     Tensors are indexed once for a minibatch, and other data sets once for each row.
     """
 
-    # The rows of each client, if they make up these rows.
+    # The rows of each client, if this data set is made of clients.
     clients: Sequence[Rows] = ()
-    # The minibatch that has checked the model. It shows what a data set reads from files.
+    # The minibatch with which the model was checked. It shows what a data set reads
+    # from files.
     probed: Batch | None = None
 
     def __init__(
@@ -90,7 +91,7 @@ class Rows:
         return parts if self._keys is None else dict(zip(self._keys, parts))
 
     def _split(self, parts: Any, rows: int) -> Batch:
-        """Tells the inputs of a collated minibatch from its target."""
+        """Splits a collated minibatch into its inputs and its target."""
         if isinstance(parts, Mapping):
             key = next((key for key in _TARGETS if key in parts), "")
             if not self._has_loss:
@@ -194,7 +195,7 @@ class ClientRows(Rows):
 
 
 def _collate(rows: list[Any]) -> Any:
-    """PyTorch's default, but for dicts as tokenizers and data sets of Hugging Face have them."""
+    """PyTorch's default collation, extended to the dicts that Hugging Face uses."""
     if not isinstance(rows[0], Mapping):
         return data.default_collate(rows)
     batch = {}
@@ -242,6 +243,6 @@ def _are_arrays(parts: Any) -> bool:
 def _tensor(array: Any) -> torch.Tensor:
     if isinstance(array, torch.Tensor):
         return array.detach()
-    # numpy's default types are not those that a float32 model and its loss take.
+    # Convert numpy's default types to those that a float32 model and its loss expect.
     wanted = {"f": np.float32, "i": np.int64}.get(array.dtype.kind)
     return torch.from_numpy(np.require(array, wanted, ["C", "W"]))

@@ -1,4 +1,4 @@
-"""Keeps `worker.model` and the worker's vectors the same, whatever a loop assigns."""
+"""Keeps `worker.model` and the worker's vectors in sync, whatever a loop assigns."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ class TorchWorkerModel:
         replica = computer.attach(x, gradient)
         self.module, self._parameters = replica.model, replica.parameters
         self._values, self._slopes = replica.views(x), replica.views(gradient)
-        # What each `.grad` was when it was last taken: a tensor on its slope, or None.
+        # Each `.grad` as it was last seen: a tensor on its part of the gradient vector,
+        # or None.
         self._given: list[Any] = [None] * len(self._parameters)
         self._give_all()
         # Each parameter, and each module above one, with the dict and the key that hold it.
@@ -53,12 +54,13 @@ class TorchWorkerModel:
             self._release(index)
         self._give_all()
         self._computer.gradient(x, minibatch, out, state)
-        # A hook may have replaced one.
+        # A hook may have replaced a `.grad`.
         self.take_gradients()
 
     def take_gradients(self) -> None:
         new = {index: self._parameters[index].grad for index in self._changed()}
-        # One may be a view of a slope that is overwritten before it.
+        # Copy all new gradients first. One may be a view of a part of the vector that
+        # another overwrites.
         copies = {
             i: g.detach().to_dense().clone() for i, g in new.items() if g is not None
         }
