@@ -10,7 +10,7 @@ import Training
 /// The output forms that `AdviceRecord` and `SweepRecord` have in common.
 protocol AdviceText: Encodable {
     associatedtype Line: Encodable
-    /// The results that fit on a screen, or all of them.
+    /// The results as text. Without `isDetailed`, the text fits on one screen.
     func text(isDetailed: Bool) -> String
     /// The lines of the CSV file.
     var lines: [Line] { get }
@@ -27,14 +27,14 @@ struct AdviceHeader: Encodable {
     let straggler: String?
     let latencySeconds: Double
     let targetLoss: Double?
-    /// The network in words, if it is not uniform.
+    /// A description of the network; nil if all its links are equal.
     var network: String?
     /// The lines of the network file.
     var links: [String]?
 
     var isWithData: Bool { targetLoss != nil }
 
-    /// The limit of all advice without data.
+    /// The caveat that accompanies all advice without data.
     static let onlySeconds = "Without data, advise knows only seconds per iteration, not convergence."
 
     func line(_ place: String) -> String {
@@ -52,7 +52,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
     let bitsPerSecond: Double
     /// The candidates, the mildest relaxation first.
     let lines: [Line]
-    /// The candidates with long periods that `lines` leaves out. The record has them only in `tiers`.
+    /// The candidates with long periods, which are not in `lines`. In the JSON record they appear only under `tiers`.
     private let further: [Line]
     private let tiers: [TierAdvice]
     /// The index of the recommended candidate.
@@ -61,7 +61,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
     private let tooCloseToCall: [Int]
     /// The recommended `relaxed train` command with its virtual time. Nil if no candidate reaches the target loss.
     var run: AdvisedRun?
-    /// The same for `shownTier`. The text has this command instead of `run`, whose candidate no tier may name.
+    /// The `relaxed train` command for `shownTier`. The text shows it instead of `run`, because the candidate of `run`
+    /// may not be the choice of any tier.
     var tierRun: AdvisedRun?
 
     struct Line: JSONRecord {
@@ -74,16 +75,17 @@ struct AdviceRecord: AdviceText, JSONRecord {
             // Avoids 0 / 0 if neither takes any time.
             return exact == seconds ? 1 : exact / seconds
         }
-        /// The iterations in which the model takes a gradient for each worker. Tables refer to these, because an
-        /// iteration has one gradient if workers are asynchronous, and N if they are not.
+        /// The number of iterations in which the model uses one gradient per worker. Tables compare such rounds,
+        /// because an iteration uses one gradient if workers are asynchronous, and N if they are not.
         var iterationsPerRound: Double { Double(workers) / Double(row.price.gradients) }
         var roundSeconds: Double { iterationsPerRound * row.price.seconds }
         var algorithm: String { row.candidate.algorithm.description }
         var isSynchronous: Bool { row.candidate.relaxation == .none }
         var title: String { algorithm + (row.candidate.exchange.isEmpty ? "" : " with \(row.candidate.exchange)") }
-        /// Seconds until the target loss, as measured on the modelled network or else predicted.
+        /// Seconds until the target loss, from a run on the modelled network, or from the prediction if there was no
+        /// run.
         var secondsToTarget: Double? { row.measured?.seconds ?? row.predictedSeconds }
-        /// The iteration at which the search was given up, because the candidate was already slower than others.
+        /// The iteration at which the search was abandoned, because the candidate was already slower than others.
         private var givenUp: Double? { if case .givenUp(let updates) = row.free { updates } else { nil } }
         /// Says why a candidate has no time to the target loss. Either the search gave it up because others were
         /// faster, or its runs did not reach the loss.
@@ -151,8 +153,9 @@ struct AdviceRecord: AdviceText, JSONRecord {
         tooCloseToCall = Self.contenders(seconds, withFasterCoding: faster, atMost: most).filter { $0 != best }
     }
 
-    /// The candidates that take at most `most` seconds. The fastest measured codec counts with its time in `faster`, so
-    /// that the machine's load does not decide whether compression is named.
+    /// The indices of the candidates that take at most `most` seconds. The fastest candidate with a measured codec is
+    /// judged by its optimistic time in `faster`. This way the machine's momentary load does not decide whether
+    /// compression is listed.
     static func contenders(_ seconds: [Double], withFasterCoding faster: [Double?], atMost most: Double) -> [Int] {
         let coded = faster.indices.filter { faster[$0] != nil }.min { seconds[$0] < seconds[$1] }
         return seconds.indices.filter { seconds[$0].isFinite && ($0 == coded ? faster[$0]! : seconds[$0]) <= most }
@@ -202,8 +205,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
         return text + codingNote(([advised] + tooCloseToCall).map { lines[$0] })
     }
 
-    /// The advice without data: the mildest fast candidate of each tier. Gossip and asynchrony get one if they gain more
-    /// than the slack, or if there is nothing else. Empty with data.
+    /// The recommendations without data: the mildest fast candidate of each tier. One gossip or asynchronous candidate
+    /// is added if its speed-up exceeds `NetworkAdvice.slack`, or if no tier has a candidate. Empty with data.
     private var named: [(name: String, line: Line)] {
         if asked.isWithData { return [] }
         let chosen = tiers.compactMap { tier in tier.chosen.map { (name: tier.tier.rawValue, line: $0) } }
@@ -215,7 +218,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
         return chosen + [(other.row.candidate.relaxation.rawValue, other)]
     }
 
-    /// The advice whose command the text shows: the first of `named` that is about as fast as the fastest of them.
+    /// The recommendation whose command is printed. It is the first of `named` that is about as fast as the fastest
+    /// one.
     var shownTier: (name: String, line: Line)? {
         let named = named
         return named.isEmpty ? nil : named[NetworkAdvice.choice(named.map(\.line.row.price.secondsPerGradient))]
@@ -255,7 +259,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
     private var shortTable: TextTable {
         let titles = named.map(\.line.title)
         let shown = lines + further.filter { titles.contains($0.title) }
-        // The settings of streaming leave no room for a column of exchanges.
+        // Merge the algorithm and exchange columns if a name is long, as with the settings of Streaming DiLoCo.
         let names: [TableField<Line>] =
             shown.contains { $0.algorithm.count > 28 }
             ? [.text("algorithm, exchange") { $0.row.candidate.description }]

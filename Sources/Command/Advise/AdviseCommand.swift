@@ -37,7 +37,7 @@ struct AdviseCommand: VerbCommand {
         try check(isRange: sweep.isRange)
         if let sizes = given.vectorSizes { return try compareImplementations(sizes, sweep) }
         let algorithms = try given.algorithm.map { try Algorithm.list(parsing: $0) }
-        // Refuses an algorithm without a candidate before any data is read.
+        // Before any data is read, refuse an algorithm that has no candidate.
         if let algorithms { _ = try Candidate.running(algorithms, workers: sweep.workers[0], over: sweep.networks[0]) }
         let plan = try DataPlan(given, path: data)
         let output = try OutputPlan(given, inputs: plan.inputs)

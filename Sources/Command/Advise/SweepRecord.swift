@@ -24,7 +24,7 @@ struct SweepRecord: AdviceText {
                 "algorithm": winner?.algorithm.description, "exchange": winner?.exchange,
                 // Seconds until the target loss; without data, seconds per gradient.
                 "seconds": place.seconds,
-                // The same for the fastest synchronous candidate.
+                // The same measure for the fastest synchronous candidate.
                 "exactSeconds": place.exactSeconds,
             ]
         }

@@ -7,13 +7,13 @@ import Reporting
 
 /// Median times by size, the average bus bandwidth, and the spread between ranks.
 struct CollectiveOutline {
-    /// The rows of each collective at each worker count, by size. Barriers have no size, so they stand apart.
+    /// The rows of each collective at each worker count, by size. Barriers have no size and are kept separately.
     private let sweeps: [[CollectiveRow]]
     private let barriers: [CollectiveRow]
     private let namesWorkers: Bool
     private let hasCodecs: Bool
 
-    /// The number of lines that leaves room for the notes on a screen.
+    /// The maximum number of table lines, which leaves room for the notes on one screen.
     private static let mostLines = 26
 
     init(_ all: [[CollectiveRow]]) {
@@ -60,7 +60,8 @@ struct CollectiveOutline {
     /// The indices of the sizes for which a table of 80 columns has room.
     private var shownSizes: [Int] { sweeps[0].evenlySpacedIndices(atMost: hasCodecs ? 3 : 4) }
 
-    /// If there are too many sweeps, those that are the fastest of their worker count at a size of the table.
+    /// The sweeps to show. If there are too many, a sweep is shown only if it is the fastest for its worker count at
+    /// one of the shown sizes.
     private var shownSweeps: [[CollectiveRow]] {
         if sweeps.count <= Self.mostLines { return sweeps }
         return sweeps.filter { sweep in
@@ -115,7 +116,8 @@ struct CollectiveOutline {
         return notes + spread(sweeps.map { $0[$0.count - 1] })
     }
 
-    /// A line on the ranks of the fastest of `rows` at the largest worker count; none for a single worker.
+    /// A line on the fastest and slowest rank, for the fastest of `rows` at the largest worker count. Empty for a
+    /// single worker.
     private func spread(_ rows: [CollectiveRow]) -> [String] {
         let most = rows.filter { $0.workers > 1 && $0.workers == rows.last?.workers }
         guard let row = most.min(by: { $0.seconds.p50Seconds < $1.seconds.p50Seconds }) else { return [] }

@@ -1,4 +1,4 @@
-// Runs the experiment of `train` or `staleness`, shows its progress and hands its results over. The main thread uses it.
+// Runs the experiment of `train` or `staleness`, shows its progress and delivers its results. The main thread uses it.
 
 import CommandOptions
 import Experiments
@@ -20,10 +20,10 @@ final class ExperimentRun {
     private let output: OutputPlan
     private let host = console.host
     private let environment: RunEnvironment
-    /// Arranges the groups of seeds as the file of --json has them.
+    /// Arranges the records, grouped by series, for the file of --json.
     private let file: ([[RunRecord]]) -> RunRecords
     private var line: ProgressLine
-    /// The runs that this command has made, and those that it took from the record.
+    /// The number of runs that this command has executed. `kept` counts those that it reused from a resumed record.
     private var made = 0
     private let kept: Int
     private let claim: FileClaim?
@@ -60,7 +60,7 @@ final class ExperimentRun {
         if kept > 0 && host == nil {
             plan.output.note("resuming: the record has \(kept) of \(Quantity.plural(runs.count, "run"))")
         }
-        // A host's model may have state, such as that of batch normalisation, so its runs never overlap.
+        // Runs of a host program's model never overlap, because the model may have state, such as batch normalisation.
         experiment.mostAtOnce =
             host?.problem == nil && console.parts.isEmpty
             ? given.jobs ?? plan.request.placement.defaultWorkerCount(on: planned.machine) : 1
@@ -80,12 +80,13 @@ final class ExperimentRun {
         say((grid.compared?.notes ?? []).map { Note($0) } + planned.notes.filter { !unused.contains($0.text) })
     }
 
-    /// Prints each note once. Warnings stand next to the tables instead.
+    /// Prints each note once. Warnings are skipped, because they are printed with the tables.
     private func say(_ all: [Note]) { output.note(all.filter { !$0.isWarning && notes.insert($0).inserted }) }
 
     var records: [RunRecord] { experiment.records.compactMap(\.self) }
 
-    /// Makes the missing runs. `show` gets all records in the order of the runs, each as early as possible.
+    /// Executes the runs that have no record yet. `show` gets all records in the order of the runs, each as early as
+    /// possible.
     func run(
         evaluated: ((TrainingPoint) -> Void)? = nil, trained: @escaping (TrainedModel) -> Void = { _ in },
         show: @escaping (RunRecord) -> Void
@@ -162,7 +163,8 @@ final class ExperimentRun {
             updatesPerSecond: progress.flatMap { $0.seconds > 0 ? Double($0.updates) / $0.seconds : nil })
     }
 
-    /// Gives the results to the host program, if there is one. `completed` are `records`, with what the verb has added.
+    /// Passes the results to the host program, if there is one. `completed` has the finished records, including
+    /// anything that the verb has added to them.
     func handOver(_ completed: [RunRecord], abandoned: (index: Int, record: RunRecord)? = nil) throws {
         guard let host, !completed.isEmpty || abandoned != nil else { return }
         let indices = experiment.records.indices.filter { experiment.records[$0] != nil }
@@ -180,8 +182,8 @@ final class ExperimentRun {
         try file(experiment.series.map(\.records)).write(environment, to: console.file(json))
     }
 
-    /// Throws the exit code if the command has failed. A sweep looks for the values that fail, so it only fails if all
-    /// its runs do.
+    /// Throws the exit code if the command has failed. A sweep fails only if all its runs do, because finding values
+    /// that fail is part of its purpose.
     func end() throws {
         let usable = records.filter { $0.status != .diverged && $0.status != .unchanged }
         try Interruption.endOfRuns(grid.swept.isEmpty || usable.isEmpty ? records : usable, stop: stop)
@@ -200,11 +202,11 @@ extension OutputPlan {
 }
 
 extension CheckedVariant {
-    /// The run with its options as if it had been typed alone, for its record.
+    /// Adds to the run's record the options that would repeat this run alone.
     fileprivate func withTypedOptions(_ run: PreparedRun) -> PreparedRun {
         var (run, texts) = (run, given.texts(without: [Options.run.jobs.facts, Options.output.resume.facts]))
         if request.hasOtherVariants {
-            // A named algorithm would have other defaults.
+            // If the algorithm was chosen automatically, leave it out. Naming it would change the other defaults.
             texts[Setting.algorithm.name] =
                 run.origin.defaults?.hasAutomaticAlgorithm == true ? nil : run.options.algorithm.description
             if texts.removeValue(forKey: Setting.seeds.name) != nil { texts[Setting.seed.name] = "\(run.options.seed)" }
