@@ -12,7 +12,8 @@ public enum AllReduceAlgorithm: String, Sendable, CaseIterable, Encodable {
     case recursiveDoubling = "recursive-doubling"
     case halvingDoubling = "halving-doubling"
 
-    /// The pattern by which the switch model prices the algorithm; nil for `direct`, which sends no messages.
+    /// The pattern from which the switch model computes the algorithm's time; nil for `direct`, which sends no
+    /// messages.
     public var pattern: Pattern? { Pattern(rawValue: rawValue) }
 
     /// The number of ranks that N workers need: one more if there is a dedicated server.

@@ -1,7 +1,7 @@
 // AllReduce and broadcast along a binomial tree with root 0 (section 5).
 //
-// The parent of rank n is n with its lowest one bit cleared; its children are n + 2^j for each j below that bit. d elements travel up in ceil(log2 N)
-// rounds, and down in as many.
+// To get the parent of rank n, clear the lowest set bit of n. The children of n are n + 2^j for each j below that bit.
+// The whole vector travels up the tree in ceil(log2 N) rounds, and down in as many.
 
 public import Messaging
 

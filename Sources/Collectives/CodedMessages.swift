@@ -7,7 +7,7 @@ internal import Platform
 @_documentation(visibility: internal)
 public enum CodecTime: Sendable, Equatable {
     case none
-    /// The time that each call takes on this machine. The modelled time therefore differs between runs.
+    /// Each call is charged with its real duration on this machine. The modelled time therefore differs between runs.
     case measured
     /// This many seconds for each megabyte that is encoded, and the same for each that is decoded. A megabyte is 10^6 bytes, or 250,000 floats.
     case perMegabyte(seconds: Double)
@@ -34,9 +34,9 @@ extension CodecTime: CustomStringConvertible {
 
 /// Measures how long a rank encodes and decodes, and charges that time to the modelled clock.
 ///
-/// Reading the time takes as long as encoding some hundred floats. So with short vectors only some calls are measured.
-/// The intervals between them are random, because the calls may follow a pattern. With `CodecTime.measured` all calls
-/// are measured, because each is charged with its own duration.
+/// Reading the clock takes as long as encoding a few hundred floats. So for short vectors only a sample of the calls is
+/// measured. The sample is random, because the calls may follow a pattern. With `CodecTime.measured` every call is
+/// measured, because each is charged with its own duration.
 final class CodingClock {
     let codecTime: CodecTime
     /// The number of floats that were encoded or decoded.
@@ -68,8 +68,8 @@ final class CodingClock {
             dice = dice &* 1_664_525 &+ 1_013_904_223
             callsUntilTimed = Int(dice >> 27)
         }
-        // Processor time is right even if other threads run meanwhile. But reading it takes a system call, which is too
-        // slow for short vectors.
+        // Long calls use processor time, which excludes other threads. Short calls use real time, because reading the
+        // processor time is a slow system call.
         let start = isShort ? Double(monotonicNanoseconds()) / 1e9 : threadSeconds()
         let failure = Self.failure(of: body)
         seconds = (isShort ? Double(monotonicNanoseconds()) / 1e9 : threadSeconds()) - start
@@ -93,7 +93,8 @@ final class CodingClock {
     }
 }
 
-/// What one rank encodes, sends and decodes: its codecs, residuals and messages, with their times and sizes.
+/// The base class of compressed exchanges. It holds one rank's codecs, residuals and encoded messages, and counts their
+/// times and sizes.
 @_documentation(visibility: internal)
 public class CodedMessages {
     /// The number of elements of a vector, d.
@@ -109,7 +110,7 @@ public class CodedMessages {
     public var codedFloats: Int { coding.floats }
     /// The size of everything that was encoded, at 4 bytes for each float.
     public private(set) var uncompressedBytes = 0
-    /// The size of the encoded messages. `uncompressedBytes / encodedBytes` is the codec's true ratio K.
+    /// The size of the encoded messages. `uncompressedBytes / encodedBytes` is the codec's true compression ratio K.
     public private(set) var encodedBytes = 0
     /// Bytes of the messages that this rank has sent and received.
     public private(set) var exchangedBytes = 0
@@ -141,8 +142,10 @@ public class CodedMessages {
     @available(*, deprecated, message: "a run counts these bytes when the messages are created")
     public var memoryBytes: Int { 0 }
 
-    /// The size of a site's message in bytes. If it varies: the mean of all messages that this rank has sent and received so far. Before the first
-    /// message: the largest possible size, or with `isTypical` the size for normally distributed numbers.
+    /// The size of a site's message in bytes.
+    ///
+    /// If the size varies, this is the mean of all messages that this rank has sent and received. Before the first
+    /// message it is the largest possible size, or with `isTypical` the size for normally distributed numbers.
     func messageBytes(of site: Int, isTypical: Bool = false) -> Int {
         let codec = sites.codec(of: site)
         if codec.fixedBytes != nil { return codec.maximumEncodedBytes }
@@ -157,7 +160,7 @@ public class CodedMessages {
             try body()
             try communicator.completeAll()
         } catch {
-            // Peers may still be reading posted memory.
+            // Waits in `withdraw` before the error unwinds, because peers may still be reading posted memory.
             if !(error is FabricError) { communicator.withdraw(because: error) }
             throw error
         }
@@ -235,8 +238,8 @@ final class MessageSlots {
     init(count: Int, capacity: Int) throws(InputError) {
         self.count = count
         self.capacity = capacity
-        // Slots for long messages fill whole pairs of cache lines, so that two readers share none. Short messages
-        // travel as copies, so no peer reads them here.
+        // Slots for long messages are aligned to pairs of cache lines, to avoid false sharing between their readers.
+        // Short messages need no alignment, because peers get copies of them.
         let isLong = capacity > Self.longestCopied
         offset = isLong ? 64 : 8
         let alignment = isLong ? 127 : 7
@@ -249,7 +252,7 @@ final class MessageSlots {
         return unsafe UnsafeMutableRawPointer(memory.pointer + slot * stride)
     }
 
-    /// The memory for the message of a slot, to write into.
+    /// The writable memory for the message in a slot.
     func space(_ slot: Int) -> UnsafeMutableRawBufferPointer {
         unsafe UnsafeMutableRawBufferPointer(start: start(slot) + offset, count: capacity)
     }

@@ -1,7 +1,7 @@
 internal import Compression
 internal import Messaging
 
-/// A vector whose chunks travel encoded, for one average.
+/// The payload of one compressed average: each chunk of the vector is encoded before it is sent.
 @safe struct CodedPayload: Payload {
     let average: CompressedAverage
     let vector: FloatVector
@@ -27,7 +27,7 @@ internal import Messaging
         try unsafe communicator.post(average.messages[chunk.site], to: peer)
     }
 
-    /// Decodes the message in place. The modelled clock is charged for that when the message has arrived.
+    /// Decodes the message without copying it. The decoding time is charged after the message's modelled arrival.
     func receive(_ chunk: Chunk, from peer: Int, as arrival: Arrival, releasing: Bool) throws {
         let floats = unsafe floats(chunk)
         let codec = average.sites.codec(of: chunk.site, count: floats.count)
@@ -60,7 +60,8 @@ internal import Messaging
     }
 }
 
-/// The messages of all ranks, passed on unchanged. In the second half of a ring, chunk c is the message of rank c - 1 (mod N).
+/// The payload of an all-gather: each rank's encoded message is forwarded unchanged. In the second half of a ring,
+/// chunk c stands for the message of rank c - 1 (mod N).
 struct GatheredPayload: Payload {
     let average: CompressedAverage
     let communicator: Communicator

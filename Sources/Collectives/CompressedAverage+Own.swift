@@ -1,7 +1,7 @@
 internal import Compression
 
 extension CompressedAverage {
-    /// Adds Q(v_n) to `vector`: what this rank contributed to the last average.
+    /// Adds this rank's own compressed vector from the last average, Q(v_n), to `vector`.
     ///
     /// - Precondition: every rank has sent its message to all, as `natural` does with sparse codecs.
     package func addOwnMessage(to vector: FloatVector) throws {

@@ -4,7 +4,7 @@ public import Messaging
 public import Platform
 public import SwitchModel
 
-/// How compressed vectors are averaged.
+/// How compressed vectors are averaged. In the formulas, Q is the codec and v_n is the vector of worker n.
 public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
     /// Q(1/N sum of Q(v_n)), where each worker is the server of one chunk (eq. 3.2).
     case multiServer = "multi-server"
@@ -12,11 +12,12 @@ public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
     case parameterServer = "parameter-server"
     /// Q(... Q(Q(v_1) + v_2) ... + v_N) / N, chunk by chunk around a ring (eq. 3.3; the book has the sum).
     case ring = "ring-allreduce"
-    /// The aggregation that suits the codec. Codecs that are linear in the vector (`low-rank`, `count-sketch`,
-    /// `random-k`) add up floats; with sparse codecs each worker sends its message to all.
+    /// The aggregation that suits the codec. With a linear codec (`low-rank`, `count-sketch`, `random-k`), the
+    /// compressed floats are summed directly. With a sparse codec, each worker sends its message to all.
     case natural
 
-    /// The pattern by which the switch model prices the collective; nil for `natural`, where it depends on the codec.
+    /// The pattern from which the switch model computes the collective's time; nil for `natural`, where it depends on
+    /// the codec.
     public var pattern: Pattern? { Pattern(rawValue: rawValue) }
 
     /// The number of ranks that N workers need: one more if there is a dedicated server.
@@ -27,14 +28,17 @@ public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
     public var hasServers: Bool { self == .multiServer || self == .parameterServer }
 }
 
-/// One rank's part in averaging compressed vectors, iteration after iteration: its codecs, messages and residuals.
+/// One rank's part in averaging compressed vectors. It keeps the codecs, messages and residuals between iterations.
 ///
-/// Every rank of the collective (`CompressedCollective.ranks`) creates one, with the same arguments except for its rank. All ranks call the same
-/// functions in the same order. An average may be used on one fabric after another. `CodecTime` says how long encoding and decoding take on a
-/// modelled clock, by default no time, as in section 3.1.2. `codecSeconds` is how long they really took.
+/// Every rank of the collective (`CompressedCollective.ranks`) creates one, with the same arguments except for its
+/// rank. All ranks call the same functions in the same order. An instance can be reused on a later fabric.
 ///
-/// Each place at which a rank compresses is a site. It has random draws of its own and, with feedback, a residual of its own (eq. 3.8 to 3.11). A
-/// worker has a site for each chunk, a server has one for what it sends back.
+/// `CodecTime` says how long encoding and decoding take on a modelled clock. By default they take no time, as in
+/// section 3.1.2. `codecSeconds` is how long they really took.
+///
+/// Each point at which a rank compresses is called a site. A site has its own random draws and, with error feedback,
+/// its own residual (eq. 3.8 to 3.11). A worker has one site for each chunk, and a server has one for the result that
+/// it sends back.
 public final class CompressedAverage: CodedMessages {
     public let collective: CompressedCollective
 
@@ -47,10 +51,10 @@ public final class CompressedAverage: CodedMessages {
 
     let scheme: Scheme
 
-    /// One rank's part in averages of `elements` floats over N `workers`.
+    /// Creates one rank's part for averaging vectors of `elements` floats over N `workers`.
     ///
-    /// Throws `InputError` if the codec does not support the length of a chunk, if it has no aggregation of its own for
-    /// the collective `natural`, or if there is not enough memory.
+    /// Throws `InputError` if the codec does not support the length of a chunk, or if there is not enough memory. Also
+    /// throws if the collective is `natural` and the codec has no aggregation of its own.
     public convenience init(
         _ collective: CompressedCollective, codec configuration: CodecConfiguration, hasFeedback: Bool, elements: Int,
         rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime = .none
@@ -60,7 +64,8 @@ public final class CompressedAverage: CodedMessages {
             workers: workers, seed: seed, codecTime: codecTime)
     }
 
-    /// With `gathers`, `natural` sends each worker's message to all, whatever the codec: the exchange `all-gather`.
+    /// With `gathers`, `natural` sends each worker's message to all workers, whatever the codec. This is the exchange
+    /// `all-gather`.
     package init(
         _ collective: CompressedCollective, gathers: Bool, codec configuration: CodecConfiguration, hasFeedback: Bool,
         elements: Int, rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime
@@ -115,29 +120,31 @@ public final class CompressedAverage: CodedMessages {
         return (0..<min(sites.count, workers)).reduce(0) { $0 + sites.codec(of: $1).maximumEncodedBytes }
     }
 
-    /// The random draw of one compression.
+    /// The random draw that a site uses in one step.
     ///
-    /// Sites are numbered as follows. With `multi-server` and `ring-allreduce` they are the chunks 0..<N; with `multi-server` site N is what a server
-    /// sends back. The other collectives have site 0 only. `natural` with a `SummedCodec` does not use this: its draw is (seed, rank 0, step) on all
-    /// ranks.
+    /// With `multi-server` and `ring-allreduce`, the sites 0..<N are the chunks. With `multi-server`, site N is the
+    /// result that a server sends back. The other collectives have only site 0. `natural` with a `SummedCodec` does not
+    /// use this function: all its ranks draw with (seed, rank 0, step).
     ///
-    /// Each site has a seed of its own, because some codecs ignore a draw's rank, and the errors of equal draws would add up.
+    /// Each site gets its own seed, because some codecs ignore a draw's rank, and the errors of equal draws would add
+    /// up.
     public static func draw(seed: UInt64, rank: Int, site: Int, step: UInt64) -> CodecDraw {
         let label = UInt32(truncatingIfNeeded: rank)
         var stream = RandomStream(seed: seed, for: .codecSite, rank: label, step: UInt64(site))
         return CodecDraw(seed: stream.next(), rank: label, step: step)
     }
 
-    /// Replaces every worker's vector by the mean of the workers' compressed vectors, with the same bits everywhere.
+    /// Replaces every worker's vector by the mean of the workers' compressed vectors. All workers get the same bits.
     ///
-    /// A dedicated server forms the mean in its own vector, whose earlier content is ignored. Throws `FabricError`, and `CodecError` with the index
-    /// if an element is not finite. After an error the residuals are useless until `reset`.
+    /// A dedicated server computes the mean in its own vector, and ignores the vector's earlier content. Throws
+    /// `FabricError`, or `CodecError` with the index of an element that is not finite. After an error the residuals are
+    /// invalid until `reset`.
     ///
     /// - Parameters:
-    ///   - vector: v_n, which has `elements` floats.
-    ///   - step: the iteration. Draws differ between steps.
-    ///   - stepSize: gamma_t: above zero, and the same on all ranks.
-    ///   - communicator: this rank's.
+    ///   - vector: this worker's vector v_n, with `elements` floats.
+    ///   - step: the iteration. Random draws differ between steps.
+    ///   - stepSize: gamma_t. It must be above zero, and the same on all ranks.
+    ///   - communicator: this rank's communicator.
     public func average(
         _ vector: FloatVector, step: UInt64, stepSize: Double = 1, over communicator: Communicator
     ) throws {
@@ -160,9 +167,11 @@ public final class CompressedAverage: CodedMessages {
         }
     }
 
-    /// The first half of an average: sends the compressed vectors to the servers. Each server's own chunk, or with
-    /// `parameter-server` the server's vector, becomes the mean of the compressed vectors. This mean is not compressed
-    /// again. All other chunks stay as they are. This works only for collectives with servers.
+    /// The first half of an average: sends the compressed vectors to the servers. Requires a collective with servers.
+    ///
+    /// Afterwards each server holds the mean of the compressed vectors, which is not compressed again. With
+    /// `multi-server` the mean is in the server's own chunk, and with `parameter-server` in its whole vector. All other
+    /// chunks stay as they are.
     public func reduceToServers(
         _ vector: FloatVector, step: UInt64, stepSize: Double = 1, over communicator: Communicator
     ) throws {
@@ -175,11 +184,10 @@ public final class CompressedAverage: CodedMessages {
         }
     }
 
-    /// Adds this rank's share of Omega_t (Lemma 3.4.1) to the `elements` numbers of `sum`: its residuals as a server, plus its residuals as a worker
-    /// divided by N.
+    /// Adds this rank's share of the total residual Omega_t (Lemma 3.4.1) to `sum`. The share is the rank's residuals
+    /// as a server, plus 1/N of its residuals as a worker.
     ///
-    /// The shares of all ranks add up to Omega_t. The result of an average is the mean of the vectors plus (gamma_(t-1) / gamma_t) Omega_(t-1) -
-    /// Omega_t.
+    /// The result of an average is the exact mean + (gamma_(t-1) / gamma_t) Omega_(t-1) - Omega_t.
     public func addResiduals(to sum: inout [Double]) {
         precondition(sum.count == elements, "\(sum.count) numbers for \(elements) elements")
         sites.addResiduals(to: &sum)
@@ -205,7 +213,8 @@ public final class CompressedAverage: CodedMessages {
     /// The factor of one vector in the mean.
     var share: Float { 1 / Float(workers) }
 
-    /// The ring adds the vectors and divides at the end. Servers divide each vector when it comes in.
+    /// The payload for this collective. The ring divides the sum by N at the end, whereas a server divides each vector
+    /// as it arrives.
     private func payload(
         _ vector: FloatVector, _ iteration: Iteration, _ communicator: Communicator
     ) -> CodedPayload {
@@ -215,11 +224,12 @@ public final class CompressedAverage: CodedMessages {
     }
 }
 
-// `all-gather`, and the natural average of sparse vectors: every rank gets the messages of all ranks.
+// The `all-gather` average, which is also the natural average for sparse codecs: every rank gets the messages of all
+// ranks.
 //
-// Each rank encodes its whole vector once. The messages go around a ring unchanged, as in the second half of a ring AllReduce. Then each rank adds
-// all N messages in the order of the ranks, each times 1/N. So all ranks get the same bits, and there is no second compression error. A rank receives
-// N - 1 whole messages. It has one site, and a message slot for each rank.
+// Each rank encodes its whole vector once. The messages go around a ring unchanged, as in the second half of a ring
+// AllReduce. Then each rank adds the N decoded vectors in rank order, each times 1/N. So all ranks get the same bits,
+// and there is no second compression error. A rank has one site, and one message slot for each rank.
 
 extension CompressedAverage {
     func gather(_ vector: FloatVector, _ iteration: Iteration, _ communicator: Communicator) throws {

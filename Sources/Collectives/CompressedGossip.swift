@@ -7,8 +7,8 @@ public import Platform
 /// The sender decodes its message too, from the same bytes as its receivers. So all of them get bit-identical vectors.
 @_documentation(visibility: internal)
 public final class CompressedGossip: CodedMessages {
-    /// Makes an instance for vectors of `elements` floats, on rank `rank` of N `workers`. With feedback each message
-    /// includes what the previous one has lost.
+    /// Creates rank `rank`'s part, for vectors of `elements` floats and N `workers`. With error feedback, each message
+    /// also carries the compression error of the previous one.
     ///
     /// Throws `InputError` if the codec does not support that length, or if there is not enough memory.
     public init(
@@ -23,16 +23,20 @@ public final class CompressedGossip: CodedMessages {
             codecTime: codecTime)
     }
 
-    /// The size of a message in bytes. If it varies: the mean so far, or before the first message the largest possible size.
+    /// The size of a message in bytes. If the size varies, this is the mean so far. Before the first message it is the
+    /// largest possible size.
     public var messageBytes: Int { messageBytes(of: 0) }
 
-    /// Like `messageBytes`, but before the first message of varying size this is the size for normally distributed numbers.
+    /// Like `messageBytes`, but before the first message it assumes normally distributed numbers instead of the worst
+    /// case.
     public var typicalMessageBytes: Int { messageBytes(of: 0, isTypical: true) }
 
-    /// Encodes `vector` and sends the message to the targets of a round. Calls `decode` first with this rank's own
-    /// message and a nil index, then with the message of each source and the source's index in the round.
+    /// Encodes `vector` and sends the message to the targets of a round.
     ///
-    /// `vector` may change as soon as `decode` is called. Throws `FabricError`, and `CodecError` if the vector is not finite.
+    /// Calls `decode` first with a nil index and this rank's own message. Then calls it for each source, with the
+    /// source's index in the round and its message. `vector` may change as soon as `decode` is called.
+    ///
+    /// Throws `FabricError`, or `CodecError` if the vector is not finite.
     public func exchange(
         _ vector: Vector, step: UInt64, in round: NeighbourRound, over communicator: Communicator,
         _ decode: (_ place: Int?, _ message: CodedMessage) throws(CodecError) -> Void
@@ -77,7 +81,7 @@ public final class CompressedGossip: CodedMessages {
     }
 }
 
-/// An encoded message, which is decoded from where it is in memory. It is valid only during the call that passes it on.
+/// An encoded message that can be decoded without a copy. It is valid only inside the closure that receives it.
 @_documentation(visibility: internal)
 @safe public struct CodedMessage {
     private let codec: SiteCodec
@@ -88,12 +92,12 @@ public final class CompressedGossip: CodedMessages {
         unsafe self.bytes = bytes
     }
 
-    /// vector += scale Q(v).
+    /// Decodes the message and adds it, times `scale`, to `vector`.
     public func add(_ scale: Float = 1, to vector: Vector) throws(CodecError) {
         try unsafe codec.decode(bytes, adding: scale, to: vector.floats)
     }
 
-    /// vector = Q(v).
+    /// Decodes the message into `vector`.
     public func copy(into vector: Vector) throws(CodecError) {
         try unsafe codec.decode(bytes, scale: nil, into: vector.floats)
     }

@@ -1,12 +1,12 @@
 internal import Compression
 public import SwitchModel
 
-/// The operations of all ranks in a compressed average, as far as the switch is concerned: the messages of a pattern, with the lengths that the codec
-/// gives them, and the time to encode and decode between them.
+/// A compressed average as the switch model sees it. Each rank has a sequence of sends and receives with the codec's
+/// message lengths, and of times for encoding and decoding.
 @_documentation(visibility: internal)
 public struct CompressedPrograms: RankPrograms {
     enum Scheme {
-        /// With a message of this many bytes for each chunk.
+        /// `messageBytes` has the message length for each chunk.
         case multiServer(messageBytes: [Int])
         case ring(messageBytes: [Int])
         case parameterServer(messageBytes: Int)
@@ -17,7 +17,7 @@ public struct CompressedPrograms: RankPrograms {
     }
 
     private let scheme: Scheme
-    /// The messages. With `sums` these are the messages of the first ring, and `otherRings` has those of the others.
+    /// The sends and receives. With `sums`, these are only for the first AllReduce, and `otherRings` has the rest.
     private let messages: PatternPrograms
     private let otherRings: [PatternPrograms]
     private let workers: Int
@@ -26,9 +26,11 @@ public struct CompressedPrograms: RankPrograms {
     private let codecTime: CodecTime
     private let factors: [Double]
 
+    /// Describes one average.
+    ///
     /// - `isPush`: whether this is only the first half of an average (`reduceToServers`).
     /// - `codecSecondsPerMegabyte`: the time to encode or decode a megabyte of floats once.
-    /// - `factors`: how much longer each rank takes for that. Ranks beyond the list take no longer.
+    /// - `factors`: each rank's slowdown in encoding and decoding. Ranks beyond the list have the factor 1.
     init(
         _ scheme: Scheme, workers: Int, elements: Int, isPush: Bool, codecSecondsPerMegabyte: Double, factors: [Double]
     ) {
@@ -59,8 +61,8 @@ public struct CompressedPrograms: RankPrograms {
 
     public var rankCount: Int { messages.rankCount }
 
-    /// The seconds of one average if all ranks begin together, are equally fast and end together; else nil. The result
-    /// is exact if all chunks are equally long, and approximate if they differ by one float.
+    /// The seconds of one average, by a formula. Returns nil unless all ranks are equally fast and end together. The
+    /// result is exact if all chunks are equally long, and approximate if they differ by one float.
     public func closedForm(over cost: NetworkCost) -> Double? {
         guard !isPush, Set(factors).count <= 1 else { return nil }
         let (n, factor) = (Double(workers), factors.first ?? 1)
@@ -81,13 +83,13 @@ public struct CompressedPrograms: RankPrograms {
         }
     }
 
-    /// Closed forms for N ranks that do the same at the same time, with equal chunks.
+    /// Formulas for the time of an average, if N ranks run in lockstep and all chunks are equally long.
     private struct CodedChunks {
         let n: Double
         /// The seconds to encode or decode a chunk once.
         let c: Double
-        /// Seconds from the start of a message until it arrives (`m`), and until its port can start the next message
-        /// (`port`).
+        /// `m` is the time from the start of a message until it arrives. `port` is the time until its port can start
+        /// the next message. Both are in seconds.
         let m: Double
         let port: Double
 
@@ -98,14 +100,15 @@ public struct CompressedPrograms: RankPrograms {
             port = cost.ports == .pipelined ? transfer : m
         }
 
-        /// First each rank encodes, sends, receives and decodes in every step. Then the complete chunks go round, and each rank decodes a chunk
-        /// before it sends it on.
+        /// The ring. In the first half, each step encodes, sends, receives and decodes. In the second half, each rank
+        /// decodes a finished chunk and then forwards it.
         var ring: Double {
             if n < 2 { return 2 * c }
             return (n - 1) * (2 * c + m) + c + max(c, m) + c + (n - 2) * (m + c)
         }
 
-        /// Each rank encodes chunks while earlier ones travel. Then it decodes those that have arrived, one after the other.
+        /// The multi-server average. Each rank encodes its next chunk while the previous one travels. Then it decodes
+        /// the received chunks one after the other.
         var multiServer: Double {
             if n < 2 { return 4 * c }
             let sent = c + (n - 2) * max(c, port)
@@ -137,11 +140,12 @@ public struct CompressedPrograms: RankPrograms {
         }
     }
 
-    /// Finds the block of a program that contains a step.
+    /// Locates a step in a program that consists of consecutive blocks of steps.
     private struct Steps {
         var left: Int
 
-        /// Whether the step is one of the next `count` steps; `left` is then its index among them. Otherwise skips these steps.
+        /// Returns whether the step lies in the next block of `count` steps. If so, `left` is its index in that block.
+        /// Otherwise the block is skipped.
         mutating func isAmong(_ count: Int) -> Bool {
             if left < count { return true }
             left -= count
@@ -248,20 +252,19 @@ public struct CompressedPrograms: RankPrograms {
 extension CompressedAverage {
     /// The predicted seconds until all ranks have finished one average, or with `isPush` one `reduceToServers`.
     ///
-    /// The result is exact if all messages of a site are equally long. If the codec's messages vary in length, this is
-    /// an estimate: it assumes the mean length of all messages that this rank has sent and received so far, or before
-    /// the first average the largest possible length.
+    /// The result is exact if the codec's messages have a fixed length. Otherwise it is an estimate from the mean
+    /// length of this rank's messages so far. Before the first average it uses the largest possible length.
     public func predictedSeconds(over cost: NetworkCost, isPush: Bool = false) -> Double {
         Timeline(running: programs(isPush: isPush), cost: cost, keepingPassages: false).programsEnd
     }
 
     /// The operations of all ranks in one average, or with `isPush` in one `reduceToServers`.
     ///
-    /// - `codecSecondsPerMegabyte`: the time to encode or decode a megabyte of floats. Default: as `codecTime` says; if that is `measured`, what this
-    ///   rank's coding has taken.
-    /// - `factors`: how much longer each worker takes to encode and decode.
-    /// - `isTypical`: whether messages of varying length are assumed to be as long as those of normally distributed numbers, until real ones are
-    ///   known.
+    /// - `codecSecondsPerMegabyte`: the time to encode or decode a megabyte of floats. Default: the value from
+    ///   `codecTime`, or this rank's own measurement if that is `measured`.
+    /// - `factors`: each worker's slowdown in encoding and decoding.
+    /// - `isTypical`: until real message lengths are known, assume those for normally distributed numbers instead of
+    ///   the worst case.
     public func programs(
         isPush: Bool = false, codecSecondsPerMegabyte: Double? = nil, factors: [Double] = [], isTypical: Bool = false
     ) -> CompressedPrograms {
@@ -273,7 +276,7 @@ extension CompressedAverage {
             factors: factors)
     }
 
-    /// The seconds that this rank took to encode or decode a megabyte of floats; 0 before the first.
+    /// The seconds that this rank took to encode or decode a megabyte of floats; 0 if it has not coded anything yet.
     private var measuredSecondsPerMegabyte: Double {
         codedFloats > 0 ? codecSeconds / (Double(codedFloats) * 4 / 1e6) : 0
     }

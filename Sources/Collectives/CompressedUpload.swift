@@ -2,12 +2,12 @@ package import Compression
 package import Messaging
 package import Platform
 
-/// One end of a link on which clients send compressed vectors to a server.
+/// Encodes and decodes the vectors that clients upload to a server. Clients and the server each use an instance.
 ///
-/// It keeps no residual, so that one instance can serve different clients in turn.
+/// It keeps no residual, so one instance can serve several clients in turn.
 package final class CompressedUpload: CodedMessages {
-    /// Makes an end for `slots` messages at a time, each for a vector of `elements` floats. Ends with different `number`s
-    /// draw different random numbers.
+    /// Creates an instance that can hold `slots` messages, each for a vector of `elements` floats. Instances with
+    /// different `number`s draw different random numbers.
     package init(
         codec configuration: CodecConfiguration, hasFeedback: Bool, elements: Int, slots: Int, number: Int,
         seed: UInt64, codecTime: CodecTime
@@ -20,8 +20,8 @@ package final class CompressedUpload: CodedMessages {
             hasFeedback: hasFeedback, seed: seed, codecTime: codecTime)
     }
 
-    /// Encodes `vector` into a slot. With a `residual`, first adds it to `vector`, and then stores in it what the
-    /// message has lost. `draw` must differ between calls.
+    /// Encodes `vector` into a slot. With a `residual`, it uses error feedback: it first adds the residual to `vector`,
+    /// and afterwards stores the compression error in it. `draw` must differ between calls.
     package func encode(
         _ vector: Vector, residual: Vector?, into slot: Int, draw: UInt64, over communicator: Communicator
     ) throws {

@@ -5,20 +5,21 @@ internal import Platform
 /// The iteration that an exchange belongs to.
 struct Iteration {
     let step: UInt64
-    /// gamma_t. When it changes, residuals are rescaled.
+    /// The step size gamma_t. When it changes, residuals are rescaled.
     let stepSize: Double
 }
 
-/// The sites of one rank. Each site encodes some elements of the vector, and has a codec, a residual and random draws.
+/// The sites of one rank. A site is a point at which the rank compresses a part of the vector. It has a codec, a
+/// residual and its own random draws.
 ///
-/// A rank may have as many sites as there are workers, and there may be many ranks. To save memory, all sites share one buffer, and everything else
-/// follows from the site's number.
+/// Each of N ranks may have N sites. To save memory, all sites of a rank share one buffer, and their other properties
+/// are computed from the site's number.
 final class CompressionSites {
     enum Elements {
-        /// All elements, at the only site. `weight` is the weight of its residual in Omega_t.
+        /// A single site for the whole vector. `weight` is the weight of its residual in the total residual Omega_t.
         case whole(weight: Double)
-        /// The chunks of N workers, at the sites 0..<N. With `sendsBack`, site N has the rank's own chunk once more,
-        /// for the result that the rank sends back.
+        /// One site for each of N chunks. With `sendsBack`, site N covers the rank's own chunk again, for the result
+        /// that the rank sends back as a server.
         case chunks(of: Int, sendsBack: Bool)
     }
 
@@ -92,7 +93,7 @@ final class CompressionSites {
 
     func codec(of site: Int) -> SiteCodec { codec(of: site, count: range(of: site).count) }
 
-    /// The weight of a site's residual in Omega_t of Lemma 3.4.1.
+    /// The weight of a site's residual in the total residual, Omega_t of Lemma 3.4.1.
     private func weight(of site: Int) -> Double {
         switch elements {
         case .whole(let weight): weight
@@ -135,7 +136,7 @@ final class CompressionSites {
     func reset() { feedback?.reset() }
 }
 
-/// A codec, with the properties that every message needs.
+/// A codec, together with cached copies of the properties that are read for every message.
 final class SiteCodec {
     let codec: any Codec
     let feedback: FeedbackCodec
@@ -150,7 +151,7 @@ final class SiteCodec {
         fixedBytes = codec.hasFixedSize ? maximumEncodedBytes : nil
     }
 
-    /// Replaces a vector by Q(v), or by scale * Q(v).
+    /// Decodes `message` into `floats`, times `scale` if there is one.
     func decode(_ message: UnsafeRawBufferPointer, scale: Float?, into floats: FloatVector) throws(CodecError) {
         if let scale {
             unsafe floats.update(repeating: 0)
@@ -160,7 +161,7 @@ final class SiteCodec {
         try unsafe codec.decode(RawSpan(_unsafeBytes: message), into: &vector)
     }
 
-    /// vector += scale * Q(v).
+    /// Decodes `message` and adds it, times `scale`, to `floats`.
     func decode(_ message: UnsafeRawBufferPointer, adding scale: Float, to floats: FloatVector) throws(CodecError) {
         var vector = unsafe MutableSpan(_unsafeElements: floats)
         try unsafe codec.decode(RawSpan(_unsafeBytes: message), adding: scale, to: &vector)

@@ -1,8 +1,11 @@
-// AllReduce by ranks that read and write each other's memory, which is the speed limit for the other algorithms.
+// AllReduce in which ranks read and write each other's memory directly. It is the speed limit for the other algorithms.
 //
-// Rank r adds chunk r of all vectors and writes the sum to all of them, between two barriers. Chunks are whole cache lines. With short vectors each
-// rank shows a copy and adds up the copies of all ranks: that needs only one barrier, and a second one would take most of the time. More than eight
-// ranks with cores of their own work level by level instead: see `TreeSum`. All ways give the same bits.
+// Between two barriers, rank r adds chunk r of all vectors and writes the sum to all of them. Chunks are whole cache
+// lines.
+//
+// For short vectors the barriers would take most of the time. So each rank publishes a copy and adds up all copies,
+// which needs only one barrier. More than eight ranks with cores of their own sum level by level: see `TreeSum`. All
+// variants give the same bits.
 
 internal import Kernels
 public import Messaging
@@ -63,7 +66,8 @@ extension Communicator {
         if meetsByTree { sum.reduceByLevels() } else { sum.reduceAtOnce() }
     }
 
-    /// The same sums in the same order for ranks that share no memory, with the messages of `multiServerAllReduce`.
+    /// `directAllReduce` for ranks that share no memory. It sends messages like `multiServerAllReduce`, but keeps the
+    /// order of additions of the shared-memory version.
     private func sumChunksByMessages(_ vector: FloatVector) throws(FabricError) {
         func chunk(_ rank: Int) -> FloatVector {
             unsafe FloatVector(rebasing: vector[vector.count * rank / count..<vector.count * (rank + 1) / count])
@@ -90,9 +94,11 @@ extension Communicator {
         try completeAll()
     }
 
-    /// Adds the chunks that the other ranks of a single group send to `own`.
+    /// Receives this rank's chunk from every other rank, and sums all of them into `own` in rank order. For at most
+    /// eight ranks.
     private func sumInOrder(_ own: FloatVector) throws(FabricError) {
-        // The earlier ranks are summed first, to keep the order. Ranks 0 and 1 need no buffer, because a + b = b + a.
+        // Sums the lower ranks in a buffer first, to keep the order of additions. Ranks 0 and 1 need no buffer, because
+        // a + b = b + a.
         if rank > 1 {
             var earlier = [Float](repeating: 0, count: own.count)
             try unsafe earlier.withUnsafeMutableBufferPointer { sum throws(FabricError) in
@@ -105,8 +111,8 @@ extension Communicator {
         }
     }
 
-    /// The elements that `rank` sums if all ranks can access the vectors. They are whole cache lines: a line that two ranks write, or that one reads
-    /// while another writes it, is transferred more often.
+    /// The elements that `rank` sums in shared memory. The range consists of whole cache lines, to avoid false sharing
+    /// between ranks.
     @inline(__always) func wholeLines(of elements: Int, for rank: Int) -> Range<Int> {
         LineShares(elements: elements, ranks: 0..<count)[rank]
     }

@@ -1,13 +1,13 @@
 // AllReduce by recursive halving, followed by the same rounds backwards (section 5).
 //
-// With N ranks and d elements, chunk c has the elements d c / N ..< d (c + 1) / N. After round k, 1 <= k <= ceil(log2
-// N), rank n keeps the ceil(N / 2^k) chunks from chunk n on (mod N). It sends its other chunks to the rank ceil(N /
-// 2^k) places to its right, and adds the chunks that it gets from the left (J. L. Träff, "Optimal, Non-pipelined
-// Reduce-scatter and Allreduce Algorithms", 2024). So with any N a rank sends 2 ceil(log2 N) messages, in total 2
-// (N - 1) / N of the vector.
+// With N ranks and d elements, chunk c has the elements d c / N ..< d (c + 1) / N. There are ceil(log2 N) halving
+// rounds, counted from 1. Let m = ceil(N / 2^k) in round k. Rank n keeps the m chunks that start at chunk n (mod N). It
+// sends its other chunks to rank n + m, and adds the chunks that it gets from rank n - m (J. L. Träff, "Optimal,
+// Non-pipelined Reduce-scatter and Allreduce Algorithms", 2024). So for any N, a rank sends 2 ceil(log2 N) messages,
+// which total 2 (N - 1) / N times the vector.
 //
-// If N is a power of two, partners exchange chunks, and the chunks that rank n keeps begin at n rounded down to a multiple of N / 2^k. Then the
-// chunks of a message always lie next to each other.
+// If N is a power of two, ranks exchange chunks in pairs instead. Rank n then keeps the m chunks that start at n
+// rounded down to a multiple of m. So the chunks of a message are always contiguous.
 
 internal import Kernels
 public import Messaging
@@ -15,7 +15,7 @@ public import Messaging
 extension Communicator {
     /// Replaces every rank's vector by the sum of all, in 2 ceil(log2 N) rounds.
     ///
-    /// All ranks must call it with the same number of elements, which can be any. The order of summation depends only on the rank and the element.
+    /// All ranks must pass vectors of the same length. The order of summation depends only on the rank and the element.
     public func halvingDoublingAllReduce(_ vector: FloatVector) throws {
         guard count > 1 else { return }
         let isPaired = count.nonzeroBitCount == 1
@@ -28,7 +28,7 @@ extension Communicator {
             try unsafe hand(vector, from: isPaired ? to & ~(kept - 1) : to, length: given, to: to)
             try unsafe take(vector, from: first, length: given, sentBy: from, adding: true)
         }
-        // The posted chunks are about to be overwritten.
+        // Waits until the peers have read the posted chunks, because the next rounds overwrite them.
         try completeAll()
         for round in (1...rounds).reversed() {
             let (kept, given) = shares(round)
@@ -62,7 +62,7 @@ extension Communicator {
         }
     }
 
-    /// Receives `length` chunks from number `start` on, and adds them to the vector or copies them into it.
+    /// Receives `length` chunks starting at chunk `start`, and adds them to the vector or copies them into it.
     private func take(
         _ vector: FloatVector, from start: Int, length: Int, sentBy peer: Int, adding: Bool
     ) throws(FabricError) {

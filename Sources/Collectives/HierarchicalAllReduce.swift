@@ -1,5 +1,5 @@
-// AllReduce in groups first, then between groups (section 6.5). `Hierarchy` has the schedule, which the switch model
-// also runs.
+// AllReduce within groups first, then between groups (section 6.5). `Hierarchy` defines the schedule, and the switch
+// model uses the same one.
 
 public import Messaging
 public import SwitchModel
@@ -18,7 +18,7 @@ extension Communicator {
             let round = hierarchy.round(index, of: rank)
             let posted = try unsafe lend(floats(round.sent), to: round.target)
             try unsafe receive(into: floats(round.received), adding: round.adds, from: round.source)
-            // A later round overwrites the chunks that the target is reading.
+            // Waits until the target has read the posted chunks, because a later round overwrites them.
             try complete(posted)
         }
     }

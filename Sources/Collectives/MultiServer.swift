@@ -1,20 +1,22 @@
-// AllReduce through N servers, where each worker is the server of one chunk (Example 1.3.4; compressed: eq. 3.2, Figure 3.2).
+// AllReduce through N servers, where each worker is the server of one chunk (Example 1.3.4; compressed: eq. 3.2, Figure
+// 3.2).
 //
-// In message k of phase 1, 1 <= k < N, rank n sends chunk p to its server p, and receives chunk n from another rank. If N is a power of two, both
-// ranks are n xor k; else they are n + k and n - k (mod N). In phase 2 rank n sends the sum of chunk n to rank n + k.
+// Phase 1 has N - 1 steps. In step k, rank n sends one chunk to that chunk's server, and receives chunk n from another
+// rank. If N is a power of two, both peers are rank n xor k. Otherwise they are n + k and n - k (mod N). In step k of
+// phase 2, rank n sends the sum of chunk n to rank n + k.
 //
-// No message of a phase depends on another, so a rank sends all of them before it waits for the first. It sends each one when the previous one has
-// left the port. Ranks that keep step thus send to different ranks at any time, and no message waits for a port (`Pattern.closedForm` has the times).
+// The messages of a phase are independent, so a rank sends all of them before it receives any. It sends each one when
+// the previous one has left the port. If the ranks run in lockstep, they always send to different ranks, and no message
+// waits for a port. `Pattern.closedForm` has the times.
 //
-// If one worker is late, all messages to and from it queue at its ports. Once that worker is ready, clearing the queues
-// takes the port time of 2 (N - 1) messages, as on the ring. But the ranks that wait for its answers fall out of step,
-// and their later messages collide at receive ports, which does not happen on a ring. With a worker that is three times
-// slower this takes up to a tenth longer than the ring. It would take up to nine tenths longer if each message waited
-// for another.
+// If one worker is late, all messages to and from it queue at its ports. Clearing the queues takes the port time of 2
+// (N - 1) messages, as on the ring. But the waiting ranks also lose their lockstep, so their later messages collide at
+// receive ports. With one worker that is three times slower, this takes up to 10% longer than the ring. It would take
+// up to 90% longer if each send waited for a receive.
 //
-// A server adds up its own chunk first, then those of the others in the order of the messages. With compression its own chunk is encoded and decoded
-// too. The server encodes the mean once, and all ranks, itself included, decode the same bytes. Sites: the chunks 0..<N in phase 1, site N in phase
-// 2.
+// A server adds its own chunk first, and then the others in the order of the steps. With compression its own chunk is
+// encoded and decoded too. The server encodes the mean once, and all ranks, itself included, decode the same bytes.
+// Phase 1 uses the compression sites 0..<N, and phase 2 uses site N.
 
 public import Messaging
 
@@ -25,14 +27,15 @@ extension Communicator {
         try unsafe multiServerAllGather(vector)
     }
 
-    /// The first half: chunk n of rank n's vector becomes that chunk of the sum. Its other chunks do not change.
+    /// The first half of `multiServerAllReduce`. Afterwards rank n has the sum in its chunk n. Its other chunks do not
+    /// change.
     public func multiServerReduceScatter(_ vector: FloatVector) throws {
         try unsafe FloatPayload(vector, self).sendToServers()
-        // The posted chunks are about to be overwritten.
+        // Waits until the servers have read the posted chunks, because the second half overwrites them.
         try completeAll()
     }
 
-    /// The second half: rank n contributes its chunk n, and every rank's vector becomes these chunks together.
+    /// The second half of `multiServerAllReduce`. It copies chunk n of each rank n to all other ranks.
     public func multiServerAllGather(_ vector: FloatVector) throws {
         try unsafe FloatPayload(vector, self).receiveFromServers()
         try completeAll()
@@ -51,7 +54,7 @@ extension Payload {
             try communicator.awaitSendPort()
             _ = try post(chunk, to: server)
         }
-        // Done while the messages are in flight.
+        // Handles the rank's own chunk while the messages are in flight.
         let own = chunk(rank, of: count)
         try pack(own)
         try unpack(own, as: .firstTerm)

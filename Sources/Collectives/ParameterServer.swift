@@ -1,8 +1,8 @@
 // AllReduce through one dedicated server (section 1.3.2; compressed: EC-SGD of section 3.3).
 //
-// Ranks 0..<N are the workers, and rank N is the server. N messages come in and N go out, all through the server's two ports. The server adds the
-// vectors in the order of the ranks. With compression it encodes the mean once, and all ranks, itself included, decode the same bytes; every rank has
-// one site.
+// Ranks 0..<N are the workers, and rank N is the server. N messages come in and N go out, all through the server's two
+// ports. The server adds the vectors in rank order. With compression it encodes the mean once, and all ranks, itself
+// included, decode the same bytes. Every rank has one compression site.
 
 public import Messaging
 

@@ -4,25 +4,26 @@ internal import Messaging
 /// Elements of a vector that travel as one message.
 struct Chunk {
     let range: Range<Int>
-    /// The site at which a codec compresses these elements (see `CompressionSites`). Plain floats ignore it.
+    /// Which residual and codec state are used to compress this chunk (see `CompressionSites`). Uncompressed payloads
+    /// ignore it.
     let site: Int
 }
 
 /// What the receiver does with a message.
 enum Arrival {
-    /// Begins a sum with it.
+    /// The message is the first term of a sum.
     case firstTerm
-    /// Adds it to the sum.
+    /// The message is added to the sum.
     case term
-    /// Takes it as the final result.
+    /// The message is the final result.
     case result
-    /// Takes it as the final result, and also sends it on to another rank.
+    /// The message is the final result, and the receiver forwards it to another rank.
     case passedResult
 }
 
-/// What travels in a collective, and what a rank does with it.
+/// The data that a collective sends: plain floats, or floats that a codec compresses.
 ///
-/// The schedule of each collective is one function over a payload, in the collective's own file. The compiler generates a version for each payload.
+/// Each collective is written once, as a function over this protocol. The compiler specialises it for each payload.
 protocol Payload {
     var communicator: Communicator { get }
     var elements: Int { get }

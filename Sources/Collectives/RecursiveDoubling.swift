@@ -1,8 +1,8 @@
 // AllReduce by exchanges between ranks whose numbers differ in one bit (section 5).
 //
-// There are floor(log2 N) rounds, and in each a rank sends d elements. If N is not a power of two but 2^p + m with m <
-// 2^p, the first m even ranks give their vectors to the next rank before the rounds, and get the sum from it at the
-// end.
+// There are floor(log2 N) rounds, and in each a rank sends its whole vector. If N exceeds a power of two by m, the
+// first m even ranks sit out. Each of them sends its vector to the next rank before the rounds, and gets the sum back
+// afterwards.
 
 internal import Kernels
 public import Messaging
@@ -13,8 +13,8 @@ extension Communicator {
     /// All ranks must call it with the same number of elements. They all get the same bits, since a + b = b + a.
     public func recursiveDoublingAllReduce(_ vector: FloatVector) throws {
         try unsafe folded(vector) { position in
-            // The peer reads `own` while this rank adds, so the sum goes to another buffer. The last sum goes to
-            // `vector`.
+            // The rounds alternate between two buffers, because the peer reads `own` while this rank writes `sum`. The
+            // last sum ends up in `vector`.
             var own = unsafe vector
             var sum = try unsafe scratch(byteCount: 4 * vector.count).bindMemory(to: Float.self)
             var last: Posted?
@@ -22,7 +22,8 @@ extension Communicator {
                 let peer = position.rank(at: position.index ^ 1 << round)
                 if round == position.bits - 1 && position.bits & 1 == 1, let target = sum.baseAddress, vector.count > 0
                 {
-                    // The peer of the previous round may still be reading what is overwritten now.
+                    // Waits for the previous round's peer, which may still be reading the buffer that is overwritten
+                    // next.
                     if let last { try complete(last) }
                     unpriced { unsafe copy(into: target, from: own.baseAddress!, count: vector.count) }
                     unsafe swap(&own, &sum)
@@ -47,8 +48,8 @@ extension Communicator {
         }
     }
 
-    /// The position of a rank in the rounds, in which only 2^bits ranks take part. Each of the others has first sent
-    /// its vector to a neighbour, which has added it to its own.
+    /// A rank's index among the 2^bits ranks that take part in the rounds. Each of the other ranks has handed its
+    /// vector to a neighbour.
     private struct Position {
         let index: Int
         let bits: Int

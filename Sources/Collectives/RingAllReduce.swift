@@ -1,12 +1,13 @@
 // AllReduce on a ring, chunk by chunk (Example 1.3.3; compressed: eq. 3.3, Figure 3.3).
 //
-// With N ranks and d elements, chunk c has the elements d c / N ..< d (c + 1) / N. In step k, 0 <= k < 2 (N - 1), rank
-// n sends chunk n - k to rank n + 1 and receives chunk n - k - 1 from rank n - 1 (all mod N). It adds this chunk to its
-// own in the first N - 1 steps, and copies it in the others. A rank sends 2 (N - 1) / N of the vector.
+// With N ranks and d elements, chunk c has the elements d c / N ..< d (c + 1) / N. There are 2 (N - 1) steps. In step
+// k, rank n sends chunk n - k to rank n + 1 and receives chunk n - k - 1 from rank n - 1 (all mod N). In the first N -
+// 1 steps it adds the received chunk to its own, and in the others it copies it. In total, a rank sends 2 (N - 1) / N
+// times the vector.
 //
-// With compression each rank decodes the sum so far, adds its own chunk and encodes the result. So a chunk is compressed N times. The last message
-// goes around the ring unchanged, and all ranks, also the one that encoded it, decode it. Each rank encodes each chunk once, so the sites are the
-// chunks.
+// With compression each rank decodes the partial sum, adds its own chunk and encodes the result. So a chunk is
+// compressed N times. The last message goes around the ring unchanged, and every rank decodes it, including the rank
+// that encoded it. Each rank encodes each chunk once, so it keeps one codec state for each chunk.
 
 internal import Kernels
 public import Messaging
@@ -14,11 +15,11 @@ public import Messaging
 extension Communicator {
     /// Replaces every rank's vector by the sum of all: `reduceScatter`, then `allGather`.
     ///
-    /// All ranks must call it with the same number of elements, which can be any. The order of summation depends only on the rank and the element.
+    /// All ranks must pass vectors of the same length. The order of summation depends only on the rank and the element.
     ///
-    /// - `rings`: the number of rings, which run one after the other, each on its share of every chunk. With several rings a sum is copied
-    ///   while it is still in a cache. At least 1, and the same on every rank. Default: what suits the caches, or 1 on a modelled clock, where more
-    ///   rings would be another pattern with other costs.
+    /// - `rings`: the number of passes around the ring. Each pass handles one part of every chunk, so that a sum is
+    ///   copied while it is still in a cache. It must be at least 1, and the same on every rank. Default: chosen from
+    ///   the vector's size. On a modelled clock the default is 1, because more passes would change the modelled cost.
     public func ringAllReduce(_ vector: FloatVector, rings: Int? = nil) throws {
         let rings = unsafe rings ?? defaultRingCount(for: vector)
         precondition(rings > 0, "\(rings) rings")
@@ -41,8 +42,8 @@ extension Communicator {
         }
         let memory = UnsafeMutableRawBufferPointer(vector)
         let name: StaticString = "ring-allreduce"
-        // Short vectors are exchanged as copies, once before the sum and once after it. So no rank waits until the
-        // other has read its vector.
+        // Short vectors are exchanged as copies, once before the sum and once after it. Then a rank need not wait until
+        // its peer has finished reading.
         if try unsafe withCopies(
             of: memory, operation: name, { unsafe combine(summed, of: $0(1 - rank), adding: true) })
         {
@@ -62,8 +63,8 @@ extension Communicator {
         countAsMessages(2 * rings, byteCount: 4 * vector.count)
     }
 
-    /// The default number of rings. Vectors that exceed the caches use several, each with half a megabyte of every
-    /// chunk. Several rings measured a fifth faster for vectors of 64 MB, but slower for 16 MB.
+    /// The default number of rings. A vector that exceeds the caches uses several, and each handles half a megabyte of
+    /// every chunk. In measurements this was 20% faster for vectors of 64 MB, but slower for 16 MB.
     private func defaultRingCount(for vector: FloatVector) -> Int {
         let bytes = 4 * vector.count
         let partBytes = 512 << 10
@@ -73,7 +74,7 @@ extension Communicator {
     /// Throws if the left neighbour's vector has another length. The messages of the ring may not show this, because
     /// chunks of different vectors can be equally long.
     private func checkNeighbourLength(_ elements: Int) throws(FabricError) {
-        // Nine bytes, because no message of floats has this length.
+        // The message has nine bytes, so it cannot be mistaken for a message of floats.
         var message = (Int64(elements), UInt8(0))
         let byteCount = 9
         try unsafe withUnsafeBytes(of: &message) { bytes throws(FabricError) in
@@ -126,7 +127,8 @@ extension Payload {
             // Sends the current chunk to the right. After step N - 1 it is a finished sum, which travels on unchanged.
             if step < count { try pack(chunk) }
             let posted = try post(chunk, to: right)
-            // Releases the previous message only now, because the right neighbour was waiting for the post.
+            // Releases the previous message after the post, so that the right neighbour gets its chunk as early as
+            // possible.
             if step > steps.lowerBound { try communicator.release(from: left) }
             if step == count - 1 { try unpack(chunk, as: .result) }
 

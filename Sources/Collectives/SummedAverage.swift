@@ -1,7 +1,7 @@
-// The average with codecs that are linear in the vector: `ringAllReduce` adds up what the workers contribute.
+// Averages vectors with a linear codec, whose compressed forms can be summed by `ringAllReduce`.
 //
-// All ranks use the same random draws. In each round every rank contributes floats, which are replaced by their sums. After the last round all ranks
-// recover the mean from these sums (`SummedCodec`).
+// All ranks use the same random draws. In each round every rank contributes some floats, which are replaced by their
+// sums. After the last round, each rank recovers the mean from these sums (see `SummedCodec`).
 
 internal import Compression
 internal import Kernels
@@ -76,7 +76,8 @@ extension CompressedAverage {
     }
 }
 
-/// The residual delta_n of one worker: what its share of the results lacks. It is rescaled when the step size changes, as in `ErrorFeedback`.
+/// One worker's residual delta_n for error feedback: the part of its vectors that compression has dropped so far. It is
+/// rescaled when the step size changes, as in `ErrorFeedback`.
 final class VectorResidual {
     private let memory: PageBuffer<Float>
     private var previousStepSize: Double?

@@ -13,7 +13,7 @@ struct TreeSum {
     private let count: Int
     private let elements: Int
 
-    /// All ranks have shown their vectors of `elements` floats in `shared`.
+    /// Requires that all ranks have published their vectors of `elements` floats in `shared`.
     init(_ shared: MemoryRendezvous, rank: Int, count: Int, elements: Int) {
         self.shared = shared
         self.rank = rank
@@ -21,7 +21,8 @@ struct TreeSum {
         self.elements = elements
     }
 
-    /// Sums a term of each of `ranks` ranks. `take` copies or adds the term of a rank to a partial sum, and is called in the order of the ranks.
+    /// Sums one vector from each of `ranks` ranks into `total`. `take` must copy or add the given rank's vector to a
+    /// partial sum. It is called in rank order.
     static func sum<Failure>(
         ranks: Int, into total: FloatVector,
         _ take: (_ rank: Int, _ sum: FloatVector, _ adding: Bool) throws(Failure) -> Void
@@ -46,7 +47,8 @@ struct TreeSum {
         try unsafe sum(0..<ranks, level: top, into: total)
     }
 
-    /// Each rank sums its share of all vectors, and writes it to all of them. This needs the fewest waits.
+    /// Sums in a single pass: each rank sums its share of all vectors, and writes the result to all of them. This needs
+    /// the fewest waits.
     func reduceAtOnce() {
         unsafe forEachBlock(of: shares(of: rank, level: RankTree.top(count))[rank]) { block, sum in
             unsafe Self.sum(ranks: count, into: sum) { other, sum, adding in
@@ -59,8 +61,8 @@ struct TreeSum {
         shared.finish()
     }
 
-    /// Each group sums its parts, level by level, and the total goes back the same way. The sum of a group is divided
-    /// among its ranks, in their own vectors. So only one vector's worth of data leaves a cache, a node or a socket.
+    /// Sums up the tree level by level, and copies the total back down. The ranks of a group each keep a share of the
+    /// group's sum in their own vector. So only one vector's worth of data leaves each cache, node or socket.
     func reduceByLevels() {
         let top = RankTree.top(count)
         for level in 1...top {
@@ -90,12 +92,12 @@ struct TreeSum {
         unsafe shared.memory(of: rank).baseAddress!.assumingMemoryBound(to: Float.self)
     }
 
-    /// How the group of `rank` at a level divides its sum.
+    /// How the elements are divided among the ranks of `rank`'s group at `level`.
     private func shares(of rank: Int, level: Int) -> LineShares {
         LineShares(elements: elements, ranks: RankTree.group(of: rank, level: level, count: count))
     }
 
-    /// Calls `body` with consecutive blocks of `range`, and with room for the sum of each.
+    /// Calls `body` with consecutive blocks of `range`, and with a scratch buffer for the block's sum.
     @inline(__always) private func forEachBlock(of range: Range<Int>, _ body: (Range<Int>, _ sum: FloatVector) -> Void)
     {
         var room = InlineArray<1_024, Float>(repeating: 0)
@@ -107,8 +109,9 @@ struct TreeSum {
         }
     }
 
-    /// Calls `body` with the memory in which the parts of this rank's group at `level` keep `block` of their sums, part by
-    /// part. `offset` is the place of a piece in the block, and `isFirst` says whether it belongs to the first part.
+    /// Visits the memory that holds `block` of each subgroup's sum, for the subgroups of this rank's group at `level`.
+    /// A block may be spread over several ranks, so `body` gets it in pieces. `offset` is a piece's position in the
+    /// block, and `isFirst` is true for the first subgroup.
     @inline(__always) private func forEachPiece(
         of block: Range<Int>, below level: Int, _ body: (_ piece: FloatVector, _ offset: Int, _ isFirst: Bool) -> Void
     ) {

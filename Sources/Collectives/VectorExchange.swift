@@ -6,22 +6,22 @@ public struct NeighbourRound: Sendable {
     /// The target of each time slot; nil if the rank idles for that slot.
     let targets: [Int?]
     let sources: [(place: Int, peer: Int)]
-    /// Whether the rank must wait until its last message has left, because it may receive nothing at that time. It would
-    /// otherwise begin the next round before the others.
+    /// Whether the rank must wait until its last message has left. This is so if it receives fewer messages than it has
+    /// time slots, because it would otherwise begin the next round before the other ranks.
     var awaitsLastMessage: Bool { sources.count < targets.count }
 
-    /// Sends to `targets` in their order, and receives from `sources` in the order of the indices in `order`. A rank
-    /// that is listed twice is sent two messages, or sends two. Where a target is nil, the rank idles for the duration
-    /// of one message on modelled clocks.
+    /// A round that sends to `targets` in their order, and receives from `sources` in the order of the indices in
+    /// `order`. A rank may be listed twice, for two messages. For a nil target, this rank idles for the duration of one
+    /// message on a modelled clock.
     public init(targets: [Int?], sources: [Int], receivingOrder order: [Int]) {
         precondition(order.sorted() == Array(sources.indices), "\(order) must list \(sources.count) sources once")
         self.targets = targets
         self.sources = order.map { (place: $0, peer: sources[$0]) }
     }
 
-    /// A round in which neighbours send to each other. Targets are sorted by their distance to the right (mod N) and
-    /// sources by their distance to the left, because the vector that was sent to distance k comes from k places to the
-    /// left.
+    /// A round in which neighbours send to each other. In the time slot in which a rank sends k places to the right, it
+    /// receives from k places to the left. So targets are sorted by their distance to the right (mod N), and sources by
+    /// their distance to the left.
     fileprivate init(neighbours: [Int], rank: Int, count: Int) {
         func right(_ peer: Int) -> Int { (peer - rank + count) % count }
         func left(_ peer: Int) -> Int { (rank - peer + count) % count }
@@ -38,9 +38,10 @@ extension Communicator {
         try unsafe allReduce(vector.floats, by: algorithm)
     }
 
-    /// Sends `vector` to each of `neighbours`, and calls `combine` with the vector of each in place. Returns once all have been read.
+    /// Sends `vector` to each of `neighbours`, and calls `combine` with each neighbour's vector, without copying it.
+    /// Returns once all vectors have been read.
     ///
-    /// Neighbours must name each other. Otherwise like `exchange(_:in:at:under:missing:_:)`.
+    /// If rank a lists rank b, then b must list a. Otherwise like `exchange(_:in:at:under:missing:_:)`.
     public func exchange(
         _ vector: Vector, with neighbours: [Int],
         _ combine: (_ place: Int, _ theirs: Span<Float>) -> Void
@@ -48,15 +49,15 @@ extension Communicator {
         try exchange(vector, in: NeighbourRound(neighbours: neighbours, rank: rank, count: count), combine)
     }
 
-    /// Sends `vector` to all targets of a round, and calls `combine` with the vector of each source in place. Returns once all have been read.
+    /// Sends `vector` to all targets of a round, and calls `combine` with each source's index in the round and its
+    /// vector. Returns once all vectors have been read. `combine` must not change `vector`, because the neighbours are
+    /// reading it.
     ///
-    /// `combine` must not change `vector`, because the neighbours are reading it. `place` is the source's index in the
-    /// round. Each message leaves as soon as the previous one is on its way. If no two ranks have the same target in
-    /// the same time slot, no rank waits for a port, and k messages take k (t_latency + t_transfer) under `occupied`.
-    /// With N = 1 or without neighbours nothing is sent.
+    /// Each message leaves as soon as the send port is free. If no two ranks have the same target in the same time
+    /// slot, no rank waits for a port. With `occupied` ports, k messages then take k (t_latency + t_transfer).
     ///
-    /// `faults` determines which messages of round `t` do not arrive. If a source's vector does not arrive, `missing`
-    /// is called in place of `combine`.
+    /// `faults` determines which messages of round `t` do not arrive. For each of those, `missing` is called instead of
+    /// `combine`.
     public func exchange(
         _ vector: Vector, in round: NeighbourRound, at t: UInt64 = 0, under faults: Faults = .none,
         missing: (_ place: Int) -> Void = { _ in }, _ combine: (_ place: Int, _ theirs: Span<Float>) -> Void
@@ -64,15 +65,16 @@ extension Communicator {
         try exchange(in: round, at: t, faults, count: vector.count, { _ in vector }, missing, combine)
     }
 
-    /// Like the function above, but vectors in shared memory are combined two at a time. `combineBoth` must do what `combine` does for the first,
-    /// then for the second.
+    /// Like the function above, but in shared memory it combines two vectors at a time. `combineBoth` must have the
+    /// same effect as calling `combine` for the first vector and then for the second.
     public func exchange(
         _ vector: Vector, in round: NeighbourRound, at t: UInt64 = 0, under faults: Faults = .none,
         missing: (_ place: Int) -> Void, combineBoth: CombineBoth,
         _ combine: (_ place: Int, _ theirs: Span<Float>) -> Void
     ) throws(FabricError) {
         try post(in: round, at: t, faults, count: vector.count) { _ in vector }
-        // Uses an index, not a slice: a slice's reference counting would stall until the messages are on their way.
+        // Loops with an index instead of a slice. A slice needs atomic reference counting, which would stall until the
+        // writes of the sends are complete.
         var next = 0
         while faults.isNone, next + 1 < round.sources.count {
             let (one, other) = (round.sources[next], round.sources[next + 1])
@@ -170,7 +172,8 @@ extension Communicator {
             return unsafe combine(.right, vector)
         }
         try unsafe post(UnsafeRawBufferPointer(vector), to: right())
-        // If a rank posted both messages together, its second one could take a receive port ahead of another rank's first one.
+        // Waits for the send port. Otherwise this rank's second message could take a receive port ahead of another
+        // rank's first one.
         try awaitSendPort()
         try unsafe post(UnsafeRawBufferPointer(vector), to: left())
         for (side, peer) in [(RingSide.left, left()), (.right, right())] {
@@ -195,7 +198,7 @@ extension Communicator {
     /// Bytes of a message with a number and `count` floats.
     public static func numberedBytes(of count: Int) -> Int { numberBytes + 4 * count }
 
-    /// Sends `number` and a copy of `vector`, which may change at once.
+    /// Sends `number` and a copy of `vector`. The caller may change the vector right afterwards.
     public func send(_ vector: Vector, number: UInt64, to peer: Int) throws(FabricError) {
         try unsafe send(byteCount: Self.numberedBytes(of: vector.count), to: peer) { bytes in
             unsafe bytes.storeBytes(of: number, as: UInt64.self)
@@ -228,7 +231,7 @@ extension Communicator {
         try unsafe post(UnsafeRawBufferPointer(vector.floats), to: peer)
     }
 
-    /// `vector` = the next vector that `peer` sends.
+    /// Receives the next vector from `peer` into `vector`.
     public func receive(into vector: Vector, from peer: Int) throws(FabricError) {
         try unsafe receive(into: vector.floats, adding: false, from: peer)
     }

@@ -8,10 +8,11 @@ package enum Launcher {
     /// The number of processes that the launcher has started; 1 without a launcher.
     package static func processCount(in environment: [String: String]? = nil) -> Int {
         let environment = environment ?? ProcessInfo.processInfo.environment
-        // mpirun comes first, because it may itself run under Slurm.
+        // The variables of mpirun are checked first, because mpirun may itself run under Slurm.
         var names = ["OMPI_COMM_WORLD_SIZE", "PMI_SIZE"]
-        // A batch script also has SLURM_NTASKS, but it is a single process. It has the number 0 and no step, or a
-        // reserved step such as -5, which some versions write as an unsigned number.
+        // A Slurm batch script also has SLURM_NTASKS, although it is a single process. It is recognised by SLURM_PROCID
+        // 0 without a step ID, or by a reserved step ID such as -5. Some versions of Slurm write that ID as an unsigned
+        // number.
         let step = environment["SLURM_STEP_ID"] ?? environment["SLURM_STEPID"]
         if step.map({ Int32($0).map { $0 >= 0 } ?? false }) ?? true {
             names.append("SLURM_STEP_NUM_TASKS")
@@ -20,10 +21,11 @@ package enum Launcher {
         return names.compactMap { environment[$0].flatMap { Int($0) } }.first ?? 1
     }
 
-    /// Call this before an error ends a process that has not started MPI. MPICH's launcher would leave the others
-    /// waiting for it, unless it dies by a signal.
+    /// Makes MPICH's launcher end the other processes, by killing this one with a signal. Call this when a process
+    /// fails before it has started MPI. After a normal exit, the others would wait for it indefinitely.
     ///
-    /// If `mayBeIndependent`, the process has not said whether it wants MPI, so the user decides.
+    /// Pass true for `mayBeIndependent` if the program may not use MPI at all. The user can then keep the others
+    /// running with RELAXED_INDEPENDENT_TASKS=1.
     package static func endOthers(mayBeIndependent: Bool = false) {
         let (environment, variable) = (ProcessInfo.processInfo.environment, "RELAXED_INDEPENDENT_TASKS")
         guard environment["PMI_SIZE"] != nil, processCount() > 1 else { return }
@@ -38,7 +40,7 @@ package enum Launcher {
     /// Writes a line to standard error in one piece, so that the lines of processes do not mix.
     static func tell(_ line: String) { _ = unsafe write(STDERR_FILENO, line + "\n", line.utf8.count + 1) }
 
-    /// The launcher's program on this machine; nil if there is none among the nearest ancestors of this process.
+    /// The path of the launcher's executable, if one of this process's eight nearest ancestors is a launcher.
     static var path: String? {
         sequence(first: "\(getppid())") { process in
             let status = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8)

@@ -1,4 +1,4 @@
-// Finds and loads the library of MPI that belongs to the launcher. One thread at a time uses it.
+// Finds and loads the MPI library that matches the launcher. One thread at a time uses it.
 
 import CBundledData
 import CMPI
@@ -12,7 +12,8 @@ package enum MPILibrary {
     package struct Kind: Sendable {
         fileprivate let abi: cmpi_kind
         package let name: String
-        /// A variable that only its launcher sets, and the start of the name of its protocol under `srun`.
+        /// `sign` is an environment variable that only this MPI's launcher sets. `slurmProtocol` is the prefix of its
+        /// protocol's name under `srun`.
         fileprivate let sign, slurmProtocol: String
         fileprivate let files: [String]
         package let remedy: String
@@ -28,8 +29,9 @@ package enum MPILibrary {
             files: ["libmpi.so.12", "libmpich.so.12", "libmpi.so.0"], remedy: "pip install mpich"),
     ]
 
-    /// The kinds that may work with the launcher, in groups. All places are searched for one group before the next.
-    /// Under `srun` the other kind comes last, because a site may have built it for that protocol.
+    /// The kinds of MPI that may work with the launcher, grouped by preference. All locations are searched for one
+    /// group before the next. Under `srun`, the other kind is a fallback, because a cluster may have built it for the
+    /// same protocol.
     package static func candidates(in environment: [String: String]) -> [[Kind]] {
         if let kind = kinds.first(where: { environment[$0.sign] != nil }) { return [[kind]] }
         let spoken =
@@ -69,7 +71,8 @@ package enum MPILibrary {
         throw InputError(at: "--clock mpi", "needs \(names): " + remedies.joined(separator: ", or "))
     }
 
-    /// The files of these names in the launcher's installation, and then in the Python environment that has this code.
+    /// The paths of the existing libraries with these names: first in the launcher's installation, then in the Python
+    /// environment that contains this code.
     private static func near(_ files: [String]) -> [String] {
         let own = unsafe relaxed_code_path().map { unsafe String(cString: $0) } ?? ""
         var folders: [String] = []

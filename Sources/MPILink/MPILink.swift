@@ -7,7 +7,7 @@ import Platform
 final class MPILink: ProcessLink {
     let process: Int
     let count: Int
-    /// For each process, the lowest process on its machine.
+    /// For each process, the lowest process number on the same machine. It identifies the machine.
     private var machines: [Int32]
 
     /// With `isShared`, other threads of the program may call MPI, too.

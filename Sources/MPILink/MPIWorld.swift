@@ -6,14 +6,14 @@ import Glibc
 package import Messaging
 package import Platform
 
-/// The processes that a launcher has started, or this one alone.
+/// The group of all processes that the launcher has started. Without a launcher, it contains only this process.
 package enum MPIWorld {
     private static let started = Locked<(group: ProcessGroup, owner: pid_t)?>(nil)
     private static let hasEnded = Locked(false)
-    /// Gets the warnings about stalls in the place of standard error.
+    /// If set, this closure gets the warnings about stalls instead of standard error.
     package static let onStall = Locked<(@Sendable (String) -> Void)?>(nil)
 
-    /// Nil unless this very process has started MPI, and has not ended it.
+    /// The running group; nil before `start`, after `end`, and in a forked child.
     package static var group: ProcessGroup? { started.withLock { $0?.owner == getpid() ? $0?.group : nil } }
 
     /// Returns the group, and starts it at the first call. With `isShared`, the program may also call MPI itself.
@@ -24,7 +24,8 @@ package enum MPIWorld {
             state = known
             return known.0
         }
-        // Under the launcher of another MPI, each process would think that it is alone, and all would write the same files.
+        // If the launcher belongs to a different MPI, each process would think that it is alone, and all would write
+        // the same files.
         if case let size = Launcher.processCount(), size > 1, group.count == 1 {
             throw InputError(
                 at: "--clock mpi", found: "\(size) processes that cannot reach each other",
@@ -34,7 +35,7 @@ package enum MPIWorld {
     }
 
     private static func connect(isShared: Bool) throws(InputError) -> ProcessGroup {
-        // The libraries take SIGHUP for themselves, which would undo `nohup`.
+        // Saves and restores the handler for SIGHUP. MPI libraries install their own, which would undo `nohup`.
         var before = sigaction()
         unsafe sigaction(SIGHUP, nil, &before)
         defer { unsafe sigaction(SIGHUP, &before, nil) }

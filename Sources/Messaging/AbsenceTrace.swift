@@ -1,4 +1,4 @@
-// Reads when workers are away, for `--faults trace:FILE`. Any thread may use these plain values.
+// Reads the file of `--faults trace:FILE`, which says when workers are absent. Any thread may use these plain values.
 
 internal import Platform
 
@@ -34,12 +34,13 @@ struct AbsenceTrace: Sendable, Equatable {
         }
     }
 
-    /// The rank, the first round and the end of each absence.
+    /// All absences as a flat list, with three numbers for each: the rank, the first round, and the round after the
+    /// last.
     var numbers: [UInt64] {
         absences.enumerated().flatMap { rank, own in own.flatMap { [UInt64(rank), $0.lowerBound, $0.upperBound] } }
     }
 
-    /// False for ranks beyond the workers, which are servers.
+    /// Whether the rank is absent in a round. Servers, whose ranks follow those of the workers, are never absent.
     func isAbsent(_ rank: Int, round: UInt64) -> Bool {
         guard rank < absences.count else { return false }
         let own = absences[rank]

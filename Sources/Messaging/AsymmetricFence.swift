@@ -12,10 +12,11 @@ public import Synchronization
 /// both sides fence for themselves. In that case the word that the waker reads is never 0, and the waker reads it again
 /// after a fence.
 @usableFromInline package struct AsymmetricFence: Sendable {
-    /// The content of a sleeper's word while no thread sleeps there: 0, or a bit that no token has and that asks wakers for a fence.
+    /// The value of the futex word while no thread sleeps on it. It is 0 if wakers need no fence. Otherwise it is the
+    /// top bit, which no token uses.
     @usableFromInline package let idle: UInt32
 
-    /// The fences for threads that sleep only rarely, or often.
+    /// With `sleepsRarely`, the sleeper pays for both fences, if the kernel supports that.
     package init(sleepsRarely: Bool) { idle = sleepsRarely && Self.canFenceAll ? 0 : 1 << 31 }
 
     /// Whether the kernel can fence all threads of this process.
@@ -36,7 +37,7 @@ public import Synchronization
     /// to `sleeper`.
     @inlinable @inline(__always) package func loadSleeperWord(at word: UnsafeMutablePointer<Atomic<UInt32>>) -> UInt32 {
         relaxed_compiler_barrier()
-        // Relaxed: the sleeper's fence orders it, or the one in `sleeper`.
+        // Relaxed: this load is ordered by the sleeping thread's fence, or by the fence in `sleeper(at:found:)`.
         return unsafe word.pointee.load(ordering: .relaxed)
     }
 
@@ -49,7 +50,8 @@ public import Synchronization
 
     /// Wakes the thread that sleeps on `word`.
     package func wake(at word: UnsafeMutablePointer<Atomic<UInt32>>) {
-        // Relaxed: the kernel compares the word under its own lock. Another waker that finds the word idle need not wake: the call below does.
+        // Relaxed: the kernel compares the word under its own lock. A second waker may find the word idle and skip its
+        // wake-up. That is safe, because this thread wakes the sleeper.
         unsafe word.pointee.store(idle, ordering: .relaxed)
         unsafe Futex.wake(1, on: word)
     }

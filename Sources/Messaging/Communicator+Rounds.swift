@@ -1,11 +1,11 @@
-// Computations of several steps, computations beside messages, and ranks that only answer. Only the rank's own thread
-// may use them.
+// Special kinds of computation: several steps at once, and computation that overlaps a wait. Also lets servers ignore
+// pauses. Only the rank's own thread may use these functions.
 
 extension Communicator {
-    /// Runs `body` as `steps` computations in a row, of which computation k takes `seconds(k)`.
+    /// Runs `body` once, and charges it as `steps` consecutive computations. Computation k takes `seconds(k)` times its
+    /// own straggler factor.
     ///
-    /// Each has a factor of the straggler model. No other rank of the virtual clock runs during `body`, so ranks can
-    /// share the buffers that it uses.
+    /// On the virtual clock no other rank runs during `body`, so ranks can share the buffers that it uses.
     package func compute<Result>(steps: Int, seconds: (Int) -> Double, _ body: () -> Result) throws -> Result {
         guard isModel else { return unmodelled(body) }
         var duration = 0.0
@@ -17,8 +17,8 @@ extension Communicator {
         return result
     }
 
-    /// Like `compute(seconds:isStep:_:)`, for a computation that began `lead` seconds ago, while this rank waited for
-    /// messages. Reduces `lead` by the time of the computation. The native clock overlaps nothing.
+    /// Like `compute(seconds:isStep:_:)`, but the computation counts as having begun `lead` seconds ago, while this
+    /// rank was waiting for messages. Subtracts its duration from `lead`. The native clock ignores `lead`.
     package func compute(seconds: Double?, lead: inout Double, _ body: () -> Void) throws {
         guard isModel else { return unmodelled(body) }
         let start = now - lead
@@ -29,11 +29,11 @@ extension Communicator {
         fabric.scheduler?.recorder?.note(rank, isCoding: false, from: start, to: start + duration)
     }
 
-    /// Runs `body`, during which pauses do not wait for this rank. Whenever another rank pauses, this one must be
-    /// waiting for a message, or be about to.
+    /// Runs `body`, and lets the other ranks pause without this one meanwhile. This is for servers. Whenever another
+    /// rank pauses, this rank must be waiting for a message, or be about to wait.
     package func withoutPauses(_ body: () throws -> Void) rethrows {
         if let processes {
-            // Its process may have no other rank that could pause.
+            // Across processes the rank must pause by itself, because its process may have no other rank that does.
             processes.followsPauses = true
             defer { processes.followsPauses = false }
             return try body()

@@ -23,20 +23,22 @@ extension Communicator {
         shared.finish()
     }
 
-    /// The first part of `withSharedMemory`, without a body. The caller must call `finish` on the result.
+    /// Shares `memory` with all ranks and waits until they have shared theirs. This is the first half of
+    /// `withSharedMemory`. The caller must call `finish` on the result.
     package func show(
         _ memory: UnsafeMutableRawBufferPointer, operation: StaticString
     ) throws(FabricError) -> MemoryRendezvous {
         try unsafe show(memory, asBytes: false, operation)
     }
 
-    /// Calls `body` with copies of the memory that all ranks have passed, once all of them have called this function.
-    /// Ranks wait for each other only once, and not twice as in `withSharedMemory`.
+    /// Waits until all ranks have called this function, then calls `body` with a copy of each rank's `memory`. Ranks
+    /// wait for each other only once, whereas `withSharedMemory` waits twice.
     ///
-    /// Returns false at once, on all ranks, if copying would take longer than waiting a second time. This is so if
-    /// `memory` is longer than `MemoryRendezvous.mostBytes` (with two ranks, half of that), or if the memory of all ranks
-    /// together is longer than four times `MemoryRendezvous.mostBytes`. Also returns false if `memory` is empty, and with
-    /// `meetsByTree`. Otherwise like `withSharedMemory`.
+    /// Returns false at once, on all ranks, in these cases:
+    /// - `memory` is longer than `MemoryRendezvous.mostBytes`, or than half of that with two ranks. Copying would then
+    ///   take longer than a second wait.
+    /// - The memory of all ranks together is longer than four times `MemoryRendezvous.mostBytes`.
+    /// - `memory` is empty, or `meetsByTree` is true.
     package func withCopies(
         of memory: UnsafeMutableRawBufferPointer, operation: StaticString,
         _ body: (_ copy: (_ rank: Int) -> UnsafeRawPointer) -> Void
@@ -51,11 +53,12 @@ extension Communicator {
         return true
     }
 
-    /// Whether ranks meet along the `RankTree`. They do if there are more than eight, and most have a core of their own.
+    /// Whether ranks synchronise along the `RankTree`. They do if there are more than eight, and most have their own
+    /// core.
     package var meetsByTree: Bool { shared?.tree != nil }
 
-    /// Replaces `floats` by their sums over all ranks while the ranks meet, in the order of the `RankTree`. Requires
-    /// `meetsByTree`. Returns false at once if `floats` are longer than `MemoryRendezvous.mostBytes`.
+    /// Replaces `floats` by their sums over all ranks, added along the `RankTree` during one rendezvous. Requires
+    /// `meetsByTree`. Returns false at once if `floats` take more than `MemoryRendezvous.mostBytes`.
     package func sumAlongTree(_ floats: UnsafeMutableBufferPointer<Float>) throws(FabricError) -> Bool {
         guard let shared, 4 * floats.count <= MemoryRendezvous.mostBytes else { return false }
         enter(.transfer)
@@ -65,9 +68,11 @@ extension Communicator {
         throw refusal(of: meeting, shared)
     }
 
-    /// Waits for the next message from each of two peers, or for the next two from one, and calls `body` with both in place.
+    /// Receives one message from `first` and one from `second`, and calls `body` with both, without copying them. The
+    /// two peers may be the same.
     ///
-    /// Returns false on a modelled clock, without receiving anything: reading two messages at once saves nothing there.
+    /// On a modelled clock it receives nothing and returns false, because reading two messages at once saves no time
+    /// there.
     public func receiveBoth(
         byteCount: Int, from first: Int, and second: Int,
         _ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void

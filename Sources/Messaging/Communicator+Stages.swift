@@ -3,11 +3,11 @@
 package import SwitchModel
 
 extension Communicator {
-    /// Like `compute(seconds:isStep:_:)`, but the computation continues in the background while the rank communicates.
+    /// Like `compute(seconds:isStep:_:)`, but models a computation that overlaps with communication.
     ///
-    /// `body` runs first, all of it. The modelled clock then charges its time in parts: `meanwhile(k)` is called when
-    /// `shares[0] + ... + shares[k]` of the time has passed and the previous call has returned. The shares add up to 1.
-    /// The native clock overlaps nothing.
+    /// All of `body` runs first. The modelled clock then charges its time in parts, whose `shares` add up to 1. It
+    /// calls `meanwhile(k)` once part k has passed and the previous call has returned. On the native clock nothing
+    /// overlaps.
     public func compute(
         seconds: Double?, shares: [Double], _ body: () -> Void, meanwhile: (_ part: Int) throws -> Void
     ) throws {
@@ -20,7 +20,7 @@ extension Communicator {
         fabric.scheduler?.recorder?.note(rank, isCoding: false, from: ready, to: ready + duration)
         for (part, share) in shares.enumerated() {
             ready += share * duration
-            // The first part began before `body`.
+            // For the first part, `timed` has already begun the computation.
             if part > 0 { transport.beginComputation() }
             enter(.computing)
             let left = part == 0 ? share * duration : max(0, ready - transport.modelledSeconds)

@@ -25,8 +25,8 @@ internal import SwitchModel
         }
     }
 
-    /// The number of messages to one peer that may be unread: `post` and `send` wait while there are that many. The
-    /// virtual clock has no such limit.
+    /// The maximum number of unread messages to one peer. At this limit, `post` and `send` wait. The virtual clock has
+    /// no limit.
     public static let messagesUnderWay = unsafe Mailbox.slotCount
 
     /// A message that `post` has sent. The peer may still read it in the sender's memory.
@@ -38,7 +38,7 @@ internal import SwitchModel
 
     let fabric: Fabric
     let signals: FailureSignals
-    /// nil on a modelled clock and across processes.
+    /// The rendezvous in shared memory; nil on a modelled clock and across processes.
     let shared: MemoryRendezvous?
     let transport: any Transport
     /// The transport if the fabric spans processes.
@@ -53,10 +53,11 @@ internal import SwitchModel
     /// The number of computations so far, which the straggler model calls steps.
     private var steps: UInt64
     private var scratchMemory: PageBuffer<UInt8>?
-    /// This rank's log on a real thread, and the logs of all ranks on the virtual clock. Lanes have neither.
+    /// Where this rank's activities are logged: `threadLog` on a real thread, `recorder` on the virtual clock.
+    /// Background tasks have neither.
     let threadLog: ThreadLog?
     let recorder: TimelineRecorder?
-    /// Whether there is one of the two.
+    /// Whether the rank has a `threadLog` or a `recorder`.
     package let isLogged: Bool
 
     init(fabric: Fabric, rank: Int, lane: Int = 0) {
@@ -85,7 +86,7 @@ internal import SwitchModel
     /// value, so only differences between its times have a meaning.
     public var now: Double { native?.now ?? transport.now }
 
-    /// Like `now`, but without the time by which this machine lags behind the wall clock's model.
+    /// Like `now`, but excludes the time by which this machine lags behind the model on the wall clock.
     package var modelledSeconds: Double { transport.modelledSeconds }
 
     /// Whether `Fabric.endWallWaits` has ended all waits for the wall clock. Steps after that take less time than the model prescribes.
@@ -139,7 +140,7 @@ internal import SwitchModel
         enter(.computing)
         if isStep { steps += 1 }
         let straggler = fabric.straggler
-        // A trace records the seconds of whole steps, so it does not apply to computations that merely belong to a step.
+        // A trace records the durations of whole steps, so it does not apply to the smaller computations within a step.
         let factor = isStep || !straggler.isTrace ? straggler.factor(rank: rank, step: max(steps, 1) - 1) : 1
         transport.beginComputation()
         // Reading the thread's processor time is a system call, which can take longer than a small gradient.
@@ -161,8 +162,8 @@ internal import SwitchModel
         try call { () throws(FabricError) in try transport.awaitSendPort() }
     }
 
-    /// Waits as long as a message of `byteCount` bytes occupies a port, so that a message of another rank can use it. Returns at once on the native
-    /// clock.
+    /// Waits for the time that a message of `byteCount` bytes occupies a port, so that another rank's message can go
+    /// first. Returns at once on the native clock.
     public func letPass(byteCount: Int) throws(FabricError) {
         guard let cost = fabric.clock.cost else { return }
         enter(.transfer)
@@ -230,8 +231,8 @@ internal import SwitchModel
         do { try unsafe transport.send(byteCount: byteCount, to: peer, fill) } catch { throw leaveRun(error) }
     }
 
-    /// Returns `byteCount` bytes of this rank's memory, with arbitrary content, to compute in and to post from. They are valid until the next call of
-    /// this function.
+    /// Returns `byteCount` bytes of uninitialised scratch memory, from which the rank may also post messages. The
+    /// memory is valid until the next call of this function.
     public func scratch(byteCount: Int) throws(InputError) -> UnsafeMutableRawBufferPointer {
         if scratchMemory?.count ?? -1 < byteCount {
             scratchMemory = try PageBuffer(count: byteCount, hugePages: true)
@@ -239,14 +240,15 @@ internal import SwitchModel
         return unsafe UnsafeMutableRawBufferPointer(start: scratchMemory?.pointer, count: byteCount)
     }
 
-    /// Waits for the next message from `peer` and calls `body` with its bytes in place. They are valid within `body` only.
+    /// Waits for the next message from `peer` and calls `body` with its bytes, which are valid only within `body`.
+    /// Throws if `byteCount` is given and the message has another length.
     ///
-    /// Throws if `byteCount` is given and the message has another length. The duration of `body` is not charged to the modelled clock: the switch
-    /// model prices the transfer, and `compute` prices what the rank does with the message. On the wall clock `body` therefore runs while the message
-    /// is in flight, and the call returns when the message has arrived.
+    /// The duration of `body` is not charged to the modelled clock; use `compute` to charge work on the message. On the
+    /// wall clock, `body` runs while the message is still modelled as in flight, and the call returns when it has
+    /// arrived.
     ///
-    /// Pass false for `releasing` if `release` follows soon. A message posted to `peer` in between then leaves at once,
-    /// ahead of the acknowledgement of the received message.
+    /// Pass false for `releasing` if you will call `release` soon. A message that you post in between is then not
+    /// delayed by the acknowledgement.
     @inlinable public func receive<Result>(
         byteCount: Int? = nil, from peer: Int, releasing: Bool = true, _ body: (UnsafeRawBufferPointer) -> Result
     ) throws(FabricError) -> Result {
@@ -270,10 +272,10 @@ internal import SwitchModel
         return try unsafe receive(byteCount: byteCount, from: peer) { bytes in unsafe body(peer, bytes) }
     }
 
-    /// Like `receive` if a message from `peer` has arrived, else returns nil at once.
+    /// Like `receive` if a message from `peer` has arrived. Otherwise returns nil at once.
     ///
-    /// Takes no modelled time. Between two calls, a program that polls must do something that takes modelled time.
-    /// Otherwise it would wait forever.
+    /// This takes no modelled time. So a program that polls must spend modelled time between two calls, or the message
+    /// never arrives.
     public func tryReceive<Result>(
         byteCount: Int? = nil, from peer: Int, _ body: (UnsafeRawBufferPointer) -> Result
     ) throws(FabricError) -> Result? {
@@ -341,11 +343,11 @@ internal import SwitchModel
         threadLog?.enter(.computing)
     }
 
-    /// The first step that this rank will not run, as far as it knows.
+    /// The step before which this rank stops. This value is how a stop request spreads between ranks.
     ///
-    /// Every message, window operation, barrier and rendezvous in shared memory carries this value. A rank that
-    /// receives a lower one adopts it before the call returns. The lowest value thus reaches every rank that depends on
-    /// the sender, directly or indirectly.
+    /// Every message, window operation, barrier and rendezvous in shared memory carries it. A rank that receives a
+    /// lower value adopts it before the call returns. The lowest value thus reaches every rank that depends on the
+    /// sender, directly or indirectly.
     public internal(set) var endsBefore: UInt64 {
         get { native?.endsBefore ?? transport.endsBefore }
         set { if let native { native.endsBefore = newValue } else { transport.endsBefore = newValue } }
@@ -365,12 +367,14 @@ internal import SwitchModel
     /// pull from or push to a window that was opened with `isCounted`.
     public private(set) var newestVersion: UInt64 = 0
 
-    /// Counts an update that this rank has made to a model in several windows. Returns how many updates all ranks had counted before.
+    /// Counts an update of a model that is spread over several windows. Returns the number of updates that all ranks
+    /// had counted before.
     ///
-    /// Takes no modelled time: only the end of the run depends on the count, not the algorithm. Across processes it takes a round trip.
+    /// This takes no modelled time, because the algorithm does not use the count. It only decides when the run ends.
+    /// Across processes it takes a round trip.
     @discardableResult
     public func countUpdate() -> UInt64 {
-        // If the run has failed, the rank's next call throws.
+        // Ignores an error here, because after a failure the rank's next call throws anyway.
         let t = processes.map { (try? $0.countUpdate()) ?? newestVersion } ?? fabric.countUpdate()
         newestVersion = max(newestVersion, t + 1)
         return t
@@ -406,8 +410,8 @@ internal import SwitchModel
         return version
     }
 
-    /// Call this when a window's condition holds. It may hold only because ranks have ended, so this rank takes over
-    /// what they knew about the end of the run.
+    /// Adopts the `endsBefore` of the ranks that have ended. Call this when a window's condition holds, because it may
+    /// hold only as a result of those ranks stopping.
     func noteLeavers() { end(before: signals.endKnownToLeavers) }
 
     /// Calls `apply`, which may change the window's vector and returns whether it made an update. Returns the window's
@@ -486,7 +490,7 @@ internal import SwitchModel
         traffic.messages &+= 1
     }
 
-    /// Counts an exchange through shared memory as traffic: adds `messages` and `byteCount` to both the sent and the
+    /// Counts an exchange through shared memory as traffic. Adds `messages` and `byteCount` to both the sent and the
     /// received totals.
     package func countAsMessages(_ messages: Int, byteCount: Int) {
         traffic.sent.bytes &+= byteCount
@@ -510,11 +514,11 @@ internal import SwitchModel
         transport.awaitReaders()
     }
 
-    /// Ends this rank's part in the run and returns `error`. From now on this rank reads no peer's memory, and no peer reads this rank's.
+    /// Takes this rank out of the run and returns `error`. Afterwards this rank reads no peer's memory, and no peer
+    /// reads this rank's.
     ///
-    /// The caller may free its memory next, while a peer is still reading it. So this waits until each peer has read
-    /// its messages, or has left the run, too. Two ranks cannot wait for each other here, because each records that it
-    /// has left before it waits.
+    /// The caller may free its memory next. So this function waits until each peer has read this rank's messages or has
+    /// left the run. Two ranks cannot deadlock here, because each records that it has left before it waits.
     @inline(never) func leaveRun(_ error: FabricError) -> FabricError {
         withdraw(because: error)
         return error

@@ -18,7 +18,8 @@ internal import Synchronization
         return rounds
     }
 
-    /// Bytes of zeroed memory that the barrier needs: for each rank a line with its own epoch, then one line with a flag for each round.
+    /// The number of zeroed bytes that the barrier needs. Each rank has one cache line for its epoch, and one for its
+    /// flag in each round.
     static func byteCount(ranks: Int) -> Int { ranks * (rounds(ranks) + 1) * 128 }
 
     init(count: Int, memory: UnsafeMutableRawPointer, sleepers: RankSleepers) {
@@ -41,7 +42,8 @@ internal import Synchronization
         unsafe (line(rank, round + 1) + 8).assumingMemoryBound(to: Atomic<UInt64>.self)
     }
 
-    /// Waits for all ranks and returns nil. Returns the awaited rank if `isLost` says that it will never come.
+    /// Waits until all ranks have arrived, and returns nil. If `isLost` reports that an awaited rank will never arrive,
+    /// returns that rank instead.
     ///
     /// Lowers `endsBefore` to the smallest value of all ranks.
     func wait(rank: Int, endsBefore: inout UInt64, or isLost: (_ awaited: Int) -> Bool) -> Int? {
@@ -52,8 +54,8 @@ internal import Synchronization
             let peer = (rank + 1 << round) % count
             // Relaxed: released with the flag. A rank that is already in the next barrier may lower the value once more, which does no harm.
             unsafe end(of: peer, round).pointee.store(endsBefore, ordering: .relaxed)
-            // Releases what this rank wrote, and what it has acquired from other ranks: pairs with the acquire below on
-            // the peer.
+            // Releases this rank's writes, and those that it has acquired from other ranks: pairs with the peer's
+            // acquiring load below.
             unsafe flag(of: peer, round).pointee.store(now, ordering: .releasing)
             sleepers.wake(peer, from: .message(from: rank))
 

@@ -9,7 +9,7 @@ public enum FabricClock: Sendable {
     case native
     /// Real time with the message delays of the switch model.
     case wall(NetworkCost)
-    /// Time that only the switch model advances: exact, deterministic and independent of the machine.
+    /// Simulated time that only the switch model advances. It is exact, deterministic and independent of the machine.
     case virtual(NetworkCost)
 
     /// Whether the switch model determines how long messages take.
@@ -25,13 +25,13 @@ public enum FabricClock: Sendable {
         }
     }
 
-    /// Whether only the switch model advances time, so that one thread runs all ranks.
+    /// Whether time is simulated. One thread then runs all ranks.
     public var isVirtual: Bool {
         if case .virtual = self { true } else { false }
     }
 }
 
-/// Ranks that all run the same worker program, on any clock.
+/// A group of N ranks that run the same program and can send each other messages. It works on every clock.
 public final class Fabric: Sendable {
     /// The number of ranks, N.
     public let count: Int
@@ -53,19 +53,20 @@ public final class Fabric: Sendable {
     let cores: RankCores
     /// The number of ranks that run a program.
     private let activeCount: Int
-    /// Whether ranks meet in shared memory by a `TreeRendezvous`.
+    /// Whether ranks synchronise in shared memory through a `TreeRendezvous`.
     private let meetsByTree: Bool
     /// Nil unless the fabric spans processes.
     let processState: ProcessState?
     /// One for each rank of this process, if the fabric spans processes.
     package let activities: [RankActivity]
-    /// By rank, on real threads in one process. All ranks have one for a timeline, and native stragglers always do.
+    /// The activity log of each rank, if ranks run on real threads in one process. A rank has a log if the run records
+    /// a timeline, or if the rank is a straggler on the native clock.
     package let threadLogs: [ThreadLog?]
     let keepsThreadTimeline: Bool
     /// The memory behind `barrier`, `sharedMemory(of:)` and `sleepers`, in this order.
     private let meetingPlace: PageBuffer<UInt8>
     private let arenas: [Arena]
-    /// The address of each receiver's block in `arenas`. Plain numbers, so that no references are counted.
+    /// The address of each receiver's block in `arenas`. They are stored as integers, to avoid reference counting.
     private let blocks: PageBuffer<UInt>
 
     private struct WindowKey: Hashable {
@@ -78,7 +79,8 @@ public final class Fabric: Sendable {
         let block: PageBuffer<UInt8>
 
         init(senders: Int, node: Int?) throws(InputError) {
-            // Most ranks exchange messages with few others: see `memoryBytes`.
+            // The pages stay untouched until they are used, because most ranks have only a few peers. See
+            // `memoryBytes`.
             block = try unsafe PageBuffer(count: senders * Mailbox.blockBytes, touching: 0)
             if let node { block.bind(0..<block.count, toNode: node) }
         }
@@ -105,12 +107,13 @@ public final class Fabric: Sendable {
             keptEvents: keptEvents, processes: nil)
     }
 
-    /// With `processes`, this process runs only some of the ranks, and `placement` is theirs. The clock must be native.
+    /// With `processes`, this process runs only some of the ranks, and `placement` describes only those. The clock must
+    /// then be native.
     ///
-    /// - `passiveRanks`: how many of the last ranks only own windows.
-    /// - `lanes`: on the virtual clock, how many tasks each rank can have in flight: see `VirtualRank`. Across processes,
-    ///   any number above 0 allows a `ProcessRank`.
-    /// - `meetsByTree`: overrides the choice of a `TreeRendezvous`, which otherwise depends on the number of cores.
+    /// - `passiveRanks`: how many of the last ranks run no program and only own windows.
+    /// - `lanes`: on the virtual clock, how many background tasks each rank can run at a time: see `VirtualRank`.
+    ///   Across processes, any number above 0 allows a `ProcessRank`.
+    /// - `meetsByTree`: whether to use a `TreeRendezvous`. By default this depends on the number of cores.
     package init(
         count: Int, clock: FabricClock = .native, straggler: Straggler = .none, firstStep: UInt64 = 0,
         placement: Placement? = nil, keptEvents: Int = 0, processes: RankLayout?, passiveRanks: Int = 0,
@@ -141,7 +144,7 @@ public final class Fabric: Sendable {
             ? RankCores([])
             : RankCores(count: count, passive: passiveRanks, placement: placement, spansProcesses: processes != nil)
         activeCount = count - passiveRanks
-        // If ranks take turns on their cores, each level of a tree would cost them another turn.
+        // A tree only helps if the ranks have their own cores. Otherwise each level would cost another context switch.
         self.meetsByTree = meetsByTree ?? (count > RankTree.span(1) && cores.mostHaveOwn)
         let barrierBytes = DisseminationBarrier.byteCount(ranks: count)
         let sharedBytes = clock.isModel ? 0 : MemoryRendezvous.byteCount(ranks: count)
@@ -209,7 +212,8 @@ public final class Fabric: Sendable {
         }
     }
 
-    /// If many ranks in shared memory all use one window, lines them up at its lock. Call this while no rank runs.
+    /// Makes the ranks take the window's lock in rank order, if there are more than eight and all share one window.
+    /// Call this while no rank runs.
     func lineUpRanks() {
         guard !clock.isModel, processState == nil, activeCount > RankTree.span(1) else { return }
         let opened = openedWindows
@@ -225,12 +229,13 @@ public final class Fabric: Sendable {
 
     // MARK: What ranks use
 
-    /// Opens a window of `count` zeros named `name` on rank `owner` and returns its vector. Call this before `run`.
+    /// Opens a window on rank `owner` and returns its vector of `count` zeros. A window is a vector that other ranks
+    /// can read and update without help from the owner's program. Call this before `run`.
     ///
-    /// The coordinator may fill the vector before the run, and read it in a pause and after the run. The owner's program need not do anything for its
-    /// window. Throws if the kernel refuses the memory.
+    /// The caller may fill the vector before the run, and read it in a pause and after the run. Throws if the kernel
+    /// refuses the memory.
     ///
-    /// - `serverState`: the number of floats of server state, initially zero. They lie next to the vector for use by later pushes, and no rank pulls them.
+    /// - `serverState`: the number of extra floats, initially zero, that pushes can use as state. No rank pulls them.
     /// - `isCounted`: whether `Communicator.newestVersion` counts this window's updates.
     /// - `lastVersion`: the window closes after this many updates. Later pushes throw `FabricError.windowClosed`.
     @discardableResult
@@ -267,7 +272,7 @@ public final class Fabric: Sendable {
     /// The number of updates that ranks have counted with `Communicator.countUpdate`.
     public var updates: UInt64 { counted.value.load(ordering: .relaxed) }
 
-    // Relaxed: a rank releases everything it has done when it pauses or ends.
+    // Relaxed: the count is read in a pause or after the run, and both synchronise with every rank.
     func countUpdate() -> UInt64 { counted.value.wrappingAdd(1, ordering: .relaxed).oldValue }
 
     /// The update counts of a window. Call this in a pause or after the run.
@@ -342,7 +347,7 @@ extension Fabric {
 
     /// The approximate bytes of extra address space that the ranks map on the virtual clock but never touch.
     public static func reservedBytes(ranks: Int, clock: FabricClock) -> Int {
-        // A stack, and 56 KB that small buffers and the C library map in advance, measured with 16,000 workers.
+        // Each rank maps a stack, plus 56 KB for small buffers and the C library (measured with 16,000 workers).
         clock.isVirtual ? ranks.multiplied(by: FiberRanks.bytesPerRank + (56 << 10)) : 0
     }
 

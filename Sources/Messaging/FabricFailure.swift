@@ -22,7 +22,7 @@ final class FabricFailure: Sendable {
 
     var isOver: Bool { signals.isOver }
 
-    /// Records a failure, of which only the first is kept, and wakes all ranks that sleep or pause.
+    /// Records a failure, unless there was an earlier one. Wakes all ranks that sleep or pause.
     func note(rank: Int, _ error: any Error) {
         first.withLock { first in
             if first == nil { first = First(rank: rank, error: error) }
@@ -43,8 +43,8 @@ final class FabricFailure: Sendable {
     }
 }
 
-/// Flags for waiting loops: whether the run is over, and which ranks have left it. This is a plain pointer, because
-/// reference counting would make all ranks write to the same cache line.
+/// The flags that waiting ranks poll: whether the run is over, and which ranks have left it. This type wraps a plain
+/// pointer, because reference counting would make all ranks write to the same cache line.
 @safe struct FailureSignals: @unchecked Sendable {
     // Sendable: the pointer never changes, its memory is only accessed atomically, and the fabric outlives its ranks.
 
@@ -79,13 +79,14 @@ final class FabricFailure: Sendable {
     /// Records that `rank` has left the run: it sends nothing more and reads no peer's memory. Wakes the ranks that wait for it, and passes on its
     /// `endsBefore`.
     func leave(_ rank: Int, endsBefore: UInt64 = .max) {
-        // Relaxed: released with the flag below. Not `Atomic.max`, which in Swift 6.3 compares as signed numbers.
+        // Relaxed: the flag below releases this value. The loop replaces `Atomic.max`, which compares as signed numbers
+        // in Swift 6.3.
         var known: UInt64 = 0
         while known < ~endsBefore {
             known = unsafe leaversEnd.pointee.compareExchange(expected: known, desired: ~endsBefore, ordering: .relaxed)
                 .original
         }
-        // Relaxed: released with the flag below, so that the count is never less than the number of flags.
+        // Relaxed: the flag below releases the count, so the count is never less than the number of set flags.
         if !hasLeft(rank) { unsafe leavers.pointee.add(1, ordering: .relaxed) }
         // Releases the rank's sends and reads: pairs with the acquire in `hasLeft`.
         unsafe flag(128 + rank).pointee.store(true, ordering: .releasing)
@@ -119,13 +120,13 @@ final class FabricFailure: Sendable {
         unsafe flag(128 + rank).pointee.load(ordering: .acquiring)
     }
 
-    /// Whether nothing more will come from `rank`.
+    /// Whether `rank` will send nothing more, because it has left or the run is over.
     func isLost(_ rank: Int) -> Bool { isOver || hasLeft(rank) }
 }
 
 /// Why a rank could not send, receive or wait.
 public enum FabricError: Error, Sendable, Equatable, CustomStringConvertible {
-    /// Another rank failed, so nothing more can come from it or through it.
+    /// Another rank has failed, so the run cannot continue.
     case rankFailed(rank: Int, reason: String)
     /// A message is not as long as its receiver expects: the ranks disagree on the length.
     case lengthMismatch(from: Int, to: Int, foundBytes: Int, expectedBytes: Int)
@@ -139,9 +140,8 @@ public enum FabricError: Error, Sendable, Equatable, CustomStringConvertible {
     case windowClosed
     /// The coordinator has ended the run.
     case cancelled
-    /// These ranks wait for something that no other rank will do. The ranks in `forAnybody` wait for a message from any
-    /// of several peers, and those in `atWindow` wait for a window to change. On the virtual clock, this is thrown when
-    /// no rank can continue.
+    /// No rank can continue. Each rank in `waiting` waits for the peer at the same index in `for`. The ranks in
+    /// `forAnybody` wait for a message from any of several peers, and those in `atWindow` wait for a window to change.
     indirect case deadlock(waiting: [Int], for: [Int], inBarrier: [Int], forAnybody: [Int] = [], atWindow: [Int] = [])
 
     public var description: String {

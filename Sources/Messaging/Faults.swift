@@ -1,17 +1,17 @@
 internal import Kernels
 public import Platform
 
-/// Messages that get lost, ranks that stop for a while, and links that are cut for a while. Faults depend only on the seed and the round, so they are
-/// the same on every clock.
+/// Injected faults: lost messages, stopped ranks and cut links. They depend only on the seed and the round, so they are
+/// the same on every clock. A round is an iteration, counted from 0.
 ///
-/// A round is an iteration, counted from 0. A lost message takes its usual time but is unreadable. Across a cut link,
-/// and between a stopped rank and its neighbours, an empty message travels each way in every round. It tells the
-/// receiver that there is nothing to wait for. It takes t_latency, because no rank can know this sooner.
+/// A lost message takes its usual time but is unreadable. If a link is cut or a rank is stopped, an empty message
+/// replaces the real one in each direction. It tells the receiver not to wait. It takes one latency, because no rank
+/// could learn of the fault sooner.
 public struct Faults: Sendable, Equatable, CustomStringConvertible {
     /// What happens to a message.
     public enum Passage: Sendable {
         case arrives
-        /// It takes its usual time but is unreadable.
+        /// The message takes its usual time but is unreadable.
         case lost
         /// An empty message is sent in its place.
         case missing
@@ -54,7 +54,7 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
         description = text
     }
 
-    /// The same faults, with messages lost by another seed.
+    /// The same faults, but with another seed for choosing the lost messages.
     package func seeded(_ seed: UInt64) -> Faults {
         isNone ? self : Faults(faults: faults, seed: seed, description: description)
     }
@@ -117,7 +117,8 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
         passage(from: from, to: to, round: round, message: round)
     }
 
-    /// The same if a round can have several such messages. `message` differs between all of them.
+    /// Like `passage(from:to:round:)`, for rounds with several messages between the same ranks. Each needs its own
+    /// `message` number.
     package func passage(from: Int, to: Int, round: UInt64, message: UInt64) -> Passage {
         if isStopped(from, round: round) || isStopped(to, round: round) { return .missing }
         var isLost = false
@@ -127,7 +128,7 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
             case .cut(let ends, let rounds):
                 if rounds.contains(round) && ends.contains(from) && ends.contains(to) { return .missing }
             case .loss(let rate):
-                // Each pair of ranks, round and loss rate has a random stream of its own.
+                // Each combination of sender, receiver, message and `loss` fault has its own random stream.
                 var stream = RandomStream(
                     seed: seed &+ UInt64(index), for: .fault, rank: UInt32(from), step: message << 24 | UInt64(to))
                 isLost = isLost || stream.nextUnitDouble() < rate
@@ -136,7 +137,7 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
         return isLost ? .lost : .arrives
     }
 
-    /// What was read from the files of traces, as numbers to compare.
+    /// The contents of all trace files as a flat list of numbers, so that two runs can be compared.
     package var traceNumbers: [UInt64] {
         faults.flatMap { fault -> [UInt64] in if case .trace(let trace) = fault { trace.numbers } else { [] } }
     }

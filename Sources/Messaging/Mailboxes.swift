@@ -15,15 +15,15 @@ internal import Synchronization
     public let capacity: Int
     public let slotCount: Int
     private let buffer: PageBuffer<Element>
-    /// The numbers of slots ever published and ever released. Each has one writer.
+    /// How many slots have been published and released so far. Each counter has one writer.
     private let published = PaddedCounter()
     private let released = PaddedCounter()
     private let closed = Atomic(false)
     private let senderWait: WaitPoint
     private let receiverWait: WaitPoint
 
-    /// At least `capacity` slots of `slotCount` elements, on memory node `node` if it is given. `threads` compete for the
-    /// processors.
+    /// Creates a mailbox with at least `capacity` slots of `slotCount` elements, on memory node `node` if one is given.
+    /// `threads` is the number of threads that compete for the CPUs. It decides whether a wait spins.
     public init(capacity: Int, slotCount: Int = 1, node: Int? = nil, threads: Int = 2) throws(InputError) {
         precondition(capacity > 0 && slotCount > 0, "\(capacity) slots of \(slotCount) elements")
         var slots = 1
@@ -139,14 +139,15 @@ public final class OneSlotMailbox<Element: BitwiseCopyable>: Sendable {
     public var isClosed: Bool { ring.isClosed }
 }
 
-/// The newest complete vector of one writer, for one reader. Neither waits for the other.
+/// A triple buffer that passes the newest complete vector from one writer to one reader. Neither waits for the other.
 @_documentation(visibility: internal)
 @safe public final class LatestValueMailbox<Element: BitwiseCopyable>: @unchecked Sendable {
     // Sendable: of three buffers the writer has one, the reader has one, and the third changes hands by exchanges of
     // `middle`. Only the writer uses `writing`, and only the reader uses `reading`.
 
     public let count: Int
-    /// The buffer between the two sides, plus 4 if the reader has not seen it.
+    /// The index of the buffer that neither side holds. Bit 2 (the value 4) is set if the reader has not seen its
+    /// contents.
     private let middle = Atomic(1)
     private var writing = 0
     private var reading = 2
@@ -158,10 +159,11 @@ public final class OneSlotMailbox<Element: BitwiseCopyable>: Sendable {
         if let node { buffer.bind(0..<3 * count, toNode: node) }
     }
 
-    /// Publishes the vector that `fill` writes over an older one.
+    /// Lets `fill` overwrite a free buffer, and publishes that buffer as the newest vector.
     public func write(_ fill: (UnsafeMutableBufferPointer<Element>) -> Void) {
         unsafe fill(UnsafeMutableBufferPointer(start: buffer.pointer + writing * count, count: count))
-        // Releases the vector to the reader, and acquires its reads of the buffer that comes back.
+        // Releases the new vector to the reader. Also acquires the reader's reads of the buffer that the writer gets in
+        // return.
         writing = middle.exchange(writing | 4, ordering: .acquiringAndReleasing) & 3
     }
 
@@ -190,7 +192,7 @@ public struct MailboxClosed: Error, Sendable, Equatable, CustomStringConvertible
     public var description: String { (rank.map { "rank \($0): " } ?? "") + reason }
 }
 
-/// A place where one thread sleeps until the thread that changes its condition wakes it.
+/// Lets one thread sleep until another thread changes a condition and wakes it.
 struct WaitPoint: ~Copyable, Sendable {
     private let futex: Futex
     private let order: AsymmetricFence

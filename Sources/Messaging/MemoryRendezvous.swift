@@ -2,18 +2,18 @@ internal import CPlatformShims
 internal import Platform
 internal import Synchronization
 
-/// A rendezvous of all ranks, at which each shows the others a piece of its memory: the address, or a copy of a few bytes.
+/// A barrier at which each rank shows the others a piece of its memory, by its address or as a short copy.
 ///
-/// Each rank has two places, which it uses in turn. A place holds a phase number and what the rank shows. A barrier has
-/// log2 N rounds. Here one round is enough, because each rank reads the places of all others anyway. That takes N^2
-/// transfers of cache lines, so many ranks with cores of their own use a `TreeRendezvous` instead.
+/// Each rank has two slots, called places, and alternates between them. A place holds a phase number and the address or
+/// the copy. Every rank reads the places of all others, so one round is enough. That takes N^2 transfers of cache
+/// lines, so large groups of ranks use a `TreeRendezvous` instead.
 ///
-/// A rank enters its next phase when it shows something, and again when it has finished its work on the others' memory.
-/// Ranks that exchange copies skip the second phase. That is safe because a place is only overwritten two phases later,
-/// and every rank has read it before entering the phase in between.
+/// A rank advances its phase when it shows memory, and again when it has finished with the others' memory. Ranks that
+/// exchange copies skip the second phase. That is safe: a place is overwritten only two phases later, and every rank
+/// reads it before it enters the phase in between.
 ///
-/// While a rank waits for the others, it does not read its own place. The cache lines of that place are on the core
-/// that has read them last, and fetching them back takes as long as waiting for another rank.
+/// A waiting rank never reads its own place. Other cores have taken those cache lines, and fetching them back would
+/// take as long as the wait itself.
 ///
 /// This is only a view. The fabric owns the memory, which outlives the view. There is no reference count, because all
 /// ranks would write to it.
@@ -21,7 +21,7 @@ internal import Synchronization
 @safe public struct MemoryRendezvous: @unchecked Sendable {
     // Sendable: only the rank itself writes to its place, before it releases the phase. The others read the place after they have acquired the phase.
 
-    /// The most bytes that are copied.
+    /// The maximum number of bytes that a rank can show as a copy.
     package static let mostBytes = 2_048
     private static let headBytes = 32
     private static let placeBytes = (headBytes + mostBytes + 127) & ~127
@@ -34,11 +34,12 @@ internal import Synchronization
         let sleepers: RankSleepers
         let signals: FailureSignals
         let tree: TreeRendezvous?
-        /// The phase whose places are read.
+        /// The rank's current phase. It selects which of each rank's two places is read.
         var phase: UInt64 = 0
         /// The memory that the rank shows.
         var memory = unsafe UnsafeMutableRawBufferPointer(start: nil, count: 0)
-        /// The address that `memory(of:)` returned last. With two ranks the other one usually shows the same memory again.
+        /// The address that `memory(of:)` returned last. It predicts the next one, because with two ranks the peer
+        /// usually shows the same memory again.
         var lastAddress: UInt = 0
     }
 
@@ -48,7 +49,8 @@ internal import Synchronization
 
     var tree: TreeRendezvous? { unsafe own.pointee.tree }
 
-    /// Bytes of zeroed memory that the rendezvous needs: for each rank two places or its part of the tree, and its private state.
+    /// The number of zeroed bytes that the rendezvous needs. Each rank has its private state, and either two places or
+    /// its part of the tree.
     static func byteCount(ranks: Int) -> Int { (sharedBytes + ownBytes) * ranks }
     private static let sharedBytes = max(2 * placeBytes, TreeRendezvous.bytesPerRank)
     private static let ownBytes = (unsafe MemoryLayout<Own>.size + 127) & ~127
@@ -149,8 +151,8 @@ internal import Synchronization
     /// Waits for this rank's group at a level of the `RankTree`. All ranks must make the same calls. Requires `Communicator.meetsByTree`.
     @inline(never) package func waitForGroup(level: Int) { tree!.wait(beginPhase(), level: level) }
 
-    /// Tells the others that this rank has finished with their memory, and waits until all ranks have. All came to the rendezvous, so all will come
-    /// here.
+    /// Tells the other ranks that this one has finished with their memory, and waits until all have finished. This
+    /// cannot hang, because all ranks have arrived at the rendezvous.
     package func finish() {
         if tree != nil { return waitForGroup(level: RankTree.top(count)) }
         _ = meet(beginPhase()) { _ in false }
@@ -162,13 +164,14 @@ internal import Synchronization
         return phase
     }
 
-    /// Tells the others that this rank has reached `phase`, and waits until all others have. Returns nil, or a rank that never will.
+    /// Publishes that this rank has reached `phase`, and waits until all others have. Returns nil on success, or else a
+    /// rank that will never arrive.
     @inline(__always) private func meet(_ phase: UInt64, or isLost: ((Int) -> Bool)?) -> Int? {
         let (rank, count) = (rank, count)
         // Releases what this rank shows or has written: pairs with the acquire in `hasCome`.
         unsafe reached(place(rank, phase)).pointee.store(phase, ordering: .releasing)
-        // Only a rank that finds all others present wakes the sleepers. The fence guarantees that the last rank to come does so and sees every
-        // sleeper: a rank that announces its sleep later finds all ranks present itself.
+        // A rank wakes the sleepers only once it has seen all ranks arrive. Because of this fence, the last rank to
+        // arrive sees every sleeper. A rank that is about to sleep after that sees all ranks itself, and stays awake.
         unsafe own.pointee.sleepers.order.afterChange()
         var hasWaited = false
         for other in 0..<count where other != rank && !hasCome(other, phase) {
@@ -177,13 +180,12 @@ internal import Synchronization
                 return sleep(phase, other, or: isLost)
             }
         }
-        // If there are only two ranks and this one had to wait, the other came later. It found this rank present, so it
-        // does not sleep.
+        // With two ranks, a rank that had to wait need not wake its peer: the peer arrived later, so it is not asleep.
         if count > 2 || !hasWaited { unsafe own.pointee.sleepers.wakeAll() }
         return nil
     }
 
-    /// The part of `meet` that spins on, yields and sleeps, because `first` and maybe others are missing.
+    /// The slow path of `meet`: keeps spinning, then yields and sleeps. `first` is the first rank that has not arrived.
     @inline(never) private func sleep(_ phase: UInt64, _ first: Int, or isLost: ((Int) -> Bool)?) -> Int? {
         let rank = rank
         let count = count
@@ -209,10 +211,10 @@ internal import Synchronization
         return nil
     }
 
-    /// Whether the other rank has reached `phase`. Acquires what it showed or wrote: pairs with the release in `meet`.
+    /// Whether the other rank has reached `phase`. Acquires that rank's writes: pairs with the release in `meet`.
     ///
-    /// The rank may be further already, hence `>=`. It uses the same place again two phases later, but not before this rank has reached the phase in
-    /// between.
+    /// The test is `>=`, because that rank may already be ahead. It reuses the place two phases later, but only after
+    /// this rank has reached the phase in between.
     private func hasCome(_ rank: Int, _ phase: UInt64) -> Bool {
         unsafe reached(place(rank, phase)).pointee.load(ordering: .acquiring) >= phase
     }

@@ -14,7 +14,8 @@ public final class PausableRun<Result: Sendable> {
     private final class Ranks: Sendable {
         let fabric: Fabric
         let results: Locked<[Result?]>
-        /// A communicator stays until all programs have ended, because a peer may still read what the rank sent.
+        /// The communicators are kept until all programs have ended, because a peer may still be reading a rank's
+        /// messages.
         let communicators: Locked<[Holder?]>
 
         /// One rank's communicator, for its traffic counts.
@@ -53,12 +54,13 @@ public final class PausableRun<Result: Sendable> {
     private var program: (@Sendable (Communicator) throws -> Result)?
     private var stage = Stage.ready
 
-    /// A run of `program` once on every rank of `fabric`, which cannot run another one. The ranks start with the first `advance`.
+    /// Prepares to run `program` once on every rank of `fabric`. The ranks start with the first `advance`. A fabric can
+    /// be used for one run only.
     ///
-    /// Throws if the kernel refuses threads.
+    /// Throws if the kernel refuses to start the threads.
     ///
-    /// - `team`: the threads, one for each rank. Only this run may use them until it has ended. Default: new, unpinned threads. The virtual
-    ///   clock runs all ranks on one thread, so a team is no use there.
+    /// - `team`: the threads, one for each rank. Only this run may use them until it has ended. Default: new, unpinned
+    ///   threads. The virtual clock needs no team, because it runs all ranks on one thread.
     public init(
         _ fabric: Fabric, on team: WorkerTeam? = nil, _ program: @escaping @Sendable (Communicator) throws -> Result
     ) throws(InputError) {
@@ -78,7 +80,7 @@ public final class PausableRun<Result: Sendable> {
 
     deinit {
         cancel()
-        // This comes before the communicators are released, because the link may still read their last messages.
+        // Detaches the link before the communicators are released, because it may still be reading their last messages.
         served = nil
     }
 
@@ -131,7 +133,7 @@ public final class PausableRun<Result: Sendable> {
         case .ended: return
         case .ready: stage = .ended
         case .paused:
-            // -1, because no rank has failed.
+            // The rank is -1, because no rank has failed.
             ranks.fabric.failure.note(rank: -1, FabricError.cancelled)
             _ = awaitPause {}
         }

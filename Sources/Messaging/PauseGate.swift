@@ -10,26 +10,28 @@ internal import Synchronization
     private struct State {
         var paused = 0
         var ended = 0
-        /// Ranks that wait for something that other ranks do.
+        /// The number of ranks that are waiting for another rank. A pause can begin without them.
         var waiting = 0
         /// When the gate closed, on the monotonic clock.
         var since: UInt64 = 0
-        /// When it opened, if ranks are still resuming.
+        /// When the gate last opened. It is used to measure how long the ranks take to wake up.
         var opened: UInt64 = 0
     }
 
     private let count: Int
-    /// Whether one rank that pauses stops all. On the virtual clock all ranks share a thread.
+    /// Whether a single pausing rank pauses the whole run. This is so on the virtual clock, where all ranks share a
+    /// thread.
     private let oneStopsAll: Bool
-    /// Whether the ranks wait for each other after a pause. Waking 128 threads takes longer than a short epoch, so
-    /// otherwise the first ranks would train alone, and the run's time would include the waking.
+    /// Whether the ranks wait for each other after a pause. Waking 128 threads takes longer than a short epoch. Without
+    /// this wait the first ranks would train alone, and the reported time would include the waking.
     private let resumesTogether: Bool
     /// One more than the number of ranks that have not woken up since the gate opened; 0 once all may continue.
     private let resuming = PaddedCounter()
     private let state = Locked(State())
-    /// Counts the openings; paused ranks sleep on it. It changes only under the lock of `state`, together with
-    /// `paused`. A rank that saw only one of the two changes could pause again and return from that pause at once, and
-    /// it would still be counted as paused.
+    /// The number of times that the gate has opened. Paused ranks sleep on it.
+    ///
+    /// It changes only under the lock of `state`, together with `State.paused`. Otherwise a rank could see just one of
+    /// the two changes, and return from its next pause at once while it still counts as paused.
     private let generation = Futex(0)
     /// Nanoseconds that pauses have taken so far.
     private let paused: UnsafeMutablePointer<Atomic<UInt64>>
@@ -49,7 +51,7 @@ internal import Synchronization
     /// The monotonic clock minus the time that pauses have taken.
     var time: RunTime { unsafe RunTime(paused: paused) }
 
-    /// The same for the logs of ranks.
+    /// Returns a clock for the ranks' activity logs. Like `time`, it excludes pauses.
     func makeLogClock() -> ThreadLog.Clock { unsafe ThreadLog.Clock(paused: paused) }
 
     // MARK: The ranks' side
@@ -69,7 +71,7 @@ internal import Synchronization
         if resumesTogether && !isOver() { resume(unless: isOver) }
     }
 
-    /// Waits until all ranks have woken up. The last one adds the time of waking to the pause.
+    /// Waits until all ranks have woken up. The last rank to wake adds the waking time to the length of the pause.
     private func resume(unless isOver: () -> Bool) {
         // Relaxed: only the store below publishes anything.
         if resuming.value.wrappingSubtract(1, ordering: .relaxed).newValue != 1 { return awaitResumed(unless: isOver) }
@@ -78,7 +80,8 @@ internal import Synchronization
         resuming.value.store(0, ordering: .releasing)
     }
 
-    /// All ranks poll one word here. That is cheap enough, because it happens once in a pause.
+    /// Waits until the last rank has woken up. All ranks poll the same word, which is acceptable because it happens
+    /// only once per pause.
     private func awaitResumed(unless isOver: () -> Bool) {
         var backoff = Backoff(.long)
         while resuming.value.load(ordering: .acquiring) != 0 && !isOver() { backoff.pause() }
@@ -87,12 +90,11 @@ internal import Synchronization
     /// Records that the program of a rank has ended, so that pauses no longer wait for this rank.
     func leave() { note { $0.ended += 1 } }
 
-    /// Records that a rank begins to wait for something that other ranks do. Until `endWait` it does nothing else, so
-    /// pauses do not wait for it.
+    /// Records that a rank begins to wait for another rank. It does nothing else until `endWait`, so a pause can begin
+    /// without it.
     func beginWait() { note { $0.waiting += 1 } }
 
-    /// Ends the wait of a rank that has what it waited for. If the others have paused meanwhile, this rank continues
-    /// when they do.
+    /// Ends a wait that `beginWait` began. If the other ranks have paused meanwhile, this blocks until they resume.
     func endWait(unless isOver: () -> Bool) {
         while true {
             var seen: UInt32 = 0
@@ -121,7 +123,8 @@ internal import Synchronization
             state.since = monotonicNanoseconds()
             return true
         }
-        // This rank has acquired, with the lock, what the others did; `callBack` releases all of it to the coordinator.
+        // The lock has made the other ranks' writes visible to this rank. `callBack` releases them all to the
+        // coordinator.
         if isLast { bell.withLock { $0 }?.callBack() }
     }
 
@@ -133,13 +136,13 @@ internal import Synchronization
     /// Whether all ranks have paused.
     var isClosed: Bool { state.withLock { isClosed($0) } }
 
-    /// How many times the gate has opened. For tests.
+    /// How many times the gate has opened.
     var openings: UInt32 { unsafe generation.word.pointee.load(ordering: .acquiring) }
 
     /// Lets the ranks continue.
     func open() {
         state.withLock { state in
-            // Relaxed: ranks acquire both with the generation or with the lock, and read the clock only after that.
+            // Relaxed: ranks read `paused` and `resuming` only after they have acquired `generation` or the lock.
             if state.paused > 0 && state.since > 0 {
                 state.opened = monotonicNanoseconds()
                 unsafe paused.pointee.add(state.opened - state.since, ordering: .relaxed)

@@ -24,9 +24,10 @@ struct RankCores: Sendable {
         }
     }
 
-    /// Whether no rank needs to sleep while the run goes well.
+    /// Whether every rank spins while it waits, so that ranks rarely sleep.
     var allSpin: Bool { !spinning.contains(.never) }
 
-    /// Whether more than half of the ranks have a core of their own. A server that shares a core does not change that.
+    /// Whether more than half of the ranks have a core of their own. A majority is enough, so that one server on a
+    /// shared core does not change the result.
     var mostHaveOwn: Bool { 2 * spinning.count { $0 == .long } > spinning.count }
 }

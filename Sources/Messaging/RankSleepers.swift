@@ -2,25 +2,26 @@ internal import Platform
 internal import SwitchModel
 internal import Synchronization
 
-/// One word for each rank, on a cache line of its own. While the rank sleeps, the word says which peer it waits for, and only that peer wakes it.
+/// Lets ranks sleep, and lets their peers wake them. Each rank has a futex word on its own cache line. While the rank
+/// sleeps, the word says which event it waits for, so that other events do not wake it.
 ///
 /// This is only a view. The fabric owns the memory, which outlives the view.
 @safe struct RankSleepers: @unchecked Sendable {
     // Sendable: the pointer never changes, and its memory is only accessed atomically.
 
-    /// What a sleeping rank waits for. The token is never 0.
+    /// The event that a sleeping rank waits for, encoded as a token that is never 0.
     struct Awaited: Equatable {
         fileprivate let token: UInt32
 
         private init(_ token: UInt32) { self.token = token }
 
-        /// Something that any rank may do.
+        /// Any action of any other rank.
         static let anything = Awaited(1)
         /// A deadline. No peer's action ends this wait.
         static let time = Awaited(2)
         /// A message from `peer`, or the arrival of `peer` at a barrier.
         static func message(from peer: Int) -> Awaited { Awaited(2 * UInt32(peer) + 4) }
-        /// `peer` has read a message that it was sent.
+        /// The moment at which `peer` has read a message from this rank.
         static func reading(by peer: Int) -> Awaited { Awaited(2 * UInt32(peer) + 5) }
     }
 
@@ -31,7 +32,7 @@ internal import Synchronization
     /// Bytes of zeroed memory that the words need.
     static func byteCount(ranks: Int) -> Int { 128 * ranks }
 
-    /// With `sleepsOften`, even ranks that have a core of their own sleep regularly.
+    /// Pass true for `sleepsOften` if even ranks with a core of their own sleep regularly, as on the wall clock.
     init(_ cores: RankCores, sleepsOften: Bool = false, memory: UnsafeMutableRawPointer) {
         count = cores.spinning.count
         unsafe words = memory
@@ -53,7 +54,8 @@ internal import Synchronization
         unsafe words.storeBytes(of: .passUnretained(log), toByteOffset: 128 * rank + 16, as: Unmanaged<ThreadLog>?.self)
     }
 
-    /// A rank waits only in the middle of a transfer, which continues afterwards.
+    /// Records an activity in the rank's log, if it has one. Waits happen only during transfers, so each wait ends with
+    /// `.transfer`.
     @inline(__always) private func enter(_ activity: Activity, _ rank: Int) {
         let log = unsafe words.load(fromByteOffset: 128 &* rank &+ 16, as: Unmanaged<ThreadLog>?.self)
         unsafe log?._withUnsafeGuaranteedRef { $0.enter(activity) }
@@ -63,8 +65,8 @@ internal import Synchronization
         unsafe (words + 128 * rank).assumingMemoryBound(to: Atomic<UInt32>.self)
     }
 
-    /// Waits until `condition` holds. `awaited` says what can make it hold. The caller has already found that the
-    /// condition does not hold yet. Only the thread of `rank` may call this.
+    /// Waits until `condition` holds. `awaited` is the event that can make it true. The caller must already have found
+    /// the condition false. Only the thread of `rank` may call this.
     @inline(__always) func wait(_ rank: Int, for awaited: Awaited, until condition: () -> Bool) {
         enter(.waiting, rank)
         unsafe order.wait(at: word(rank), token: awaited.token, spinning(of: rank), until: condition)
@@ -85,8 +87,8 @@ internal import Synchronization
         enter(.transfer, rank)
     }
 
-    /// Sleeps for at most `nanoseconds`. Ends earlier if `isOver` holds at the start, if a peer does what is `awaited`,
-    /// or if the run ends. Only the thread of `rank` may call this.
+    /// Sleeps for at most `nanoseconds`. Returns earlier if `isOver` is true at the start, if the `awaited` event
+    /// happens, or if the run ends. Only the thread of `rank` may call this.
     func sleep(_ rank: Int, nanoseconds: Int64, for awaited: Awaited = .time, unless isOver: () -> Bool) {
         let token = awaited.token | order.idle
         // Relaxed: as in `AsymmetricFence.keepWaiting`.
@@ -107,8 +109,8 @@ internal import Synchronization
         if token == awaited.token || token == Awaited.anything.token { unsafe order.wake(at: word(rank)) }
     }
 
-    /// Wakes all ranks that wait for something that any rank may do. With `leaver`, also wakes the ranks that wait for
-    /// that rank, which will do nothing more.
+    /// Wakes all ranks that wait for `Awaited.anything`. If `leaver` is given, also wakes the ranks that wait for that
+    /// rank, because it has left the run.
     func wakeAll(awaiting leaver: Int? = nil) {
         order.afterChange()
         for rank in 0..<count {
@@ -119,7 +121,8 @@ internal import Synchronization
         }
     }
 
-    /// Wakes all sleeping ranks, whatever they wait for, because the run or all waiting for the wall clock is over.
+    /// Wakes all sleeping ranks, whatever they wait for. Call this when the run ends, or when waits for the wall clock
+    /// are cancelled.
     func wakeAllForEnd() {
         order.afterChange()
         for rank in 0..<count where unsafe word(rank).pointee.load(ordering: .relaxed) != order.idle {

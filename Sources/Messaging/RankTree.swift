@@ -21,7 +21,7 @@ package enum RankTree {
         return first..<min(count, first + span(level))
     }
 
-    /// The leaders of the parts of a group, which are the groups one level below.
+    /// The leaders of a group's subgroups, which are one level below it.
     @inlinable package static func parts(of group: Range<Int>, level: Int) -> StrideTo<Int> {
         stride(from: group.lowerBound, to: group.upperBound, by: span(level - 1))
     }

@@ -15,7 +15,8 @@ public enum Straggler: Sendable, Equatable {
     /// A random factor for each rank and step: 1 plus an exponential draw with mean `mean`. A negative `mean` stands for
     /// `memoryless(mean:seed:)`.
     case exponential(mean: Double, seed: UInt64)
-    /// Recorded durations: the factor is the recorded number of seconds, for computations that take one second.
+    /// Recorded durations. The factor is the recorded number of seconds, so each computation must be modelled as taking
+    /// one second.
     case trace(ComputeTrace)
 
     /// A random factor for each rank and step: an exponential draw with this mean, which is above 0.
@@ -62,7 +63,7 @@ extension Straggler {
     /// Whether any factor of `rank` differs from 1.
     package func affects(_ rank: Int) -> Bool { isDrawn || factor(rank: rank, step: 0) != 1 }
 
-    /// Whether a computation may take less time than without this model. A real one cannot.
+    /// Whether a factor can be below 1. Only a modelled computation can be shortened in that way.
     package var mayShorten: Bool {
         switch self {
         case .none: false
@@ -86,7 +87,7 @@ extension Straggler {
     public static let forms =
         "none, constant:RANK:FACTOR, factors:FACTOR,FACTOR,…, lognormal:SIGMA, exponential:MEAN, memoryless:MEAN or trace:FILE"
 
-    /// The largest factor or mean, and the largest sigma. Beyond them factors would overflow or become 0.
+    /// The upper limits for a factor or a mean, and for sigma. With larger values, factors would overflow or become 0.
     private static let largest = (factor: 1e9, sigma: 10.0)
 
     /// The model in the notation of `forms`, without the seed.
@@ -109,10 +110,12 @@ extension Straggler {
         }
     }
 
-    /// Reads a model in the notation of `forms`, such as `lognormal:0.5`.
+    /// Parses a model in the notation of `forms`, such as `lognormal:0.5`. Throws `InputError` unless:
     ///
-    /// Throws `InputError` unless the rank is in 0..<`ranks`, factors are positive and at most 10^9, a list has one factor for each rank, the mean is
-    /// from 0 to 10^9, and sigma from 0 to 10. A trace is as `ComputeTrace` describes it, with lines for the first `computing` ranks.
+    /// - a rank is in 0..<`ranks`;
+    /// - factors are positive and at most 10^9, and a list has one factor for each rank;
+    /// - a mean is from 0 to 10^9, and sigma is from 0 to 10;
+    /// - a trace has the format of `ComputeTrace`, with lines for the first `computing` ranks.
     public init(
         parsing text: String, ranks: Int, computing: Int? = nil, seed: UInt64,
         option: String = "\(Setting.straggler)"
@@ -174,10 +177,11 @@ public struct ComputeTrace: Sendable, Equatable {
     /// The longest duration that is accepted. With longer ones sums of times would lose their precision.
     private static let longestSeconds = 1e9
 
-    /// Reads a file for `ranks` ranks. If only the first `computing` ranks compute in this run, the lines of all other ranks are skipped, even of
-    /// ranks that the run does not have.
+    /// Reads a trace file for `ranks` ranks. If `computing` is given, only that many ranks compute. The lines of all
+    /// higher ranks are then skipped, even if the run has no such rank.
     ///
-    /// Throws if a line is not a rank below `ranks` and seconds from 0 to 10^9, or if a rank that computes has no line.
+    /// Throws if a line does not hold a valid rank and a time from 0 to 10^9 seconds, or if a computing rank has no
+    /// line.
     public init(reading path: String, ranks: Int, computing: Int? = nil) throws(InputError) {
         let text = try TextLines(
             reading: path, expected: "a trace of computations: a line \(Self.head), then one such line per computation")
@@ -224,7 +228,7 @@ public struct ComputeTrace: Sendable, Equatable {
     /// How many computations per rank fit into a file for `ranks` ranks. A trace needs only the first computations of a run.
     public static func mostPerRank(of ranks: Int) -> Int { TextLines.maximumBytes / longestLine / max(1, ranks) }
 
-    /// The most bytes of a line: a rank of nine digits, a number of 24 characters and three separators.
+    /// The maximum length of a line in bytes: a rank of nine digits, a number of 24 characters and three separators.
     private static let longestLine = 36
 
     /// The content of a trace file for these computations: `seconds[rank]` lists those of one rank.

@@ -2,13 +2,17 @@ internal import Kernels
 internal import Platform
 internal import Synchronization
 
-/// One rank's part in a rendezvous along the `RankTree`. The leader of a group waits for its parts, reports to its own
-/// leader, and passes the answer down. A rank polls at most seven others at a time, and most of them share its cache.
+/// One rank's part in a rendezvous along the `RankTree`. The leader of a group collects a report from each subgroup,
+/// and reports to its own leader. The root's answer then travels back down. A rank polls at most seven others at a
+/// time, and most of them share its cache.
 ///
-/// Each rank has one report and one answer. It overwrites its report only after the answer, and its answer only after
-/// all its parts have reported again. This is only a view. The fabric owns the memory, which outlives the view.
+/// Each rank has one buffer for its report and one for its answer. It overwrites the report only after it has received
+/// the answer, and the answer only after all its subgroups have reported again.
+///
+/// This is only a view. The fabric owns the memory, which outlives the view.
 @safe struct TreeRendezvous {
-    /// What a report says about a group, and an answer about all ranks. Floats may follow it.
+    /// The header of a report or an answer. A report describes one group, and an answer describes all ranks. Floats may
+    /// follow the header.
     private struct Head: ~Copyable {
         /// The number of the rendezvous. It is stored last.
         let phase: Atomic<UInt64>
@@ -19,10 +23,10 @@ internal import Synchronization
     }
 
     private static var differs: Int { -1 }
-    /// A head has a cache line to itself, because others poll it while the floats are written.
+    /// The header has its own cache line, because other ranks poll it while the floats are being written.
     private static var headBytes: Int { 64 }
     private static var noteBytes: Int { (headBytes + MemoryRendezvous.mostBytes + 127) & ~127 }
-    /// A report, an answer, and a pair of cache lines for the memory that the rank shows.
+    /// Each rank has a report, an answer, and two cache lines for the address and length of the memory that it shows.
     static var bytesPerRank: Int { 2 * noteBytes + 128 }
 
     private let rank: Int
@@ -57,8 +61,11 @@ internal import Synchronization
             .assumingMemoryBound(to: UnsafeMutableRawBufferPointer.self)
     }
 
-    /// Shows `memory`, and waits for all ranks. With `summing`, it also replaces the floats in `memory` by their sums
-    /// over all ranks; there may be `MemoryRendezvous.mostBytes` at most. Lowers `endsBefore` to the smallest value of all ranks.
+    /// Shows `memory` to the other ranks, and waits for all of them. Lowers `endsBefore` to the smallest value of all
+    /// ranks.
+    ///
+    /// With `summing`, it also replaces the floats in `memory` by their sums over all ranks. `memory` must then be at
+    /// most `MemoryRendezvous.mostBytes` long.
     func meet(
         _ phase: UInt64, showing memory: UnsafeMutableRawBufferPointer, summing: Bool, endsBefore: inout UInt64
     ) -> MemoryRendezvous.Meeting {
@@ -87,19 +94,22 @@ internal import Synchronization
         return missing.map { .misses($0) } ?? (byteCount == Self.differs ? .differs : .all)
     }
 
-    /// Waits for the ranks in this rank's group at `level`. All of them have come to the last `meet`, so all will come here.
+    /// Waits for the ranks in this rank's group at `level`. This cannot hang, because all of them arrived at the last
+    /// `meet`.
     func wait(_ phase: UInt64, level: Int) {
         _ = unsafe pass(phase, upTo: level, isLost: { _ in false }, { _, _ in }, { _ in })
     }
 
-    /// Goes up the tree to level `top`, and down again. Returns nil, or a rank that will never come.
+    /// Passes reports up the tree to level `top`, and the answer back down. Returns nil on success, or else a rank that
+    /// will never arrive.
     @inline(__always) private func pass(
         _ phase: UInt64, upTo top: Int, isLost: (Int) -> Bool,
         _ read: (UnsafeMutablePointer<Head>, _ adding: Bool) -> Void, _ write: (UnsafeMutablePointer<Head>) -> Void
     ) -> Int? {
         func publish(_ head: UnsafeMutablePointer<Head>) {
             unsafe write(head)
-            // Releases what this rank and the ranks before it wrote: pairs with the acquire in `awaitAll`.
+            // Releases this rank's writes, and those that it has acquired from other ranks: pairs with the acquire in
+            // `awaitAll`.
             unsafe head.pointee.phase.store(phase, ordering: .releasing)
         }
         // The number of levels at which this rank leads its group.
@@ -124,13 +134,14 @@ internal import Synchronization
         return nil
     }
 
-    /// The leaders of the other parts of the group that this rank leads at `level`.
+    /// The leaders of the subgroups that report to this rank at `level`.
     @inline(__always) private func parts(_ level: Int) -> StrideTo<Int> {
         let step = RankTree.span(level - 1)
         return stride(from: rank + step, to: min(count, rank + RankTree.span(level)), by: step)
     }
 
-    /// Waits until the heads of all `ranks` have reached `phase`. Returns nil, or a rank that will never come.
+    /// Waits until the headers of all `ranks` have reached `phase`. Returns nil on success, or else a rank that will
+    /// never arrive.
     @inline(__always) private func awaitAll(
         _ ranks: StrideTo<Int>, _ phase: UInt64, _ isLost: (Int) -> Bool, _ head: (Int) -> UnsafeMutablePointer<Head>
     ) -> Int? {

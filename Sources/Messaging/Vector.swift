@@ -10,7 +10,8 @@ public final class Vector: @unchecked Sendable {
     /// A vector of `count` zeros. Throws if the kernel refuses the memory.
     public init(count: Int) throws(InputError) { memory = try PageBuffer(count: count, hugePages: true) }
 
-    /// Places the floats on memory nodes; with several nodes, page by page in turn. Does nothing without NUMA or without nodes.
+    /// Places the floats on memory nodes. With several nodes, the pages are interleaved. Does nothing without NUMA or
+    /// if `nodes` is empty.
     public func place(onNodes nodes: [Int]) { memory.bind(NodeRanges(0..<count, over: nodes)) }
 
     /// The number of touched pages on each memory node, as the kernel reports it; empty without NUMA.
@@ -76,7 +77,7 @@ public final class Vector: @unchecked Sendable {
         unsafe Kernels.copy(into: memory.pointer + start, from: other.memory.pointer + start, count: range.count)
     }
 
-    /// self += factor other, in the floats of `range`, by default in all. Both vectors must contain `range`.
+    /// self += factor * other, at the indices in `range`. Default: all indices. Both vectors must contain `range`.
     public func add(_ factor: Float = 1, times other: Vector, in range: Range<Int>? = nil) {
         if range == nil { check(other) }
         let range = other.checked(checked(range ?? 0..<count))
@@ -112,7 +113,7 @@ public final class Vector: @unchecked Sendable {
             into: memory.pointer, from: other.memory.pointer + range.lowerBound, scaledBy: factor, count: count)
     }
 
-    /// self += factor other, where a neighbour has sent `other`.
+    /// self += factor * other, where `other` is typically a neighbour's message.
     public func add(_ factor: Float = 1, times other: Span<Float>) {
         precondition(other.count == count, "a vector of \(count) and \(other.count) floats")
         unsafe other.withUnsafeBufferPointer { floats in
@@ -121,10 +122,11 @@ public final class Vector: @unchecked Sendable {
         }
     }
 
-    /// self = own x + factor theirs, where a neighbour has sent `theirs`. Computes the floats from `first` on, then those before it.
+    /// self = own * x + factor * theirs, where `theirs` is a neighbour's message. The loop starts at index `first` and
+    /// wraps around.
     ///
-    /// The neighbour reads x at the same time. If both began at the same place, each would keep fetching the cache
-    /// lines that the other is reading. They would spend a third of the time on that (measured by `bench-collectives`).
+    /// The neighbour reads x at the same time. If both ranks started at the same index, they would compete for the same
+    /// cache lines. In the benchmark of the collectives, that cost a third of the time.
     public func mix(
         _ own: Float, times x: Vector, _ factor: Float, times theirs: Span<Float>, from first: Int = 0
     ) {
@@ -137,7 +139,8 @@ public final class Vector: @unchecked Sendable {
         }
     }
 
-    /// self = own x + a u + b v, added in this order, where neighbours have sent u and v. `first` is as for one neighbour.
+    /// self = own * x + a * u + b * v, added in this order. u and v are the messages of two neighbours. The loop starts
+    /// at index `first` and wraps around.
     public func mix(
         _ own: Float, times x: Vector, _ a: Float, times u: Span<Float>, _ b: Float, times v: Span<Float>,
         from first: Int = 0
@@ -158,7 +161,7 @@ public final class Vector: @unchecked Sendable {
         if first > 0 { body(0, first) }
     }
 
-    /// self += a u + b v, added in this order, where neighbours have sent u and v.
+    /// self += a * u + b * v, added in this order. u and v are the messages of two neighbours.
     public func add(_ a: Float, times u: Span<Float>, _ b: Float, times v: Span<Float>) {
         unsafe withPointers(u, v) { u, v in unsafe Kernels.add(into: memory.pointer, a, u, b, v, count: count) }
     }
@@ -181,7 +184,7 @@ public final class Vector: @unchecked Sendable {
         Swift.swap(&memory, &other.memory)
     }
 
-    /// self += factor (a - b). Floats for which a and b are equal do not change.
+    /// self += factor * (a - b). Floats for which a and b are equal do not change.
     public func add(_ factor: Float, times a: Vector, minus b: Vector) {
         check(a)
         check(b)
@@ -189,7 +192,8 @@ public final class Vector: @unchecked Sendable {
             into: memory.pointer, of: a.memory.pointer, minus: b.memory.pointer, scaledBy: factor, count: count)
     }
 
-    /// self += factor (a - b), where a neighbour has sent a and reads b. `first` is as in `mix`.
+    /// self += factor * (a - b), where `a` is a neighbour's message, and that neighbour reads `b` at the same time.
+    /// `first` is as in `mix`.
     public func add(_ factor: Float, times a: Span<Float>, minus b: Vector, from first: Int = 0) {
         precondition(a.count == count, "a vector of \(count) and \(a.count) floats")
         check(b)
@@ -209,7 +213,7 @@ public final class Vector: @unchecked Sendable {
         unsafe Kernels.takePhases(into: memory.pointer, of: x.memory.pointer, period: period, count: count)
     }
 
-    /// self += factor r, where x + r is the vector nearest to x that has these phases.
+    /// self += factor * r, where x + r is the vector nearest to x that has the given `phases` (see `takePhases`).
     public func addRemainders(_ factor: Float, of phases: Vector, from x: Vector, period: Float) {
         check(phases)
         check(x)
@@ -221,7 +225,7 @@ public final class Vector: @unchecked Sendable {
     /// self *= factor.
     public func scale(by factor: Float) { unsafe Kernels.scale(memory.pointer, by: factor, count: count) }
 
-    /// x = x - step g: a step of gradient descent.
+    /// self -= step * gradient: a step of gradient descent.
     public func descend(_ step: Float, along gradient: Vector) { add(-step, times: gradient) }
 
     /// A step of gradient descent on a chunk x of a model. `gradient` covers the whole model; the chunk begins at
@@ -230,8 +234,8 @@ public final class Vector: @unchecked Sendable {
         add(-step, times: gradient, from: place)
     }
 
-    /// x = x - step (g + lambda g g (x - read)), element by element: a step that corrects for the delay of a gradient g that was computed at `read`.
-    /// The factor on x - read is at most `limit`.
+    /// A delay-compensated step: x -= step * (g + lambda * g * g * (x - read)), element by element. The gradient g was
+    /// computed at the older model `read`. The factor on x - read is capped at `limit`.
     public func descend(
         _ step: Float, along gradient: Vector, from read: Vector, lambda: Float, limit: Float
     ) {
@@ -243,7 +247,8 @@ public final class Vector: @unchecked Sendable {
             count: count)
     }
 
-    /// The same step with lambda / sqrt(m + 1e-7) in place of lambda. `meanSquare` holds m, which first becomes decay m + (1 - decay) g g.
+    /// The adaptive form of the delay-compensated step. It first updates `meanSquare` to m = decay * m + (1 - decay) *
+    /// g * g, and then uses lambda / sqrt(m + 1e-7) in place of lambda.
     public func descend(
         _ step: Float, along gradient: Vector, from read: Vector, lambda: Float, meanSquare: Vector, decay: Float,
         limit: Float
@@ -270,12 +275,12 @@ public final class Vector: @unchecked Sendable {
 }
 
 extension Vector {
-    /// The corrected step without a limit.
+    /// The delay-compensated step without a limit on the correction.
     public func descend(_ step: Float, along gradient: Vector, from read: Vector, lambda: Float) {
         descend(step, along: gradient, from: read, lambda: lambda, limit: .infinity)
     }
 
-    /// The adaptively corrected step without a limit.
+    /// The adaptive delay-compensated step without a limit on the correction.
     public func descend(
         _ step: Float, along gradient: Vector, from read: Vector, lambda: Float, meanSquare: Vector, decay: Float
     ) {

@@ -16,11 +16,11 @@ public struct WindowName: Hashable, Sendable {
     }
 }
 
-/// One rank's access to a window. A window is a vector of float32 in the memory of its owner, whose program takes no
-/// part in the operations on it.
+/// One rank's access to a window. A window is a vector of float32 in its owner's memory. Other ranks read and update it
+/// without help from the owner's program.
 ///
-/// Window operations are atomic. On a modelled clock a pull reads at the beginning of its transfer and a push applies at its end, in the order of
-/// these times. The request itself takes no time, nor do an owner's operations on its own window.
+/// Window operations are atomic. On a modelled clock, a pull reads at the beginning of its transfer, and a push is
+/// applied at the end of its transfer. Requests take no time, and neither do an owner's operations on its own window.
 public struct Window {
     let memory: WindowMemory
     let communicator: Communicator
@@ -29,27 +29,29 @@ public struct Window {
     public var owner: Int { memory.owner }
     /// The number of floats, d.
     public var count: Int { memory.vector.count }
-    /// The server state next to x: see `Fabric.openWindow`. Only the closures `read` and `apply` may use it, because no
-    /// other operation on the window runs at the same time.
+    /// The server state that is stored with x: see `Fabric.openWindow`. Use it only inside a `read` or `apply` closure,
+    /// where no other operation on the window can run.
     public var serverState: Vector { memory.serverState }
 
     /// The number of updates so far, read without the lock. It may already be outdated. Only for the native clock in one process.
     package var recentVersion: UInt64 { memory.version }
 
-    /// Whether a pull that waits for `condition` could read now. Only the closure `apply` of a push may call this, in
-    /// shared memory. The state does not count that push yet.
+    /// Whether a pull that waits for `condition` could read now. Call this only inside the `apply` closure of a push,
+    /// and only in shared memory. The condition sees the state from before that push.
     package func allowsRead(when condition: (WindowState) -> Bool) -> Bool {
         guard condition(memory.state) else { return false }
         communicator.noteLeavers()
         return true
     }
 
-    /// Fetches the floats in `chunk`, by default all, into the same places of `target`. Returns how many updates the window had by then.
+    /// Copies the window's floats in `chunk` to the same indices of `target`. Default: all floats. Returns the number
+    /// of updates that the window had at that moment.
     ///
-    /// Waits until `condition` holds, if there is one. It still holds when the floats are read. It is checked after each update and whenever a rank has
-    /// ended. Pauses do not wait for a rank that waits here. Throws once no rank is left that could make the condition true.
+    /// If there is a `condition`, the pull waits until it holds, and reads while it still holds. The condition is
+    /// checked after each update and whenever a rank ends. Other ranks can pause while this one waits. Throws once no
+    /// rank is left that could make the condition true.
     ///
-    /// With `beforePorts` the owner copies x as soon as it is asked, and the copy then waits for the ports of the switch model.
+    /// With `beforePorts`, x is read at the time of the request, and not when the modelled ports become free.
     @discardableResult
     public func pull(
         into target: Vector, chunk: Range<Int>? = nil, beforePorts: Bool = false,
@@ -63,7 +65,8 @@ public struct Window {
         }
     }
 
-    /// Fetches the floats at `coordinates` into `values`, which must be as many; otherwise like `pull(into:chunk:beforePorts:when:)`.
+    /// Fetches the floats at `coordinates` into `values`, which must have the same count. Otherwise like
+    /// `pull(into:chunk:beforePorts:when:)`.
     @discardableResult
     public func pull(
         coordinates: [UInt32], into values: inout [Float], when condition: ((WindowState) -> Bool)? = nil
@@ -74,7 +77,8 @@ public struct Window {
         }
     }
 
-    /// Fetches `floats` floats, which `read` takes from the window; otherwise like `pull(into:chunk:beforePorts:when:)`.
+    /// Calls `read` with the window's vector, and charges a transfer of `floats` floats. Otherwise like
+    /// `pull(into:chunk:beforePorts:when:)`.
     @discardableResult
     public func pull(
         floats: Int, when condition: ((WindowState) -> Bool)? = nil, _ read: (_ x: Vector) -> Void
@@ -116,8 +120,8 @@ public struct Window {
     /// Sends `payload` to the window, where `apply` may update x with it. Returns t, the number of updates before this
     /// call, and whether `apply` returned true.
     ///
-    /// `apply` returns false if it has not updated x, for example because it only added the payload to the server state
-    /// `serverState`. The call then does not count as an update.
+    /// `apply` returns false if it has not updated x, for example because it only added the payload to `serverState`.
+    /// The call then does not count as an update.
     public func post(
         _ payload: Vector, _ apply: (_ x: Vector, _ payload: Vector, _ t: UInt64) -> Bool
     ) throws(FabricError) -> (t: UInt64, isUpdate: Bool) {
@@ -163,14 +167,14 @@ extension Window {
 }
 
 extension Communicator {
-    /// Begins to fetch `windows` in one message. All of them must have the same owner. Wait with `awaitPulled` before
-    /// you use what `read` has taken.
+    /// Begins to fetch `windows` in one message. All of them must have the same owner. Call `awaitPulled` before you
+    /// use the data that `read` has copied.
     ///
-    /// Returns as soon as this rank could receive another message. If a rank pulls from several owners, their messages
-    /// thus arrive right after each other.
+    /// Returns as soon as this rank could receive another message. So if a rank pulls from several owners, their
+    /// messages arrive back to back.
     ///
     /// Calls `read` for each window at the beginning of the transfer, with its index in the list, its vector and its
-    /// version. The native clock reads the windows at once, one after the other.
+    /// version. The native clock reads the windows immediately, one after the other.
     public func beginPull(
         _ windows: [Window], _ read: (_ place: Int, _ x: Vector, _ version: UInt64) -> Void
     ) throws(FabricError) {
@@ -191,16 +195,16 @@ extension Communicator {
         try call { () throws(FabricError) in try transport.awaitPulled() }
     }
 
-    /// Sends one message with as many floats as `windows` have, and returns at once. All windows must have the same
-    /// owner. `apply` merges the floats into each window when its part of the message arrives, in the order of the
-    /// list.
+    /// Sends one message that updates all `windows`, and returns at once. The windows must have the same owner. The
+    /// message has as many floats as the windows together. `apply` is called for each window, in order, when its part
+    /// of the message arrives.
     ///
-    /// `apply` gets the window's index in the list. It runs under the window's lock, on whichever thread runs at that
-    /// time. So it may only use the window itself, and data that belongs to this window and this rank. It is not called
-    /// if the run ends before that, or if the window is closed.
+    /// `apply` gets the window's index in the list. It runs under the window's lock, possibly on another rank's thread.
+    /// So it may only use the window itself, and data that belongs to this window and this rank. It is not called if
+    /// the run ends first, or if the window is closed.
     ///
-    /// On the native clock, where transfers take no time, a push arrives when `awaitPosted` asks for it. A rank that waits for a condition in
-    /// `Window.pull` does not notice posted pushes.
+    /// On the native clock, the push is applied during `awaitPosted`. Posted pushes go unnoticed by a rank that waits for a
+    /// condition in `Window.pull`.
     public func post(
         _ windows: [Window], _ apply: @escaping (_ place: Int, _ x: Vector, _ arrival: Window.Arrival) -> Void
     ) throws(FabricError) {
@@ -216,8 +220,8 @@ extension Communicator {
                     return
                 }
                 window.advanceVersion(updatedBy: rank)
-                // This comes before `apply`, because `apply` may pause the run. On the wall clock another rank's thread
-                // may run this closure, and must not use the communicator.
+                // Records the version before `apply`, because `apply` may pause the run. On the wall clock it is
+                // skipped: another rank's thread may run this closure, and must not use this communicator.
                 if isOfThisThread { note(version: version + 1, of: window) }
                 apply(place, window.vector, Window.Arrival(version: version, seconds: seconds))
             }
@@ -244,7 +248,7 @@ struct WindowStream {
         byteCount = windows.reduce(0) { $0 + 4 * $1.count }
     }
 
-    /// The share of the message that has arrived when window `place` is complete.
+    /// The fraction of the message that has arrived once the part for the window at index `place` is complete.
     func share(until place: Int) -> Double {
         byteCount > 0 ? Double(windows[...place].reduce(0) { $0 + 4 * $1.vector.count }) / Double(byteCount) : 1
     }

@@ -1,9 +1,10 @@
 internal import Platform
 internal import Synchronization
 
-/// A window's vector and its counts, in memory that all ranks share.
+/// The storage of a window, in memory that all ranks share: its vector, its lock and its update counts.
 @safe final class WindowMemory: @unchecked Sendable {
-    // Sendable: on the native and the wall clock everything is accessed under the lock only; on the virtual clock only the running rank accesses it.
+    // Sendable: on the native and the wall clock, all access is under the lock. On the virtual clock, only one rank
+    // runs at a time.
 
     let owner: Int
     let vector: Vector
@@ -33,18 +34,18 @@ internal import Synchronization
     /// Whether `Communicator.newestVersion` counts this window's updates.
     let isCounted: Bool
 
-    /// The number of windows that were opened before this one. Other processes know the window by it.
+    /// The window's position in the order of opening. Requests from other processes identify the window by this index.
     var index = 0
     /// Across processes: whether a rank has borrowed the window. See `WindowOwner`.
     var isLent = false
     /// Across processes: how updates are applied, and a buffer for their vectors.
     var rule: (rule: any WindowRule, payload: Vector)?
-    /// Across processes: how messages of any form are applied.
+    /// Across processes: the handler that applies the messages of `Window.submit`.
     var handler: Submission.Handler?
 
     /// The number of ranks that wait for a condition.
     let waiters = PaddedCounter()
-    /// Rises with each update during which ranks wait. They poll it instead of taking the lock.
+    /// Incremented by each update while ranks are waiting. Those ranks poll this counter instead of taking the lock.
     let changes = PaddedCounter()
     /// The time of the last update on the wall clock.
     var changedSeconds = 0.0
@@ -54,16 +55,17 @@ internal import Synchronization
     /// any.
     var waiting: [(rank: Int, condition: (WindowState) -> Bool)] = []
     var isAwaited = false
-    /// The state that is passed to conditions, under the lock. It is made on first use: with a window on every rank, all
-    /// states together would take N^2 entries. It has memory of its own, because the holder of the lock writes it.
+    /// The `WindowState` that conditions receive, guarded by the lock. It is created on first use, because with a
+    /// window on every rank, all states together would take N^2 entries. It has cache lines of its own, because updates
+    /// write it.
     private let tracked: UnsafeMutablePointer<TrackedState?>
 
     init(
         owner: Int, vector: Vector, serverState: Vector, ranks: Int, isCounted: Bool, lastVersion: UInt64,
         lock: consuming FairLock, signals: FailureSignals
     ) throws(InputError) {
-        // These pages are not counted: if every rank owns a window, few ranks update each one, so most pages stay
-        // untouched.
+        // The memory check does not count these pages. If every rank owns a window, only a few ranks update each one,
+        // so most pages stay untouched.
         updates = try PageBuffer(count: ranks * Self.stride, touching: 0)
         self.owner = owner
         self.isCounted = isCounted
@@ -88,9 +90,10 @@ internal import Synchronization
         return body()
     }
 
-    /// Like `withLock`, but uses the turn that `lineUp` has drawn for `rank`. Only the thread of `rank` may call this.
+    /// Like `withLock`, but uses the ticket that `lineUp` has reserved for `rank`, if there is one. Only the thread of
+    /// `rank` may call this.
     @inline(__always) func withLock<Result>(for rank: Int, _ body: () -> Result) -> Result {
-        // Relaxed: a turn is only a number.
+        // Relaxed: the ticket is only a number, and publishes no other data.
         let ticket = unsafe reservedTicket(of: rank).pointee.load(ordering: .relaxed)
         if ticket == 0 {
             lock.lock()
@@ -102,17 +105,18 @@ internal import Synchronization
         return body()
     }
 
-    /// Lets the first `ranks` ranks, for which the lock was made, have it in the order of their numbers. Neighbouring
-    /// ranks share a cache, so most hand-overs then stay within one. Call this while no rank runs.
+    /// Reserves a ticket for each rank, so that the ranks get the lock in rank order. Neighbouring ranks share a cache,
+    /// so the lock then mostly moves within one cache. `ranks` must be the lock's number of threads. Call this while no
+    /// rank runs.
     func lineUp(ranks: Int) {
         guard let first = lock.drawTicketsForAll() else { return }
-        // Relaxed: the ranks acquire it when they start or resume.
+        // Relaxed: the ranks synchronise with this thread when they start or resume.
         for rank in 0..<ranks {
             unsafe reservedTicket(of: rank).pointee.store(first + UInt64(rank), ordering: .relaxed)
         }
     }
 
-    /// The turn that waits for a rank, or 0. It follows the rank's count of updates.
+    /// The ticket that is reserved for a rank, or 0. It is stored right after the rank's update count.
     @inline(__always) private func reservedTicket(of rank: Int) -> UnsafeMutablePointer<Atomic<UInt64>> {
         unsafe UnsafeMutableRawPointer(updates.pointer + rank &* Self.stride + 1)
             .assumingMemoryBound(to: Atomic<UInt64>.self)
@@ -130,7 +134,7 @@ internal import Synchronization
         pendingPushes.insert(push, at: position)
     }
 
-    /// Merges the posted pushes that have arrived by `seconds`.
+    /// Applies the posted pushes that have arrived by `seconds`.
     func applyPostedPushes(until seconds: Double) {
         while let first = pendingPushes.first, first.seconds <= seconds {
             pendingPushes.removeFirst()
@@ -145,7 +149,7 @@ internal import Synchronization
 
     func close() { unsafe guarded.pointee.lastVersion = min(guarded.pointee.lastVersion, version) }
 
-    /// Takes over the counts of the window that this one mirrors.
+    /// Copies the version and the closed flag of the remote window that this one mirrors.
     func mirror(version: UInt64, isClosed: Bool) {
         unsafe guarded.pointee.version.store(version, ordering: .relaxed)
         unsafe guarded.pointee.lastVersion = isClosed ? version : .max
@@ -153,8 +157,8 @@ internal import Synchronization
 
     @inline(__always) func advanceVersion(updatedBy rank: Int) {
         unsafe guarded.pointee.version.store(version &+ 1, ordering: .relaxed)
-        // Writes through a pointer, because ThreadSanitizer takes a change of `updates.pointer[...]` for a change of
-        // `updates` itself. All ranks would make that change at the same time.
+        // Writes through a local pointer. ThreadSanitizer would treat a write to `updates.pointer[...]` as a write to
+        // `updates` itself, and report a race between the ranks.
         let rankUpdates = unsafe updates.pointer + rank &* Self.stride
         unsafe rankUpdates.pointee &+= 1
         if unsafe guarded.pointee.isTracked { track(updateBy: rank) }
@@ -162,7 +166,7 @@ internal import Synchronization
 
     @inline(never) private func track(updateBy rank: Int) { unsafe tracked.pointee?.countUpdate(by: rank) }
 
-    /// The state for a condition. From the first call on, every update keeps it up to date.
+    /// The state on which waiting ranks test their conditions. After the first access, every update maintains it.
     var state: WindowState {
         if unsafe !guarded.pointee.isTracked {
             unsafe guarded.pointee.isTracked = true
@@ -174,7 +178,7 @@ internal import Synchronization
     /// The number of ranks that have ended according to the latest `state`.
     var knownLeavers: Int { unsafe tracked.pointee?.leavers ?? 0 }
 
-    /// Like `state`, for a rare caller. It takes time in proportion to the number of ranks, but adds none to the updates.
+    /// Like `state`, but computed afresh in O(N) time. Unlike `state`, it does not make later updates slower.
     var snapshot: WindowState {
         var temporary = TrackedState(updates: counts)
         return state(of: &temporary)

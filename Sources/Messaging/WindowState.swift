@@ -26,7 +26,7 @@ public struct WindowState: Sendable {
     }
 }
 
-/// Keeps a `WindowState` up to date, at a cost for each update that does not grow with the number of ranks.
+/// Keeps a `WindowState` up to date, in amortised constant time per update.
 struct TrackedState {
     private(set) var state: WindowState
     /// The number of ranks that `state` knows to have ended.
@@ -39,8 +39,8 @@ struct TrackedState {
 
     mutating func setVersion(_ version: UInt64) { state.version = version }
 
-    /// `slowest` is the first rank with the fewest updates, and counts only rise. So the search continues behind it, and
-    /// begins again only when every running rank has made an update.
+    /// Counts an update, and finds the new slowest rank if necessary. Counts only rise, so the search can continue
+    /// after the old slowest rank. A full search is needed only after every running rank has made an update.
     mutating func countUpdate(by rank: Int) {
         let before = state.updates[rank]
         state.updates[rank] = before + 1

@@ -1,8 +1,8 @@
-// Encodes what the coordinators of several processes tell each other. Any thread may use these plain values.
+// Encodes the messages between coordinators. A coordinator is the thread that sets up and evaluates runs in a process.
 
-/// Values that are added one after the other, and taken in the same order with the same types.
+/// A sequence of values. The receiver must take them in the order and with the types in which the sender added them.
 ///
-/// Values travel as they lie in memory. So all processes must run the same build on the same kind of processor.
+/// Values are copied as raw bytes. So all processes must run the same build on the same kind of processor.
 package struct ControlMessage: Sendable {
     package private(set) var bytes: [UInt8]
     private var next = 0
@@ -42,7 +42,8 @@ package struct ControlMessage: Sendable {
     package mutating func takeAll<Value: BitwiseCopyable>(_ type: Value.Type = Value.self) -> [Value] {
         let count = take(Int.self)
         let range = skip(count * MemoryLayout<Value>.stride)..<next
-        // All empty arrays share one buffer, and the initialiser below would write its count from several threads.
+        // Returns early, because all empty arrays share one buffer. The initialiser below would write that buffer's
+        // count, which is a data race.
         if count == 0 { return [] }
         return unsafe Array(unsafeUninitializedCapacity: count) { values, filled in
             unsafe UnsafeMutableRawBufferPointer(values).copyBytes(from: bytes[range])

@@ -1,20 +1,21 @@
-// Hands the packets that reach a process to its coordinator or its run. Threads use it under the lock of `LinkDriver`.
+// Threads use this type under the lock of `LinkDriver`.
 
 internal import DequeModule
 internal import Platform
 
-/// One process's end of the link.
+/// Routes the packets that reach this process: control messages go to its coordinator, and all others to the current
+/// run.
 final class Dispatcher {
     let wire: Wire
     private(set) var bridge: RunBridge?
     /// The coordinator's unread messages, by sender.
     var messages: [Int: Deque<ControlMessage>] = [:]
-    /// The first error of another process.
+    /// The first error that another process has reported.
     private(set) var failure: GroupFailure?
-    /// The processes that have said goodbye, which may include this one.
+    /// The processes that have sent their `goodbye` packet. This process may be one of them.
     private(set) var closedProcesses: Set<Int> = []
     let coordinatorBell: Doorbell
-    /// The number of runs that have begun. All processes begin the same runs.
+    /// The number of the current run, counted from 1. All processes begin the same runs in the same order.
     private var currentRun: UInt32 = 0
     /// Packets of a run that has not begun in this process.
     private var earlyPackets: [Packet] = []
@@ -25,10 +26,11 @@ final class Dispatcher {
 
     var hasEnded: Bool { closedProcesses.count == wire.count && !wire.isSending }
 
-    /// Whether other processes may wait for replies that no rank of this process gives.
+    /// Whether this process must keep polling, because other processes may send it requests at any time.
     var servesRequests: Bool { bridge?.servesRequests == true }
 
-    /// Returns whether there was work. Several `attempts` to find a header cost less than several polls.
+    /// Polls the link, and returns whether anything was sent or received. It checks up to `attempts` times for a new
+    /// packet, which is cheaper than polling that often.
     func poll(attempts: Int = 1) -> Bool {
         bridge?.announceFailureOrStop()
         return unsafe wire.poll(
@@ -36,7 +38,8 @@ final class Dispatcher {
             deliver: deliver)
     }
 
-    /// If this process only fails because another one has failed, it passes on the original error.
+    /// Tells all other processes that this one is closing, with its `error` if it has one. If another process has
+    /// failed first, that process's error is sent instead.
     func sayGoodbye(error: String?) {
         let failure = failure ?? GroupFailure(process: wire.process, text: error ?? "")
         var header = PacketHeader(.goodbye, from: failure.process)

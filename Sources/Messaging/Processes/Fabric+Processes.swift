@@ -1,4 +1,4 @@
-// What the coordinator does with a fabric that spans processes.
+// The coordinator's operations on a fabric that spans processes.
 
 package import Platform
 
@@ -9,7 +9,7 @@ package protocol SharedStop: Sendable {
 }
 
 extension Fabric {
-    /// Passes a stop request of any process on to all others while the fabric runs. Call this before the run.
+    /// Forwards a stop request from any process to all others while the fabric runs. Call this before the run.
     package func share(_ stop: any SharedStop) { processState?.stop.withLock { $0 = stop } }
 
     /// The ranks that this process runs.
@@ -31,8 +31,8 @@ extension Fabric {
         }
     }
 
-    /// Takes the windows of the ranks `owners` from their process's message, so that `vector(of:on:)` and the version in
-    /// `state(of:on:)` are up to date.
+    /// Reads the windows of the ranks `owners` from a message that `addWindows` has filled in their process. Afterwards
+    /// `vector(of:on:)` and the version in `state(of:on:)` are up to date.
     package func takeWindows(of owners: Range<Int>, from message: inout ControlMessage) {
         for window in openedWindows where owners.contains(window.owner) {
             window.withLock {
@@ -43,7 +43,7 @@ extension Fabric {
     }
 }
 
-/// The time during which the link serves the ranks of one fabric.
+/// Attaches a fabric to the process link for as long as this object lives.
 final class ServedRun {
     private let fabric: Fabric
     private let group: ProcessGroup
@@ -56,7 +56,8 @@ final class ServedRun {
         group.driver.wakeService()
     }
 
-    /// Waits until the ranks of all processes have ended, or the run has failed. They may need the windows of this process.
+    /// Waits until the ranks of all processes have ended, or the run has failed. Until then, other ranks may still need
+    /// the windows of this process.
     func awaitOthers() {
         group.driver.wait(on: group.bell) {
             if group.isIdle { return nil }

@@ -1,9 +1,11 @@
-/// Limits the unread messages between two ranks, so that those to a slow rank take bounded memory.
+/// Credit-based flow control for one rank. It bounds the memory that unread messages to a slow rank can take.
+///
+/// Each message costs its sender credits. The receiver returns them in batches, after it has read the messages.
 struct FlowControl {
-    /// The weight that a reader confirms at a time. A sender may be three times as much ahead.
+    /// The number of credits that a receiver returns at a time. A sender starts with three batches for each peer.
     private static let batch = 32
 
-    /// By peer: the weight that this rank may still send, and the weight that it has read but not confirmed.
+    /// For each peer: the credits that this rank can still spend, and the credits that it has yet to return.
     private var credits: [Int]
     private var unconfirmed: [Int]
 
@@ -12,17 +14,18 @@ struct FlowControl {
         unconfirmed = Array(repeating: 0, count: ranks)
     }
 
-    /// Short messages weigh less, because a confirmation takes as long as one of them.
+    /// The cost of a message in credits. Short messages cost less, because returning credits takes as long as sending a
+    /// short message.
     private static func weight(_ header: PacketHeader) -> Int { header.byteCount > Wire.inlineBytes ? 8 : 1 }
 
-    /// Returns whether the message may leave.
+    /// Pays for a message. Returns false if no credit is left, so that the sender must wait.
     mutating func spend(on message: PacketHeader) -> Bool {
         guard credits[Int(message.to)] > 0 else { return false }
         credits[Int(message.to)] -= Self.weight(message)
         return true
     }
 
-    /// Returns a confirmation for the sender, if one is due.
+    /// Records that this rank has read a message. Once a batch is full, returns the packet that gives the credits back.
     mutating func noteRead(_ message: PacketHeader) -> PacketHeader? {
         let peer = Int(message.from)
         unconfirmed[peer] += Self.weight(message)

@@ -3,7 +3,8 @@
 internal import DequeModule
 internal import Platform
 
-/// An independent stream of messages. A rank's program is task 0, and each task has a lane for each purpose.
+/// An independent stream of messages between two ranks, like an MPI tag. Each task has one lane for each purpose. The
+/// rank's main program counts as task 0.
 struct Lane {
     enum Purpose: UInt32, CaseIterable { case collectives, messages, agreement, notes }
 
@@ -15,11 +16,12 @@ struct Lane {
     fileprivate var queueIndex: Int { Int(number % 4) }
 }
 
-/// Memory in which a waiting rank wants the next message of a peer.
+/// A buffer that a waiting rank has provided for the next message from a peer, so that the message need not be copied.
 @safe final class PostedReceive {
     fileprivate let (lane, peer): (Lane, Int)
     fileprivate let memory: UnsafeMutableRawBufferPointer
-    /// Whether the link has begun to write there. The rank must then wait for the message, even after a failure.
+    /// Whether the link has begun to write into the buffer. The rank must then wait for the message, even after a
+    /// failure.
     fileprivate(set) var isMatched = false
 
     init(_ memory: UnsafeMutableRawBufferPointer, on lane: Lane, from peer: Int) {
@@ -30,15 +32,15 @@ struct Lane {
 
 /// The messages and replies that a rank has not taken yet.
 final class Inbox: @unchecked Sendable {
-    // Sendable: the bell is, and the driver's lock protects the rest.
+    // Sendable: `Doorbell` is thread-safe, and the driver's lock protects everything else.
 
-    /// It rings when something has happened that the rank may wait for.
+    /// Wakes the rank after any event that it may be waiting for.
     let bell = Doorbell()
-    /// By the numbers of the requests.
+    /// The unread replies, by the number of their request.
     var replies: [UInt32: Packet] = [:]
     var postedReceives: [PostedReceive] = []
     var flowControl: FlowControl?
-    /// By purpose, in the order of arrival.
+    /// The unread messages: one queue for each purpose, in the order of arrival.
     private var messages = Lane.Purpose.allCases.map { _ in Deque<Packet>() }
 
     /// Without `flowControl`, a sender never waits.
@@ -62,7 +64,8 @@ final class Inbox: @unchecked Sendable {
         messages[lane.queueIndex].firstIndex { $0.header.lane == lane.number && peers.contains(Int($0.header.from)) }
     }
 
-    /// The memory for the message with this header, if the rank waits for exactly this one.
+    /// Returns the buffer that the rank has posted for exactly this message, and marks it as matched. Nil if there is
+    /// none.
     func destination(for header: PacketHeader) -> UnsafeMutableRawBufferPointer? {
         guard let receive = postedReceives.first(where: { $0.lane.number == header.lane && $0.peer == header.from }),
             !receive.isMatched, unsafe receive.memory.count == header.byteCount,

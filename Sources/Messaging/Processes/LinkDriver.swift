@@ -3,15 +3,16 @@
 internal import Platform
 internal import Synchronization
 
-/// The lock around a `Dispatcher`. A thread sends its own packets, and polls the link while it waits.
+/// Lets all threads of a process share the link, under one lock. Each thread sends its own packets, and polls while it
+/// waits.
 ///
-/// If several threads wait, one of them drives: it polls, and rings the bells of the others. When it leaves, the next one
-/// takes over. The service thread polls only while no thread drives.
+/// If several threads wait, only the first one polls. It wakes the others when their packets arrive. When its own wait
+/// ends, the next thread takes over. A background thread, the service thread, polls only while no other thread does.
 final class LinkDriver: @unchecked Sendable {
     // Sendable: the lock protects the dispatcher and all variables.
 
-    /// The longest sleeps of a polling thread, and those of a service thread that nothing needs, in nanoseconds. Even
-    /// then it must notice failures, and accept long messages for ranks that compute.
+    /// The longest sleeps between two polls, in nanoseconds. `unneeded` is for the service thread while it has no work.
+    /// It must still wake up to notice failures, and to accept long messages for ranks that are computing.
     private static let sleepLimits: (inRun: UInt64, unneeded: UInt64, betweenRuns: UInt64) = (
         500_000, 5_000_000, 20_000_000
     )
@@ -19,11 +20,11 @@ final class LinkDriver: @unchecked Sendable {
     private let lock = FutexLock()
     private let dispatcher: Dispatcher
     let stalls: StallWatch
-    /// The bell of each waiting thread. The first thread drives.
+    /// The waiting threads. The first one polls the link.
     private var waiters: [(waitID: Int, bell: Doorbell)] = []
     private let serviceBell = Doorbell()
-    /// The number of waits so far, and whether transfers are in flight. Both change under the lock. Relaxed: without
-    /// the lock, they only tell whether it is worth taking.
+    /// The number of waits so far, and whether transfers are in flight. Both change only under the lock. Relaxed: a
+    /// read without the lock is only a hint.
     private let waitCount = Atomic(0)
     private let isTransferring = Atomic(false)
 
@@ -38,7 +39,8 @@ final class LinkDriver: @unchecked Sendable {
         return body(dispatcher)
     }
 
-    /// Takes in what has arrived, without waiting. The limit keeps fast senders from holding the caller here.
+    /// Delivers the packets that have arrived, without waiting. It stops after 256 polls, so that fast senders cannot
+    /// keep the caller here indefinitely.
     func drainLink() {
         withLock { for _ in 0..<256 where !$0.poll() { break } }
         delegateTransfers()
@@ -51,9 +53,11 @@ final class LinkDriver: @unchecked Sendable {
 
     // MARK: Waiting
 
-    /// Waits until `isDone`, which runs under the lock. `bell` should ring when its reply may have changed.
+    /// Waits until `isDone` returns true. `isDone` runs under the lock, and `bell` should ring whenever its result may
+    /// have changed.
     ///
-    /// `stall` is for a `StallWatch`. For the coordinator, every packet is progress, because it waits for whole epochs.
+    /// `stall` describes the wait for a `StallWatch`. If the coordinator waits, every packet counts as progress,
+    /// because its waits last for whole epochs.
     @inline(__always) func wait(on bell: Doorbell, stall: () -> String?, until isDone: (Dispatcher) -> Bool) {
         var backoff = PollBackoff()
         var waitID = 0
@@ -82,7 +86,7 @@ final class LinkDriver: @unchecked Sendable {
                     on: bell, after: seen, isTransferring: isTransferring.load(ordering: .relaxed),
                     longestSleep: sleepLimit)
             } else {
-                // The sleep is short, because deadlines ring no bell.
+                // Sleeps for at most a millisecond, because the bell does not ring when a caller's deadline passes.
                 hasRung = bell.wait(
                     after: seen, spinNanoseconds: hasRung ? 200_000 : 0, deadline: monotonicNanoseconds() + 1_000_000)
             }

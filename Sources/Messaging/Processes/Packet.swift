@@ -1,13 +1,15 @@
-// Defines what travels between processes. One thread at a time owns a packet.
+// One thread at a time owns a packet.
 
 internal import Platform
 
-/// A header, and a payload that lies right behind it, or in the memory of a rank.
+/// The unit that travels between processes: a header and a payload. The payload either follows the header in memory, or
+/// is borrowed from a rank.
 @safe final class Packet: @unchecked Sendable {
     // Sendable: a thread that hands a packet on does not use it again.
 
     static let headerBytes = 64
-    /// The size from which memory is reused. The kernel would otherwise have to clear new pages for each packet.
+    /// Packets of at least this size take their memory from a pool. The kernel would otherwise have to clear new pages
+    /// for each packet.
     private static let minPooledBytes = 64 << 10
     private static let pool = Locked<[(address: UInt, capacity: Int)]>([])
 
@@ -15,7 +17,7 @@ internal import Platform
     private let capacity: Int
     private var borrowed: UnsafeMutableRawPointer?
 
-    /// A packet whose payload has `byteCount` arbitrary bytes.
+    /// A packet with an uninitialised payload of `byteCount` bytes.
     init(_ header: PacketHeader, byteCount: Int = 0) {
         precondition(MemoryLayout<PacketHeader>.size <= Self.headerBytes, "the header would overlap the payload")
         let needed = Self.headerBytes + byteCount
@@ -43,7 +45,7 @@ internal import Platform
 
     var isReusable: Bool { capacity == Self.headerBytes + Wire.inlineBytes }
 
-    /// The payload must be longer than `Wire.inlineBytes`.
+    /// A packet that uses the caller's memory as its payload. The payload must be longer than `Wire.inlineBytes`.
     convenience init(_ header: PacketHeader, borrowing payload: UnsafeMutableRawBufferPointer) {
         self.init(header)
         self.header.byteCount = payload.count

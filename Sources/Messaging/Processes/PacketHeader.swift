@@ -1,23 +1,23 @@
-/// What a packet is, and the numbers that go with it.
+/// The header of a `Packet`: its kind, its sender and receiver, and a few numbers whose meaning depends on the kind.
 struct PacketHeader: BitwiseCopyable {
     enum Kind: UInt8, BitwiseCopyable {
-        /// From one coordinator to another.
+        /// A `ControlMessage` from one coordinator to another.
         case control
-        /// The last packet of a process. The payload is its error, if `detail` is 1.
+        /// The last packet that a process sends. See `hasError`.
         case goodbye
-        /// A message from rank `from` to rank `to`, on the lane `number`: see `Inbox`. `version` is its stamp.
+        /// A message from rank `from` to rank `to`.
         case message
-        /// Rank `from` has read messages of rank `to` with the weight `detail`.
+        /// Rank `from` has read messages from rank `to`, and returns their `credits`.
         case credit
-        /// `detail` ranks have arrived at barrier number `version`.
+        /// All ranks of the sending process have arrived at a barrier.
         case barrier
-        /// Rank `from` has ended, after `version` barriers.
+        /// The program of rank `from` has ended.
         case rankEnded
         /// The run has failed. The payload is the reason.
         case failed
         /// The user has asked a process to stop.
         case stop
-        /// A rank has begun pause number `version`.
+        /// A rank has begun a pause.
         case pauseBegan
         /// Asks process 0 to count an update: see `Communicator.countUpdate`.
         case countUpdate
@@ -32,7 +32,8 @@ struct PacketHeader: BitwiseCopyable {
     /// The sender's `Communicator.endsBefore`.
     var endsBefore = UInt64.max
     var version: UInt64 = 0
-    /// An update is dropped if its staleness is at least this. For `submit`: the stamp, and in its reply the progress.
+    /// For `update`: the owner drops the update if its staleness is at least this. `submit` uses the field for the
+    /// sender's stamp, and the reply to `submit` uses it for the progress.
     var bound = UInt64.max
     /// The sending process.
     var process: Int32 = 0

@@ -1,14 +1,15 @@
-// Decides how a thread rests between two polls of the link. Each polling thread has its own.
+// Each polling thread has a backoff of its own.
 
 internal import Glibc
 internal import Platform
 
-/// First a thread spins, then it yields its core, and then it sleeps.
+/// Decides how a thread waits between two polls of the link. The thread first spins, then yields its core, and then
+/// sleeps.
 struct PollBackoff {
     private static let spinningNanoseconds: UInt64 = 10_000
     private static let yieldingNanoseconds: UInt64 = 500_000
     private static let shortestSleep: UInt64 = 50_000
-    /// A poll that takes longer has moved a part of a long transfer.
+    /// If a poll takes longer than this, it has probably moved part of a long transfer, and counts as progress.
     private static let busyPollNanoseconds: UInt64 = 15_000
 
     private var isIdle = false
@@ -18,8 +19,8 @@ struct PollBackoff {
 
     mutating func reset() { isIdle = false }
 
-    /// Rests after a poll that has found nothing. Another process cannot ring the bell, so a sleep takes only a small
-    /// share of the idle time so far.
+    /// Waits after a poll that has found nothing. Other processes cannot wake this thread, so a sleep lasts only about
+    /// 1/32 of the idle time so far.
     mutating func pause(on bell: Doorbell, after seen: UInt32, isTransferring: Bool, longestSleep: UInt64) {
         let now = monotonicNanoseconds()
         if !isIdle {

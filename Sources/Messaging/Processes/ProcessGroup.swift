@@ -6,20 +6,21 @@ package import Platform
 
 /// The processes that run one command together, such as those that `mpirun` has started.
 ///
-/// Process 0 leads: it evaluates, prints and writes. The coordinators exchange control messages, and ranks use a `Fabric` with a
-/// `RankLayout`. Every process must call `close`.
+/// Process 0 is the leader: it evaluates, prints and writes files. In each process one thread, the coordinator,
+/// exchanges control messages through this type. Ranks use a `Fabric` with a `RankLayout` instead. Every process must
+/// call `close`.
 package final class ProcessGroup: Sendable {
-    /// This process, in 0..<count.
+    /// The index of this process, in 0..<count.
     package let process: Int
     /// The number of processes.
     package let count: Int
     let driver: LinkDriver
-    /// The coordinator's bell.
+    /// Wakes the coordinator when a control message arrives.
     let bell = Doorbell()
     private let serviceThread: WorkerTeam
     private let serviceClock: clockid_t
 
-    /// Starts the service thread, which calls `connect`, and in the end closes the link.
+    /// Starts the service thread. That thread opens the link by calling `connect`, polls it, and finally closes it.
     package init(
         stalls: StallWatch = StallWatch(), connect: @escaping @Sendable () throws(InputError) -> any ProcessLink
     )
@@ -55,7 +56,8 @@ package final class ProcessGroup: Sendable {
         return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
     }
 
-    /// Whether this process has no rank in the current run. It then cannot tell a stall from a long epoch.
+    /// Whether this process has no rank in the current run. Such a process reports no stalls, because it cannot tell a
+    /// stall from a long epoch.
     var isIdle: Bool { driver.withLock { $0.bridge?.hasRanks == false } }
 
     // MARK: Control messages
@@ -90,7 +92,8 @@ package final class ProcessGroup: Sendable {
         return message
     }
 
-    /// Returns the messages of all processes on process 0, and none on the others.
+    /// Sends `message` to process 0. On process 0 it returns the messages of all processes; elsewhere it returns an
+    /// empty array.
     @discardableResult package func gather(_ message: ControlMessage) throws(InputError) -> [ControlMessage] {
         guard isLeader else {
             send(message, to: 0)
@@ -99,7 +102,7 @@ package final class ProcessGroup: Sendable {
         return try [message] + (1..<count).map { other throws(InputError) in try receive(from: other) }
     }
 
-    /// Returns the messages of all processes on all processes.
+    /// All-gather: every process contributes one message and gets the messages of all processes.
     package func share(_ message: ControlMessage) throws(InputError) -> [ControlMessage] {
         var bundle = ControlMessage()
         for message in try gather(message) { bundle.add(all: message.bytes) }

@@ -4,7 +4,7 @@
 ///
 /// Transfers from one process to another on the same lane are matched in the order in which they were started.
 package protocol ProcessLink: AnyObject {
-    /// This process, in 0..<count.
+    /// The index of this process, in 0..<count.
     var process: Int { get }
     /// The number of processes.
     var count: Int { get }
@@ -12,14 +12,15 @@ package protocol ProcessLink: AnyObject {
     func isOnThisMachine(_ process: Int) -> Bool
     /// Starts to send at most 1 GiB. The bytes must not change until the transfer is complete.
     func send(_ bytes: UnsafeRawBufferPointer, to process: Int, on lane: LinkLane) -> LinkTransfer
-    /// Starts to receive a body that fits into `bytes`.
+    /// Starts to receive a long payload, which must fit into `bytes`.
     func receiveBody(into bytes: UnsafeMutableRawBufferPointer, from process: Int) -> LinkTransfer
-    /// Looks up to `attempts` times for a header from any process, and returns whether `bytes` has one. After a call
-    /// without one, the link may still write there, and the next call must have the same bytes.
+    /// Checks up to `attempts` times for a header from any process. Returns true if one has arrived in `bytes`.
+    /// Otherwise the receive stays pending: the link may still write to `bytes`, and the next call must pass the same
+    /// buffer.
     func takeHeader(into bytes: UnsafeMutableRawBufferPointer, attempts: Int) -> Bool
     /// Lets all transfers make progress, and returns whether this one is complete. If so, its handle becomes invalid.
     func isComplete(_ transfer: LinkTransfer) -> Bool
-    /// The library's own AllReduce, for comparison in benchmarks. All processes must call it.
+    /// The MPI library's AllReduce, for comparison in benchmarks. All processes must call it.
     func sum(_ floats: UnsafeMutableBufferPointer<Float>)
     func close()
 }

@@ -1,14 +1,16 @@
-// Runs a program that is not known in advance, and its tasks, across processes. Each task has a thread of its own.
+// Runs a hosted algorithm, such as one written in Python, across processes. Each of its background tasks has a thread
+// of its own.
 
 internal import Glibc
 internal import Platform
 
-/// The program of the only rank of this process, or one of its tasks.
+/// The `RankLink` for a process with one rank. The rank's program has one such link, and so does each of its tasks.
 package final class ProcessRank: RankLink, @unchecked Sendable {
-    // Sendable: a task's link belongs to the task's thread until that has set `hasEnded`.
+    // Sendable: only a task's own thread uses the task's link, until that thread sets `hasEnded`.
 
     package let communicator: Communicator
-    /// A number that travels with each message, and the latest one of each peer.
+    /// `stamp` is attached to every message that this rank sends. `stamps` holds the latest stamp received from each
+    /// peer.
     package var stamp = 0
     package private(set) var stamps: [Int: Int] = [:]
     private let transport: ProcessTransport
@@ -73,13 +75,14 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
         return []
     }
 
-    /// The values of all ranks. Like notes, they do not count as traffic.
+    /// All-gather: returns the `value` of every rank. These messages do not count as traffic.
     package func share(_ value: Int) throws(FabricError) -> [Int] { try transport.allGather(value) }
 
-    /// This cannot fail, because no sender waits for credit here.
+    /// Sends a note: a number for bookkeeping, which does not count as traffic. This cannot fail, because hosted
+    /// algorithms have no flow control.
     package func send(note: Int, to peer: Int) { try? transport.send(.notes, to: peer, stamp: note) }
 
-    /// Lets `body` see the notes of `peer`, each before the pause that `peer` begins next.
+    /// Makes this rank pass the notes that it has received from `peer` to `body`, just before each pause.
     package func readNotes(of peer: Int, _ body: @escaping (Int) -> Void) {
         transport.beforePause = { [unowned transport] in
             while let note = transport.takeNote(from: peer) { body(note) }
@@ -88,7 +91,8 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
 
     // MARK: Tasks
 
-    /// Calls `prepare` at once, and runs its result beside the program. Returns the number of this task, from 1.
+    /// Starts a background task. Calls `prepare` at once, and runs the closure that it returns on another thread.
+    /// Returns the number of the task, counted from 1.
     package func start(_ prepare: (_ number: Int, ProcessRank) -> () throws -> Void) throws -> Int {
         for (number, task) in tasks where task.link.hasEnded.withLock({ $0 }) { join(number) }
         started += 1
@@ -119,7 +123,8 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
     }
 
     package func finish() {
-        // A peer may end before it starts its part of a task.
+        // If the run is stopping, cancels the remaining tasks, because a peer may end without starting its part of
+        // them.
         if communicator.endsBefore != .max && !tasks.isEmpty { communicator.withdraw(because: FabricError.cancelled) }
         tasks.keys.forEach(join)
     }

@@ -1,13 +1,13 @@
 internal import Platform
 internal import Synchronization
 
-/// What the ranks of this process share with the link.
+/// The state of a run that the ranks of this process share with the thread that polls the link.
 final class ProcessState: Sendable {
     let layout: RankLayout
     /// The ranks of this process.
     let ranks: Range<Int>
-    /// Whether the program is not known in advance. No sender waits for its receiver then, so no order of sends can
-    /// deadlock here that works on the virtual clock.
+    /// Whether the ranks run a hosted algorithm, which may have background tasks. Sends then never wait for the
+    /// receiver, as on the virtual clock. So a program that works on the virtual clock cannot deadlock here.
     let hasTasks: Bool
     private let inboxes: [Inbox]
     /// The latest pause that any rank of any process has begun, counted from 1. Relaxed: it publishes no other data.

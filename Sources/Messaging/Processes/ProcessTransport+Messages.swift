@@ -1,12 +1,13 @@
-// The messages of a rank whose peers may be in other processes. Only its own thread uses them.
+// Sends and receives the messages of a rank whose peers may be in other processes. Only the rank's own thread uses it.
 //
-// Ranks of one process use the mailboxes of the native clock. All other messages are messages.
+// Ranks in the same process use mailboxes, as on the native clock. Messages to other processes travel as packets.
 
 internal import Glibc
 internal import Platform
 
 extension ProcessTransport {
-    /// How long a rank yields its core before it sleeps. Waking it would take about as long as a message.
+    /// How long a waiting rank keeps yielding its core before it sleeps. Waking it would take about as long as a
+    /// message does.
     private static let lingerNanoseconds: UInt64 = 200_000
 
     // MARK: Sending
@@ -48,7 +49,7 @@ extension ProcessTransport {
         header.stamp = UInt64(stamp)
         header.byteCount = byteCount
         guard byteCount > Wire.inlineBytes else {
-            // The lock orders this with the thread that has finished the envelope's last transfer.
+            // Reuses `shortPacket` only under the lock, because another thread may have completed its last transfer.
             return try send(header) { bridge in
                 let message =
                     isKnownUniquelyReferenced(&shortPacket) ? shortPacket : Packet(header, byteCount: byteCount)
@@ -74,7 +75,8 @@ extension ProcessTransport {
         let peer = Int(header.to)
         var isSent = false
         wait(for: "rank \(peer) to read its messages") { bridge in
-            // Senders count on this limit when they reuse their memory.
+            // Limits the unread messages to a peer, as a mailbox does. The collectives rely on this limit when they
+            // reuse memory.
             guard zeroCopySends.count(where: { $0.peer == peer }) < Communicator.messagesUnderWay else { return false }
             isSent = inbox.flowControl?.spend(on: header) ?? true
             if isSent { start(bridge) }
@@ -94,7 +96,8 @@ extension ProcessTransport {
         activity.note(kind, peer: peer, byteCount: message.byteCount, since: start)
     }
 
-    // The other process accepts every message, whatever its ranks do. So the next waits end after a failure, too.
+    // The receiving process accepts every message, even if its ranks do not read it. So the waits below always end,
+    // even after a failure.
 
     func complete(_ posted: Communicator.Posted) throws(FabricError) {
         guard let number = posted.number else { return }
@@ -136,14 +139,15 @@ extension ProcessTransport {
 
     /// See `Communicator.expect`.
     func expect(_ memory: UnsafeMutableRawBufferPointer, from peer: Int) {
-        // In a pause, the coordinator may read this memory.
+        // A rank that pauses while it waits must not post a buffer, because the coordinator may read that memory in the
+        // pause.
         guard memory.count > Wire.inlineBytes, !isLocal(peer), !followsPauses else { return }
         nextPostedReceive = unsafe PostedReceive(memory, on: Lane(.collectives, task: task), from: peer)
     }
 
     private func peekInMailbox(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
         let start = activity.eventTime
-        func isReady() -> Bool { native.messages.hasMessage(from: peer) || context.signals.isLost(peer) }
+        func isReady() -> Bool { native.messages.hasQueuedMessage(from: peer) || context.signals.isLost(peer) }
         while followsPauses && !isReady() {
             wait(for: "a message from rank \(peer)") { _ in isReady() || isPauseDue }
             try followPause()
@@ -198,14 +202,15 @@ extension ProcessTransport {
         return message
     }
 
-    /// If a peer has ended on purpose, as at a time limit, a host's algorithm is cancelled instead of failing.
+    /// The error for a peer that will not answer. If the peer has stopped on purpose, for example at a time limit, a
+    /// hosted algorithm gets `cancelled` instead of a failure.
     private func lost(_ peer: Int) -> FabricError {
         guard processState.hasTasks else { return context.lost(peer) }
         endsBefore = min(endsBefore, context.signals.endKnownToLeavers)
         return endsBefore == .max ? context.lost(peer) : .cancelled
     }
 
-    /// The stamp of the next note from `peer`, if one has arrived.
+    /// Returns the next note from `peer`, if one has arrived. See `ProcessRank.send(note:to:)`.
     func takeNote(from peer: Int) -> Int? {
         driver.withLock { _ in inbox.take(on: Lane(.notes, task: task), from: CollectionOfOne(peer)) }
             .map { Int($0.header.stamp) }
@@ -215,30 +220,30 @@ extension ProcessTransport {
         if isLocal(peer) { return try native.hasArrived(from: peer) }
         driver.drainLink()
         let isLost = context.signals.isLost(peer)
-        if driver.withLock({ _ in hasMessage(from: peer) }) { return true }
+        if driver.withLock({ _ in hasQueuedMessage(from: peer) }) { return true }
         if isLost { throw context.lost(peer) }
         return false
     }
 
     func firstToArrive(of peers: [Int]) throws(FabricError) -> Int {
-        // Begins one peer later each time, so that none waits forever behind busier ones.
+        // Rotates the start of the search, so that busy peers cannot starve the others.
         searchStart = (searchStart + 1) % peers.count
         let searchOrder = peers[searchStart...] + peers[..<searchStart]
         var found: Int?
         driver.drainLink()
         wait(for: "a message from " + Self.describeRanks(peers)) { _ in
             let givesUp = peers.allSatisfy(context.signals.isLost)
-            found = searchOrder.first(where: hasMessage)
+            found = searchOrder.first(where: hasQueuedMessage)
             return found != nil || givesUp
         }
         guard let found else { throw context.lost(peers[0]) }
         return found
     }
 
-    /// The caller holds the lock.
-    private func hasMessage(from peer: Int) -> Bool {
+    /// Whether a message from `peer` is waiting to be read. The caller must hold the driver's lock.
+    private func hasQueuedMessage(from peer: Int) -> Bool {
         isLocal(peer)
-            ? native.messages.hasMessage(from: peer) : inbox.has(on: Lane(.collectives, task: task), from: peer)
+            ? native.messages.hasQueuedMessage(from: peer) : inbox.has(on: Lane(.collectives, task: task), from: peer)
     }
 
     func finish(from peer: Int, releasing: Bool) {
@@ -254,7 +259,7 @@ extension ProcessTransport {
         }
     }
 
-    /// The values of all ranks. Each process must have one rank.
+    /// Returns the `value` of every rank. Each process must have exactly one rank.
     func allGather(_ value: Int) throws(FabricError) -> [Int] {
         for peer in 0..<context.count where peer != rank { try send(.agreement, to: peer, stamp: value) }
         return try (0..<context.count).map { peer throws(FabricError) in
@@ -264,8 +269,8 @@ extension ProcessTransport {
 }
 
 extension Communicator {
-    /// Says that the next call receives from `peer`, and copies the message into `memory`. A message from another process
-    /// may then arrive right there.
+    /// Announces that this rank will next receive a message from `peer` and copy it into `memory`. A message from
+    /// another process can then be written directly into `memory`.
     package func expect(_ memory: UnsafeMutableRawBufferPointer, from peer: Int) {
         unsafe processes?.expect(memory, from: peer)
     }

@@ -1,7 +1,7 @@
 // The window operations of a rank whose windows may be in other processes. Only the rank's own thread uses them.
 //
-// Every process opens all windows. Its copy of a window of another process is a mirror: a rank puts the owner's reply
-// there, and runs its closure on it, both under the mirror's lock.
+// Every process opens all windows. If another process owns a window, the local copy is only a mirror. To read or change
+// such a window, a rank locks the mirror, loads the owner's reply into it, and runs its closure there.
 
 internal import DequeModule
 internal import Platform
@@ -32,7 +32,8 @@ extension ProcessTransport {
         var (watch, version) = (driver.stalls, UInt64(0))
         func holds(_ state: WindowState) -> Bool {
             if Swift.exchange(&version, with: state.version) != state.version { watch.noteProgress() }
-            // Only the owner's state can tell: this process may hear that a rank has ended before the owner does.
+            // Uses the owner's view of which ranks have ended. This process may learn of an end before the owner has
+            // applied that rank's last update.
             isDeadlocked = state.ended.indices.allSatisfy { $0 == rank || state.ended[$0] }
             return condition?(state) ?? true
         }
@@ -112,11 +113,12 @@ extension ProcessTransport {
     func exchange(
         _ window: WindowMemory, with own: WindowMemory, byteCount: Int, _ apply: () -> Void
     ) throws(FabricError) {
-        // Takes the windows in the order of their owners, so that ranks cannot wait for each other in a circle.
+        // Locks the windows in the order of their owners, to avoid a deadlock.
         try modifyAtomically(own.owner < window.owner ? [own, window] : [window, own], apply)
     }
 
-    /// Runs `body` atomically on the windows: at once if all are here and free, otherwise after borrowing them.
+    /// Runs `body` atomically on the windows. If all of them are in this process and not lent, it runs at once.
+    /// Otherwise this rank first borrows them from their owners.
     private func modifyAtomically(_ windows: [WindowMemory], _ body: () -> Void) throws(FabricError) {
         let isDone =
             windows.allSatisfy { isLocal($0.owner) }
@@ -143,7 +145,7 @@ extension ProcessTransport {
         }
         for packet in packets { unconfirmedReturns.append(sendRequest(packet)) }
         defer { driver.delegateTransfers() }
-        // The confirmations of earlier returns have usually arrived by now.
+        // Collects the confirmations for windows that were given back earlier. They have usually arrived by now.
         while unconfirmedReturns.count > packets.count { _ = try awaitReply(to: unconfirmedReturns.removeFirst()) }
     }
 
@@ -198,7 +200,7 @@ extension ProcessTransport {
 }
 
 extension Window {
-    /// What the owner of a window has done with a vector.
+    /// The owner's reply to `send`: whether it applied the vector, and as which update.
     package struct Receipt {
         /// The number of updates that the window had before.
         package let t: UInt64
@@ -207,11 +209,12 @@ extension Window {
         package let part: Int
     }
 
-    /// Sends the floats of `payload` from `place` on, which the owner applies by its `WindowRule`. It drops them if the
-    /// window has had `bound` or more updates since version `read`. Only for fabrics that span processes.
+    /// Sends the floats of `payload` that start at index `place` to the owner, which applies them by its `WindowRule`.
+    /// The owner drops them if the window has had `bound` or more updates since version `read`. Only for fabrics that
+    /// span processes.
     ///
-    /// Returns at once. `onReply` runs on this rank's thread, at the latest in `Communicator.awaitPosted`. It gets
-    /// nil if the window is closed.
+    /// Returns at once. `onReply` runs on this rank's thread, at the latest in `Communicator.awaitPosted`. It gets nil
+    /// if the window is closed.
     package func send(
         _ payload: Vector, from place: Int = 0, read: UInt64, below bound: UInt64 = .max,
         onReply: @escaping (Receipt?) -> Void

@@ -1,10 +1,11 @@
-// The transport of a rank whose peers may be in other processes. Only the rank's own thread uses it.
+// Only the rank's own thread uses this transport.
 
 internal import DequeModule
 internal import Platform
 internal import Synchronization
 
-/// Real time, messages to the ranks of other processes, and requests for barriers and remote windows.
+/// The transport of a rank whose peers may be in other processes. It runs in real time. Barriers and operations on
+/// remote windows are requests that wait for a reply.
 final class ProcessTransport: Transport {
     let context: RankContext
     let processState: ProcessState
@@ -12,30 +13,32 @@ final class ProcessTransport: Transport {
     let native: NativeTransport
     let driver: LinkDriver
     let inbox: Inbox
-    /// 0 for the rank's program: see `ProcessRank`.
+    /// The background task that uses this transport, or 0 for the rank's main program. See `ProcessRank`.
     let task: Int
-    /// The messages that the link still reads in this rank's memory. Any thread changes this, under the driver's lock.
+    /// The pending sends whose payload the link reads directly from this rank's memory. Any thread may change the list,
+    /// under the driver's lock.
     var zeroCopySends: [(peer: Int, number: UInt64)] = []
-    /// How many such messages there have been, and how many are known to be complete.
+    /// How many zero-copy sends have begun, and how many of them are known to be complete.
     var zeroCopyCounts: (begun: UInt64, complete: UInt64) = (0, 0)
-    /// The messages that `peek` has shown and that are not released.
+    /// The messages that `peek` has returned and that have not been released yet.
     var peekedMessages: [Packet] = []
-    /// Carries each short message, unless the link still reads the last one.
+    /// A packet that is reused for short messages, whenever the link has finished sending it.
     var shortPacket = Packet.reusable()
-    /// A released message, until it becomes `Wire.spare`.
+    /// The packet of a released message. The next receive hands it to `Wire.spare` for reuse.
     var spare: Packet? = .reusable()
     var nextPostedReceive: PostedReceive?
-    /// The index at which `firstToArrive` last began to look.
+    /// The index at which `firstToArrive` began its last search.
     var searchStart = 0
-    /// The rank that each unanswered request has gone to.
+    /// For each pending request, the rank to which it was sent.
     private var requestOwners: [UInt32: Int] = [:]
     private var requestCount: UInt32 = 0
     private var barrierCount: UInt64 = 0
-    /// Updates in flight, with what to do when they are answered; the oldest first.
+    /// The updates in flight, the oldest first, each with the handler for its reply.
     var pendingUpdates: Deque<(number: UInt32, onReply: (PacketHeader) -> Void)> = []
-    /// Windows that were given back, and whose owners have not confirmed that yet.
+    /// The numbers of the `giveBack` requests that the windows' owners have not confirmed yet.
     var unconfirmedReturns: Deque<UInt32> = []
-    /// Whether this rank has no steps of its own, and pauses while it waits for a message.
+    /// Whether this rank joins the pauses of other ranks while it waits for a message. This is for ranks without steps
+    /// of their own, such as servers.
     var followsPauses = false
     var beforePause = {}
 
@@ -82,7 +85,7 @@ final class ProcessTransport: Transport {
 
     // MARK: Requests
 
-    /// Fills in the sender of a request, and returns its number.
+    /// Fills in the request's sender and gives it the next request number. Returns that number.
     func assignNumber(to request: Packet) -> UInt32 {
         requestCount &+= 1
         var header = request.header
@@ -122,7 +125,7 @@ final class ProcessTransport: Transport {
     // MARK: All ranks
 
     func barrier() throws(FabricError) {
-        // Several tasks of a rank can be at different barriers.
+        // Uses messages on the task's own lane, because the tasks of one rank can be at different barriers.
         if processState.hasTasks {
             _ = try allGather(0)
             return
@@ -151,7 +154,8 @@ final class ProcessTransport: Transport {
 
     func pause() throws(FabricError) {
         beforePause()
-        // The coordinators compare the windows with what the ranks have recorded.
+        // Completes all pending updates first, because in the pause the coordinators compare each window with the
+        // updates that the ranks have recorded.
         try flush()
         activity.endEvents()
         var header = PacketHeader(.pauseBegan)

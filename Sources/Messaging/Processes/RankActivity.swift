@@ -7,7 +7,7 @@ package import SwitchModel
 package final class RankActivity: @unchecked Sendable {
     // Sendable: pauses and the end of the run separate the rank's writes from the coordinator's reads.
 
-    /// Times are seconds since the barrier with which the run began.
+    /// One computation or transfer. Its times are seconds since the barrier at the start of the run.
     package struct Event: BitwiseCopyable, Sendable {
         package enum Kind: UInt8, BitwiseCopyable, Sendable { case computed, sent, received, pulled, pushed }
 
@@ -18,7 +18,8 @@ package final class RankActivity: @unchecked Sendable {
         let end: Double
     }
 
-    /// Reading the processor time is a system call. So of shorter computations, only one in `samplingPeriod` is measured.
+    /// A computation below this duration counts as short. Only one in `samplingPeriod` short computations is measured,
+    /// because reading the processor time is a system call.
     private static let shortNanoseconds: UInt64 = 50_000
     private static let samplingPeriod = 16
 
@@ -27,7 +28,7 @@ package final class RankActivity: @unchecked Sendable {
     package private(set) var events: [Event] = []
     private var eventLimit: Int
     private var origin: UInt64 = 0
-    /// The number of computations that the next measured one stands for, and how many of them have been made.
+    /// One in `period` computations is measured. `unmeasured` counts the computations since the last measurement.
     private var period = 1
     private var unmeasured = 0
 
@@ -35,10 +36,10 @@ package final class RankActivity: @unchecked Sendable {
 
     func begin() { if origin == 0 { origin = monotonicNanoseconds() } }
 
-    /// Each process continues after a pause at another time, so later events would not be aligned.
+    /// Stops recording events. Processes resume from a pause at different times, so later events would not be aligned.
     func endEvents() { eventLimit = 0 }
 
-    /// The time now, if events are still recorded.
+    /// Seconds since the run began, or 0 if events are no longer recorded.
     var eventTime: Double { events.count < eventLimit ? Double(monotonicNanoseconds() - origin) / 1e9 : 0 }
 
     func note(_ kind: Event.Kind, peer: Int = 0, byteCount: Int = 0, since start: Double? = nil) {
@@ -52,7 +53,7 @@ package final class RankActivity: @unchecked Sendable {
         defer { note(.computed, since: begin) }
         unmeasured += 1
         if unmeasured < period { return try body() }
-        // The processor time encloses the real time, so that the system calls do not count as time off the core.
+        // Reads the processor time first and last, so that these system calls are not mistaken for time off the core.
         let (core, start) = (threadSeconds(), monotonicNanoseconds())
         let result = try body()
         let nanoseconds = monotonicNanoseconds() - start
@@ -95,11 +96,12 @@ package final class RankActivity: @unchecked Sendable {
         return timeline
     }
 
-    /// A rank waits until the message that it wants has been posted. Only its gradients count as computing.
-    /// `posted` has the messages to this rank, by sender.
+    /// Builds a rank's activity log from its events. `posted` has the messages to this rank, by sender.
+    ///
+    /// A receive counts as waiting until the sender has posted the message. Only gradients count as computing.
     private static func log(of events: [Event], posted: [[Event]]) -> ActivityLog {
         var log = ActivityLog(capacity: nil)
-        // A passive server does nothing itself.
+        // A passive server has no events, so its log stays empty.
         if events.isEmpty { return log }
         var pending = posted.map { $0[...] }
         log.begin(at: 0)

@@ -1,9 +1,10 @@
 package import Platform
 
-/// Which process runs which ranks: process p has the ranks p K ..< (p + 1) K, as far as they exist.
+/// Assigns ranks to processes. With K ranks per process, process p runs the ranks p K ..< (p + 1) K, as far as they
+/// exist.
 package struct RankLayout: Sendable {
     package let group: ProcessGroup
-    /// K.
+    /// K, the number of ranks in a full process.
     package let ranksPerProcess: Int
 
     package init(_ group: ProcessGroup, ranksPerProcess: Int) {
@@ -22,8 +23,8 @@ package struct RankLayout: Sendable {
         return min(first, count)..<min(first + ranksPerProcess, count)
     }
 
-    /// The CPUs of each process, if a launcher or a host has bound those of any machine to different ones. All
-    /// processes must call this, each with the `cpus` that it may use.
+    /// Returns the CPUs of each process, if processes on the same machine are bound to different CPUs, for example by
+    /// `mpirun`. Otherwise returns nil. All processes must call this, each with the `cpus` that it may use.
     package func bindings(on cpus: [Int]) throws(InputError) -> [[Int]]? {
         let all = try allCPUs(cpus)
         let differs = all.indices.contains { all[$0] != cpus && group.isOnThisMachine($0) }
@@ -37,7 +38,8 @@ package struct RankLayout: Sendable {
         return all.indices.map { all[$0].takeAll(Int.self) }
     }
 
-    /// The most workers for each CPU on any machine. All processes must call this, each with the `cpus` that it may use.
+    /// Returns the highest ratio of workers to CPUs on any machine. All processes must call this, each with the `cpus`
+    /// that it may use.
     package func workersPerCPU(among workers: Int, on cpus: [Int]) throws(InputError) -> Double {
         let all = try allCPUs(cpus)
         let neighbours = all.indices.filter { !ranks(of: $0, among: workers).isEmpty && group.isOnThisMachine($0) }

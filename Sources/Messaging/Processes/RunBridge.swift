@@ -4,9 +4,10 @@ internal import DequeModule
 internal import Platform
 internal import Synchronization
 
-/// Passes on the messages, window requests, barriers, ends and failures of one run.
+/// Forwards the traffic of one run between processes: messages, window requests, barriers, and the news that a rank has
+/// ended or failed.
 final class RunBridge {
-    /// Whether this process owns windows, or counts the updates of others.
+    /// Whether other processes send requests to this one, because it owns windows or counts their updates.
     private(set) var servesRequests: Bool
     private let fabric: Fabric
     private let processState: ProcessState
@@ -16,18 +17,19 @@ final class RunBridge {
     private let windows: WindowOwner
     /// Whether the other processes know that the run is over, or need not know.
     private var hasAnnouncedFailure = false
-    /// Nil once all processes know of the request.
+    /// The run's stop request. It becomes nil once the other processes have been told to stop, or one of them has told
+    /// this one.
     private var stop: (any SharedStop)?
-    /// Reads of other machines, which are answered one at a time, and whether a reply is in flight. If two replies
-    /// shared the network, their workers would fall into step: all would pull, then all would push, at half the speed.
+    /// The queued read requests from other machines. They are answered one at a time. If two replies shared the
+    /// network, their workers would synchronise: all would pull, then all would push, at half the speed.
     private var reads: Deque<Packet> = []
     private var isReplyingToRead = false
 
-    /// Arrivals at the barriers that are not complete, by the barrier's number.
+    /// The arrivals so far at each incomplete barrier, by the barrier's number.
     private var arrivals: [UInt64: (processes: [Int], ranks: Int, endsBefore: UInt64)] = [:]
     /// The requests of this process's ranks that wait at a barrier.
     private var atBarrier: [PacketHeader] = []
-    /// Of the ranks that have ended, the one that has passed the fewest barriers.
+    /// The `rankEnded` packet of the rank that ended after the fewest barriers. No later barrier can complete.
     private var earliestLeaver: PacketHeader?
     private var leaverCount = 0
 
@@ -44,10 +46,10 @@ final class RunBridge {
 
     var hasRanks: Bool { !processState.ranks.isEmpty }
 
-    /// Whether nothing more has to be passed on, and the link no longer reads the fabric's memory.
+    /// Whether the run has nothing left to forward, and the link no longer reads the fabric's memory.
     var isFinished: Bool { (leaverCount == fabric.count || hasAnnouncedFailure) && !wire.isSending }
 
-    /// Ends the run because of an error outside of it.
+    /// Ends the run because of an error in another process.
     func fail(with error: any Error) {
         fabric.failure.note(rank: -1, error)
         hasAnnouncedFailure = true
@@ -79,7 +81,7 @@ final class RunBridge {
             }
             finishBarrierIfDecided()
         case .rankEnded:
-            // Peers must not mistake a failed rank for one that has ended.
+            // Announces a failure first, so that peers do not mistake a failed rank for one that has ended normally.
             announceFailure()
             sendToAll(header)
             note(leaver: header)
@@ -141,7 +143,7 @@ final class RunBridge {
             )
             finishBarrierIfDecided()
         case .rankEnded:
-            // Its last messages have arrived, because packets keep their order.
+            // The rank's last messages have already arrived, because packets keep their order.
             signals.leave(Int(header.from), endsBefore: header.endsBefore)
             note(leaver: header)
         case .failed: fail(with: FabricError.rankFailed(rank: Int(header.from), reason: packet.text))
@@ -177,7 +179,7 @@ final class RunBridge {
 
     // MARK: Barriers
 
-    /// The ranks that have not reached the barrier at which ranks of this process wait, as far as is known here.
+    /// The ranks that this process is still waiting for at the current barrier.
     var missingRanks: [Int] {
         let complete = atBarrier.first.flatMap { arrivals[$0.barrierNumber]?.processes } ?? []
         return (0..<fabric.count).filter { rank in
@@ -192,7 +194,8 @@ final class RunBridge {
         finishBarrierIfDecided()
     }
 
-    /// Answers the waiting ranks if all ranks have arrived (`detail` is -1), or if rank `detail` never will.
+    /// Replies to the ranks that wait at the barrier, once all ranks have arrived or one rank has ended without
+    /// arriving.
     private func finishBarrierIfDecided() {
         guard let number = atBarrier.first?.barrierNumber else { return }
         let isComplete = arrivals[number]?.ranks == fabric.count

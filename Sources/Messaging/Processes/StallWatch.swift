@@ -14,7 +14,8 @@ package struct StallWatch: Sendable {
 
     mutating func noteProgress() { wait = nil }
 
-    /// `stall` returns the text of the report, such as "rank 0 still waits for rank 1". Nil suppresses the report.
+    /// Reports a stall if the time limit has passed. `stall` returns the text, such as "rank 0 still waits for rank 1",
+    /// or nil to suppress the report.
     mutating func check(_ stall: () -> String?) {
         let now = monotonicNanoseconds()
         guard let (start, limit) = wait else {

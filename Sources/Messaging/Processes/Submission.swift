@@ -1,15 +1,16 @@
-// Sends a message of any form to a window, whose owner applies it. The sender's thread and the owner's polling thread use it.
+// Lets a rank send arbitrary bytes to a window, whose owner applies them with a handler. The sender's thread and the
+// owner's polling thread use it.
 
-/// A message that has reached a window.
+/// A message from `Window.submit`, together with the state of the window that it has reached.
 @safe package struct Submission {
-    /// It runs under the window's lock.
+    /// Applies a submission to the window. It runs under the window's lock.
     package typealias Handler = (Submission) -> Outcome
 
     package struct Outcome {
         package var isUpdate = true
         /// The message's index within its update, if an update takes several.
         package var part = 0
-        /// A number for the sender.
+        /// The progress of the run, which `Window.submit` returns to the sender.
         package var progress: UInt64 = 0
         package var closesWindow = false
 
@@ -18,10 +19,11 @@
 
     package let bytes: UnsafeRawBufferPointer
     package let sender: Int
-    /// Numbers that the sender has added.
+    /// The `kind` and `stamp` that the sender passed to `Window.submit`. The handler decides what they mean.
     package let kind, stamp: Int
     package let x, serverState: Vector
-    /// The window's updates so far, and those since the sender's read.
+    /// `t` is the number of the window's updates so far. `tau` is the staleness: the number of updates since the
+    /// sender's read.
     package let t, tau: UInt64
 }
 
@@ -51,7 +53,8 @@ extension Fabric {
 }
 
 extension Window {
-    /// Waits until the owner has applied `bytes`, which count as `byteCount`. Only for fabrics that span processes.
+    /// Sends `bytes` to the window's owner and waits until it has applied them. They count as `byteCount` bytes of
+    /// traffic. Only for fabrics that span processes.
     package func submit(_ bytes: UnsafeRawBufferPointer, byteCount: Int, read: UInt64, kind: Int = 0, stamp: Int = 0)
         throws(FabricError) -> (t: UInt64, part: Int, progress: UInt64)
     {

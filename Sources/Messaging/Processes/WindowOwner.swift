@@ -1,4 +1,4 @@
-// Answers the requests of other processes for the windows of this one. The thread that polls the link uses it.
+// Serves the requests that other processes send to this process's windows. The thread that polls the link uses it.
 
 internal import DequeModule
 internal import Platform
@@ -17,7 +17,7 @@ package protocol WindowRule: Sendable {
     ) -> (isUpdate: Bool, part: Int)
 }
 
-/// The parts of a window that the reply to a request `read` has.
+/// The parts of a window that a `read` request asks for.
 struct WindowParts: OptionSet {
     let rawValue: Int32
 
@@ -26,15 +26,16 @@ struct WindowParts: OptionSet {
     static let state = WindowParts(rawValue: 2)
 }
 
-/// Serves these kinds of requests, for each window in the order of their arrival:
+/// Serves the requests for each window in the order of their arrival:
 ///
-/// - `read` returns a copy.
-/// - `update` applies a vector by the window's `WindowRule`, and `submit` any message by its `Submission.Handler`.
-/// - `borrow` returns a copy and holds back all other requests until `giveBack` brings the changed copy. This makes any
-///   closure atomic, but costs a round trip more than `update`. A rank of this process works in place.
+/// - `read` returns a copy of the window.
+/// - `update` applies a vector by the window's `WindowRule`.
+/// - `submit` applies arbitrary bytes by the window's `Submission.Handler`.
+/// - `borrow` returns a copy, and queues all other requests until `giveBack` brings the changed copy. This makes any
+///   closure atomic, but costs one round trip more than `update`. A rank in the owner's process needs no copy.
 final class WindowOwner {
     private let windows: [WindowMemory]
-    /// The requests that wait for each window that is lent.
+    /// For each window that is lent, the requests that wait until it is given back.
     private var waiting: [Int32: Deque<(request: Packet, reply: (Packet) -> Void)>] = [:]
 
     init(_ windows: [WindowMemory]) { self.windows = windows }
@@ -56,7 +57,8 @@ extension WindowMemory {
     /// The bytes of x and the server state together.
     var lentBytes: Int { 4 * (vector.count + serverState.count) }
 
-    /// Carries out a request. The caller holds the lock. Requests with `detail` 0 move no vectors.
+    /// Carries out a request and returns the reply. The caller must hold the lock. If a `read` or `borrow` has `detail`
+    /// 0, the reply carries no vectors.
     func execute(_ request: Packet) -> Packet {
         let (requestHeader, rank) = (request.header, Int(request.header.from))
         var header = requestHeader.reply
@@ -96,7 +98,7 @@ extension WindowMemory {
         var (header, tail) = (header, ControlMessage())
         if parts.contains(.state) {
             let state = state
-            // The reader's own process may not know yet why ranks have ended.
+            // Passes on the step at which ended ranks stopped, because the reader's process may not know it yet.
             header.endsBefore = min(header.endsBefore, signals.endKnownToLeavers)
             tail.add(all: state.updates)
             tail.add(all: state.ended)
@@ -124,7 +126,7 @@ extension WindowMemory {
 }
 
 extension WindowState {
-    /// The state in the reply to a request `read`, from byte `offset` on.
+    /// Decodes the state from the reply to a `read` request, starting at byte `offset`.
     init(_ reply: Packet, at offset: Int) {
         var tail = ControlMessage(bytes: unsafe Array(reply.payload[offset...]))
         self.init(version: reply.header.version, updates: tail.takeAll(), ended: tail.takeAll(), slowest: tail.take())

@@ -2,16 +2,19 @@
 
 internal import DequeModule
 
-/// Packets between this process and the others. Packets from one process arrive in the order in which they were sent.
+/// Carries packets between this process and the others. Packets from one process arrive in the order in which they were
+/// sent.
 ///
-/// A header announces a long payload, which is then received right into its packet, or
-/// into the memory of a rank that waits for it.
+/// A short payload travels with its header. A long payload follows separately, and is received directly into its
+/// packet, or into the memory of a rank that waits for it.
 @safe final class Wire {
-    /// The longest payload that travels with its header. Open MPI sends 4 KiB through shared memory without asking first.
+    /// The longest payload that travels with its header. Through shared memory, Open MPI sends up to 4 KiB eagerly,
+    /// without a handshake.
     static let inlineBytes = 3_968
 
-    /// The longest transfers. MPI counts bytes in 32 bits. Over TCP, Open MPI asks before it sends more than 64 KiB. The
-    /// reply can wait behind a long message in the other direction, and an exchange then takes up to twice as long.
+    /// The size of the pieces into which a long payload is cut. On one machine, the limit is MPI's 32-bit byte count.
+    /// Over TCP, Open MPI needs a handshake for more than 64 KiB. The handshake can get stuck behind a long message in
+    /// the other direction, which can double the time of an exchange.
     private static let pieceBytes = (local: 1 << 30, remote: 63 << 10)
 
     private struct Pending {
@@ -24,11 +27,12 @@ internal import DequeModule
     let process: Int
     let count: Int
     private var isOpen = true
-    /// Where the next header lands.
+    /// Receives the next header, together with its payload if that is short.
     private var receiveBuffer = Packet.reusable()
-    /// Replaces `receiveBuffer`, so that a short message can be delivered without a copy. Ranks return read messages here.
+    /// A used packet that a rank has returned. It becomes the next `receiveBuffer`, so that a short message can be
+    /// delivered without a copy.
     var spare: Packet?
-    /// Packets in flight, by the other process. No queue is empty.
+    /// The packets in flight, with one queue for each peer process. Empty queues are removed.
     private var outgoing: [Int: Deque<Pending>] = [:]
     private var incoming: [Int: Deque<Pending>] = [:]
 
@@ -48,7 +52,7 @@ internal import DequeModule
 
     // MARK: Sending
 
-    /// Calls `whenSent` in a later poll, once the payload may change.
+    /// Starts to send a packet. A later poll calls `whenSent`, once the payload's memory may be reused.
     func send(_ packet: Packet, to peer: Int, whenSent: (() -> Void)? = nil) {
         guard isOpen else { return }
         packet.header.process = Int32(process)
@@ -78,12 +82,13 @@ internal import DequeModule
 
     /// Calls `deliver` for packets that have arrived. Returns whether any transfer was completed.
     ///
-    /// `destination` may name the memory for a long payload. It is only asked if all earlier packets of the sender are delivered.
+    /// `destination` can provide a buffer for a long payload. It is only called if all earlier packets from the same
+    /// sender have been delivered.
     @inline(__always) func poll(
         attempts: Int, destination: (PacketHeader) -> UnsafeMutableRawBufferPointer?, deliver: (Packet) -> Void
     ) -> Bool {
         guard isOpen else { return false }
-        // The next header waits for another poll. By then its rank may have named a place.
+        // Leaves the next header for a later poll. By then the receiving rank may have posted a buffer for its payload.
         if isTransferring && finishTransfers(deliver) { return true }
         let memory = unsafe UnsafeMutableRawBufferPointer(mutating: receiveBuffer.head(payloadBytes: Self.inlineBytes))
         guard unsafe link.takeHeader(into: memory, attempts: isTransferring ? 1 : attempts) else { return false }

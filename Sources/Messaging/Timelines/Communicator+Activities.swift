@@ -1,7 +1,7 @@
-// Tells a rank's log what the rank does. Only the rank's own thread may use it.
+// Records a rank's activities in its log. Only the rank's own thread may use these functions.
 //
-// A message begins a transfer, which lasts until the rank computes again. So a collective reads the clock only around
-// its waits. The transports record those.
+// Sending or receiving starts a transfer, which lasts until the rank computes again. So a collective reads the clock
+// only when it has to wait. The transports record those waits.
 
 package import SwitchModel
 

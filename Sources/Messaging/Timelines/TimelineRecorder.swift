@@ -11,7 +11,7 @@ final class TimelineRecorder {
     /// By rank, the index of its last computation in `work`.
     private var last: [Int?]
     private var logs: [ActivityLog]
-    /// The latest time at which a rank has used its log.
+    /// The latest time in any rank's log.
     private var reachedSeconds = 0.0
 
     /// Records at most `most` messages and computations together.
@@ -42,7 +42,7 @@ final class TimelineRecorder {
 
     func begin(_ rank: Int, at seconds: Double) { logs[rank].begin(at: seconds) }
 
-    /// See `ActivityLog.enter`. Lanes, whose numbers follow those of the ranks, have no log.
+    /// See `ActivityLog.enter`. It ignores background tasks, whose numbers follow those of the ranks.
     func enter(_ activity: Activity, _ rank: Int, at seconds: Double) {
         guard rank < logs.count else { return }
         logs[rank].enter(activity, at: seconds)
@@ -55,7 +55,7 @@ final class TimelineRecorder {
     }
 
     func note(_ stage: RankStage) {
-        // Stages without duration would otherwise be recorded indefinitely.
+        // Stages need their own limit, because a run of empty stages would never fill the recorder.
         if !isFull && stages.count < 8 * most { stages.append(stage) }
     }
 

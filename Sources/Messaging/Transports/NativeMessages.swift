@@ -1,9 +1,10 @@
 internal import Platform
 
-/// Messages through shared memory between one rank and all others.
+/// One rank's messages through shared memory. It uses a `Mailbox` to and from each peer, and sleeps when one is full or
+/// empty.
 ///
-/// This is a pointer and not a class. A message takes only 40 ns, and reference counting would double that. The creator
-/// must call `deallocate`. The fabric owns everything that this refers to.
+/// This type wraps a pointer instead of being a class. A message takes only 40 ns, and reference counting would double
+/// that. The creator must call `deallocate`. The fabric owns everything that this type refers to.
 @safe struct NativeMessages {
     @unsafe private struct State {
         let rank: Int
@@ -13,11 +14,12 @@ internal import Platform
         let barrier: DisseminationBarrier
         let time: RunTime
         let failure: Unmanaged<FabricFailure>
-        /// The peers that may read memory posted since `completeAll`. There is room for all peers, so posting never allocates.
+        /// The peers that may still be reading memory that this rank has posted. The list has room for all peers, so
+        /// posting never allocates.
         let lentPeers: UnsafeMutablePointer<Int>
         var lentPeerCount = 0
         var endsBefore = UInt64.max
-        /// The index at which `firstToArrive` last began to look.
+        /// The index at which `firstToArrive` began its last search.
         var searchStart = 0
     }
 
@@ -136,23 +138,24 @@ internal import Platform
         sleepers.wake(peer, from: .reading(by: rank))
     }
 
-    func hasMessage(from peer: Int) -> Bool { unsafe mailbox(from: peer).canReceive }
+    /// Whether the mailbox from `peer` holds an unread message.
+    func hasQueuedMessage(from peer: Int) -> Bool { unsafe mailbox(from: peer).canReceive }
 
     func hasArrived(from peer: Int) throws(FabricError) -> Bool {
-        if hasMessage(from: peer) { return true }
+        if hasQueuedMessage(from: peer) { return true }
         // Check again: the peer may have sent a message and left since the first check.
-        if signals.isLost(peer), !hasMessage(from: peer) { throw lost(peer) }
+        if signals.isLost(peer), !hasQueuedMessage(from: peer) { throw lost(peer) }
         return false
     }
 
     func firstToArrive(of peers: [Int]) throws(FabricError) -> Int {
-        // Begins one peer later each time, so that none waits forever behind busier ones.
+        // Rotates the start of the search, so that busy peers cannot starve the others.
         let start = unsafe (state.pointee.searchStart + 1) % peers.count
         unsafe state.pointee.searchStart = start
         func find() -> Int? {
             for offset in peers.indices {
                 let peer = peers[(start + offset) % peers.count]
-                if hasMessage(from: peer) { return peer }
+                if hasQueuedMessage(from: peer) { return peer }
             }
             return nil
         }

@@ -3,7 +3,8 @@ internal import Platform
 internal import SwitchModel
 internal import Synchronization
 
-/// Messages through mailboxes between all pairs of ranks, and real time.
+/// The transport of the native clock. Messages go through mailboxes, windows are updated under their locks, and no
+/// delay is added.
 @safe final class NativeTransport: Transport {
     let messages: NativeMessages
     private let context: RankContext
@@ -97,7 +98,7 @@ internal import Synchronization
 
     // MARK: Windows
 
-    /// Runs `body` under the window's lock, as a transfer.
+    /// Runs `body` under the window's lock. The activity log records the wait for the lock, and `body` as a transfer.
     @inline(__always) private func withLock<Result>(of window: WindowMemory, _ body: () -> Result) -> Result {
         log?.enter(.waiting)
         defer { log?.enter(.computing) }
@@ -107,9 +108,10 @@ internal import Synchronization
         }
     }
 
-    // The next two functions have no condition and make as few calls as possible, because an update takes only some ten
-    // nanoseconds.
+    // The next two functions are the fast path of a pull and a push. They make as few calls as possible, because an
+    // update takes only tens of nanoseconds.
 
+    /// Calls `read` with the vector under the window's lock, and returns the version that it has read.
     func pull(_ window: WindowMemory, _ read: (Vector) -> Void) -> UInt64 {
         withLock(of: window) {
             read(window.vector)
@@ -118,6 +120,8 @@ internal import Synchronization
         }
     }
 
+    /// The locked update. Under the window's lock, calls `apply` with the vector and t, the number of earlier updates.
+    /// If `apply` returns true, the version advances and waiting ranks are woken.
     @inline(__always) func push(
         _ window: WindowMemory, _ apply: (Vector, UInt64) -> Bool
     ) -> (t: UInt64, isUpdate: Bool) {
@@ -148,13 +152,15 @@ internal import Synchronization
         }
     }
 
-    /// Waits until the condition holds. It may be false again when this returns. Meanwhile pauses do not wait for this rank.
+    /// Waits until the condition holds. It may be false again when this returns. Other ranks can pause without this
+    /// rank while it waits.
     func wait(for condition: (WindowState) -> Bool, of window: WindowMemory) throws(FabricError) {
-        // Relaxed: the lock below orders it with the updates that the check misses.
+        // Relaxed: the check below takes the window's lock, so every later update sees this waiter.
         window.waiters.value.add(1, ordering: .relaxed)
         context.gate.beginWait()
         var isDeadlocked = false
-        // The changes and leavers at the last check, if no rank was in the middle of leaving.
+        // The counts of updates and of ended ranks at the last check. While they stay the same, the lock need not be
+        // taken again. Nil if a rank was just ending during that check.
         var checked: (changes: UInt64, leavers: Int)?
         sleepers.wait(rank, for: .anything) { [signals] in
             if signals.isOver { return true }
@@ -165,7 +171,7 @@ internal import Synchronization
             // leave.
             isDeadlocked = signals.isAlone(rank, of: context.count)
             let (holds, leavers) = window.withLock { (condition(window.state), window.knownLeavers) }
-            // A rank that has left since `isAlone` makes another check necessary.
+            // If a rank has left since the call of `isAlone`, the condition must be checked again.
             checked = leavers == current.leavers && (isDeadlocked || leavers + 1 < context.count) ? current : nil
             if holds { isDeadlocked = false }
             return holds || isDeadlocked
@@ -210,7 +216,8 @@ internal import Synchronization
     }
 
     func wakeWaiters(of window: WindowMemory) {
-        // Relaxed: a waiter that has missed the update counted itself before it took the lock.
+        // Relaxed: a waiter increments this count before it takes the lock. So it either has seen the update or is
+        // counted here.
         guard window.waiters.value.load(ordering: .relaxed) > 0 else { return }
         // Relaxed: ordered by the fence in `wakeAll`.
         window.changes.value.wrappingAdd(1, ordering: .relaxed)
@@ -218,7 +225,7 @@ internal import Synchronization
     }
 
     func exchange(_ window: WindowMemory, with own: WindowMemory, byteCount: Int, _ apply: () -> Void) {
-        // Locks the windows in the order of their owners, so that ranks cannot wait for each other in a circle.
+        // Locks the windows in the order of their owners, to avoid a deadlock.
         let (first, second) = own.owner < window.owner ? (own, window) : (window, own)
         log?.enter(.waiting)
         defer { log?.enter(.computing) }

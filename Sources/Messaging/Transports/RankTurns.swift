@@ -9,19 +9,21 @@ protocol RankTurns: AnyObject, Sendable {
     /// The number of threads that the ranks need.
     var threadCount: Int { get }
 
-    /// Stops `rank` until another rank hands over to it, and continues with `next`, from its beginning if it has not begun. Only the running rank may
-    /// call this.
+    /// Suspends `rank` and runs `next`, which starts if it has not run yet. Returns when another rank hands control
+    /// back. Only the running rank may call this.
     func handOver(from rank: Int, to next: Int)
 
-    /// The body of each thread. Together the threads run `body` on all ranks, beginning with `first`.
+    /// Returns the function that each thread must run. Together the threads run `body` on all ranks, beginning with
+    /// `first`.
     ///
-    /// - `body`: runs a rank to its end and returns the rank that continues then; nil if all have ended.
+    /// - `body`: runs one rank to its end. It returns the rank to run next, or nil if all have ended.
     func threadBody(first: Int, _ body: @escaping @Sendable (Int) -> Int?) -> @Sendable (Int) -> Void
 }
 
-/// Ranks with stacks of their own. One thread runs one of them at a time.
+/// Runs ranks as fibers: each rank has its own stack, and one thread switches between them.
 ///
-/// A stack is 256 KB of address space above a guard page, which faults when it is touched. Only touched pages take memory.
+/// A stack is 256 KB of address space above a guard page, which faults when it is touched. Only touched pages take
+/// memory.
 @safe final class FiberRanks: RankTurns, @unchecked Sendable {
     // Sendable: one thread runs all ranks.
 
@@ -78,7 +80,7 @@ protocol RankTurns: AnyObject, Sendable {
         unsafe Self.jump(from: left + rank, to: next, left, starts, stacks)
     }
 
-    /// All ranks run on one thread, which is not the caller's: they must not run in the middle of what the caller is doing.
+    /// All ranks run on one extra thread, so that they never interrupt the caller's own code.
     var threadCount: Int { 1 }
 
     func threadBody(first: Int, _ body: @escaping @Sendable (Int) -> Int?) -> @Sendable (Int) -> Void {
@@ -108,7 +110,8 @@ protocol RankTurns: AnyObject, Sendable {
         unsafe FiberRanks.leaveForGood(start, for: next)
     }
 
-    /// Not inlined, so that it has released everything it holds before its rank leaves the stack forever.
+    /// Runs the rank's program. It is not inlined, so that all its references are released before the stack is
+    /// abandoned.
     @inline(never) private static func runBody(_ start: UnsafePointer<Start>) -> Int {
         let ranks = unsafe start.pointee.ranks
         return unsafe ranks.body!(start.pointee.rank) ?? ranks.count
@@ -124,8 +127,8 @@ protocol RankTurns: AnyObject, Sendable {
     }
 }
 
-/// Ranks on threads of their own. Only the rank that has the token runs. This is for the sanitizers, which cannot
-/// follow a thread from stack to stack.
+/// Runs each rank on its own thread, but only one at a time: the rank that holds the token. This is for the sanitizers,
+/// which cannot follow a switch of stacks.
 @safe final class ThreadRanks: RankTurns, @unchecked Sendable {
     // Sendable: tokens are only accessed atomically.
 

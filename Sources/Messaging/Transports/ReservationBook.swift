@@ -3,25 +3,31 @@ internal import Platform
 package import SwitchModel
 internal import Synchronization
 
-/// The arrival times of messages, as if each had been posted on time. All ranks use it at once.
+/// Computes the arrival times of messages on the wall clock, as if each had been posted on time. All ranks use it at
+/// once.
 ///
-/// On the wall clock, a rank that the machine has delayed posts its message after others that come later in the order of (time, rank). If those kept
-/// the ports, one late wake-up would cost the time of whole messages. So the book inserts the message before them, and messages behind it that are
-/// still in flight arrive later than first announced. A receiver therefore asks again, with `accept`, before it accepts a message.
+/// The operating system may wake a rank late. That rank then posts its message after others that should have come
+/// later. If those messages kept the ports, one late wake-up would cost the time of whole messages. So the book inserts
+/// the late message before them, which delays any of them that are still in flight. A receiver therefore confirms the
+/// arrival time with `accept` before it takes a message.
 ///
-/// Each port has a lock and a list of its recent messages, so ranks that use different ports never wait for each other. An insertion can only delay
-/// messages. Threads therefore pass delays on from port to port in any order, with one lock at a time, and end with the times of `Switch`.
+/// Each port has a lock and a list of its recent messages, so ranks that use different ports never wait for each other.
+/// An insertion can only delay messages. So threads can propagate delays from port to port in any order, holding one
+/// lock at a time, and still reach the same times as `Switch`.
 package final class ReservationBook: Sendable {
     private final class Message: Sendable {
-        /// Its place in the order of both its ports: the time of posting, the sender, and a number within the sender's port.
+        /// The sort key at both of the message's ports: the time of posting, the sender, and the sender's message
+        /// count.
         let order: (at: Double, from: Int, number: Int)
         let to: Int
-        /// Seconds from its start until the send port is free, and until all of it has arrived.
+        /// The seconds from the message's start until the send port is free again, and until the whole message has
+        /// arrived.
         let sendPortSeconds: Double
         let duration: Double
-        /// Seconds from its start until it needs the receive port.
+        /// The seconds from the message's start until it needs the receive port.
         let receiveOffset: Double
-        /// Relaxed, both: a thread that changes the start visits the message's other port afterwards, under that port's lock.
+        /// Both atomics are relaxed. A thread that changes `start` then locks the message's other port, which publishes
+        /// the change.
         let start: Atomic<Double>
         let isAccepted = Atomic(false)
 
@@ -49,9 +55,9 @@ package final class ReservationBook: Sendable {
 
     private struct Port {
         let isSendPort: Bool
-        /// The latest messages, in their order.
+        /// The port's recent messages, sorted by `order`.
         var messages: Deque<Message> = []
-        /// When the port became free after all older messages.
+        /// The time at which the port was free after the messages that have been dropped from the list.
         var freeTimeAfterForgotten = -Double.infinity
         /// The number of messages so far.
         var count = 0
@@ -72,9 +78,11 @@ package final class ReservationBook: Sendable {
             return index
         }
 
-        /// Inserts a message. Forgets old ones, which a late message can then no longer precede.
+        /// Inserts a message, and drops old ones from the list. A late message can no longer be placed before a dropped
+        /// one.
         mutating func insert(_ message: Message, ranks: Int) {
-            // A message that no rank accepts must not keep all later ones in the list.
+            // A very long list also drops messages that were never accepted. Otherwise one such message would make it
+            // grow indefinitely.
             while messages.count > 64,
                 messages[0].isAccepted.load(ordering: .relaxed) || messages.count > 64 + 8 * ranks
             {
@@ -85,7 +93,8 @@ package final class ReservationBook: Sendable {
             count += 1
         }
 
-        /// Delays `first` and the messages behind it until the port is free for them. Returns those that it has delayed.
+        /// Delays `first` and the later messages until the port is free for each. Returns the messages that were
+        /// delayed.
         func makeRoom(from first: Message) -> [Message] {
             var delayed: [Message] = []
             for index in index(of: first)..<messages.count {
@@ -108,7 +117,7 @@ package final class ReservationBook: Sendable {
     private let cost: NetworkCost
     private let sendPorts: [LockedPort]
     private let receivePorts: [LockedPort]
-    /// Replaces the ports above if the network has `access` or `site` lines.
+    /// Used instead of the ports above if the network file limits the capacity of links, with `access` or `site` lines.
     private let shared: SharedBook?
 
     package init(ranks: Int, cost: NetworkCost) {
@@ -118,7 +127,8 @@ package final class ReservationBook: Sendable {
         receivePorts = (0..<ranks).map { _ in LockedPort(isSendPort: false) }
     }
 
-    /// Reserves the ports for a message that should have been posted at `at` seconds. Returns when it arrives, as far as is known.
+    /// Reserves the ports for a message that should have been posted at `at` seconds. Returns its expected arrival
+    /// time, which a late message can still postpone.
     package func reserve(at: Double, from: Int, to: Int, bytes: Int) -> Double {
         if let shared { return shared.reserve(at: at, from: from, to: to, bytes: bytes) }
         let (link, ranks) = (cost.between(from, to), sendPorts.count)
@@ -141,7 +151,8 @@ package final class ReservationBook: Sendable {
         return message.end
     }
 
-    /// Accepts the oldest message from `from` to `to`, unless it arrives after `time`. Returns when it arrives.
+    /// Returns the arrival time of the oldest message from `from` to `to`. If that is at most `time`, also removes the
+    /// message from those in flight.
     package func accept(from: Int, to: Int, at time: Double) -> Double {
         if let shared { return shared.accept(from: from, to: to, at: time) }
         return receivePorts[to].port.withLock { port in
@@ -157,7 +168,7 @@ package final class ReservationBook: Sendable {
         }
     }
 
-    /// When the oldest message from `from` to `to` arrives, as far as is known.
+    /// The expected arrival time of the oldest message from `from` to `to`.
     package func arrival(from: Int, to: Int) -> Double { accept(from: from, to: to, at: -.infinity) }
 
     /// When the send port of `rank` becomes free for its next message; minus infinity if it has sent nothing.

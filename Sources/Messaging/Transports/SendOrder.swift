@@ -1,19 +1,20 @@
-// Orders the messages of one instant so that few wait for a port. Any thread may use it.
+// Orders messages that are sent at the same instant, so that few of them wait for a port. Any thread may use it.
 
 /// Sorts messages into rounds in which no rank sends twice or receives twice.
 ///
 /// This is the edge colouring of a bipartite graph. Swapping two rounds along a path makes room for each new message, so
 /// there are only as many rounds as the busiest port has messages (König 1916).
 struct SendOrder {
-    /// A rank's send port is 2 rank, and its receive port 2 rank + 1.
+    /// The two ports of each message. Rank r has the send port 2 r and the receive port 2 r + 1.
     private let ports: [(send: Int, receive: Int)]
     private var rounds: [Int]
-    /// The message that uses a port in a round.
+    /// The message that uses a port in a round, by (port, round).
     private var users: [SIMD2<Int>: Int] = [:]
-    /// A port is in use in all rounds below this one.
+    /// For each port, a round below which the port is always in use. The search for a free round starts there.
     private var filled: [Int: Int] = [:]
 
-    /// The indices of `messages` in the order in which to reserve their ports. Those of one pair keep their order.
+    /// Returns the indices of `messages` in the order in which they should reserve their ports. Messages between the
+    /// same two ranks keep their order.
     static func of(_ messages: [(from: Int, to: Int)]) -> [Int] {
         var order = SendOrder(ports: messages.map { (2 * $0.from, 2 * $0.to + 1) }, rounds: messages.map { _ in 0 })
         for index in messages.indices { order.add(index) }

@@ -2,11 +2,12 @@ internal import DequeModule
 internal import Platform
 internal import SwitchModel
 
-/// The arrival times of messages on the wall clock, for networks with `access` or `site` lines. All ranks use it at once.
+/// Computes arrival times on the wall clock for networks whose links have limited capacity (`access` or `site` lines).
+/// All ranks use it at once.
 ///
-/// A message reserves up to four ports and links, so one lock guards them all. A rank holds it for a
-/// bounded time, whatever N. Messages reserve in the order in which their ranks get the lock, and keep their times: a
-/// late message takes an idle time if there is one, but displaces no other.
+/// A message reserves up to four ports and links, so one lock guards them all. The time for which a rank holds the lock
+/// does not grow with N. Messages reserve in the order in which their ranks get the lock, and their times never change.
+/// A late message may fill an idle gap, but never displaces another message.
 final class SharedBook: Sendable {
     private struct State {
         var ports: Switch

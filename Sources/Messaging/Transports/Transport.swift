@@ -1,22 +1,22 @@
 internal import Platform
 
-/// What a communicator needs from its clock. Each rank has one such object.
+/// The clock-specific half of a `Communicator`: it moves messages and lets time pass. Each rank has its own transport.
 ///
-/// All calls block. They throw the errors that they find; the communicator then ends the rank's part in the run.
+/// All calls block. If one throws, the communicator takes the rank out of the run.
 protocol Transport: AnyObject {
     /// Seconds of this rank's clock; see `Communicator.now`.
     var now: Double { get }
-    /// Like `now`, but without the delay of a machine that lags behind the modelled clock.
+    /// Like `now`, but excludes the time by which the machine lags behind the modelled clock.
     var modelledSeconds: Double { get }
     /// The longest time by which a wait has overrun since the last `beginTogether`, in seconds.
     var largestLatenessSeconds: Double { get }
 
-    /// See `Communicator.endsBefore`. Everything that this rank sends carries it, and everything that it receives may lower it.
+    /// See `Communicator.endsBefore`. Every outgoing message carries this value, and every incoming one may lower it.
     var endsBefore: UInt64 { get set }
 
     // MARK: Time
 
-    /// Called before the program: what the thread has done until now does not count as computation.
+    /// Called before the rank's program starts, so that the thread's earlier work does not count as computation.
     func begin()
     /// Begins a computation. `endComputation` says how many seconds of this clock it takes.
     func beginComputation()
@@ -74,7 +74,8 @@ protocol Transport: AnyObject {
     ) throws(FabricError)
     /// Waits until at most `count` of the posted messages are in flight.
     func awaitPosted(atMost count: Int) throws(FabricError)
-    /// Whether a posted push may use its communicator: either the rank's own thread applies it, or only one rank runs at a time.
+    /// Whether the closure of a posted push may use the communicator. It may if the rank's own thread runs it, or if
+    /// only one rank runs at a time.
     var appliesPostedInTurn: Bool { get }
     /// Moves `byteCount` bytes from this rank to the window's owner, then calls `apply`, which returns whether it made an update.
     func push(_ window: WindowMemory, byteCount: Int, _ apply: () -> Bool) throws(FabricError)
@@ -99,7 +100,7 @@ extension Transport {
     }
 }
 
-/// What every transport knows about its rank.
+/// The rank's number, and the parts of the fabric that every transport needs.
 struct RankContext {
     let rank: Int
     let count: Int

@@ -39,8 +39,8 @@ extension UnsafeMutablePointer<VirtualMessage> {
 
     private let count: Int
     private let boxes: UnsafeMutablePointer<Box>
-    /// Long messages that were freed, all of one length. The C library would return their pages to the kernel, and
-    /// the page faults of the next messages would take longer than copying them.
+    /// A pool of freed long messages, all of the same length. Without it, the C library would return their pages to the
+    /// kernel. The resulting page faults would cost more than copying the messages.
     private var spare: [UnsafeMutablePointer<VirtualMessage>] = unsafe []
     private static let longBytes = 128 << 10
 
@@ -86,7 +86,7 @@ extension UnsafeMutablePointer<VirtualMessage> {
         unsafe spare.append(message)
     }
 
-    /// Adds a message behind those of the same sender.
+    /// Appends a message to the queue from `sender` to `receiver`.
     func append(_ message: UnsafeMutablePointer<VirtualMessage>, from sender: Int, to receiver: Int) {
         let box = unsafe boxes + receiver
         if unsafe 2 * box.pointee.used >= box.pointee.capacity { unsafe Self.grow(box) }

@@ -1,22 +1,22 @@
-// Offers what only the virtual clock can do: tasks beside a program, deadlines, and messages that are scheduled together.
-// Only the running rank uses it.
+// Runs hosted algorithms on the virtual clock, with background tasks, deadlines and batched sends. Only the running
+// rank uses it.
 
 internal import DequeModule
 internal import SwitchModel
 
-/// A rank's program, or one of its lanes.
+/// The `RankLink` of the virtual clock. A rank's program has one, and so does each lane that runs its background tasks.
 package final class VirtualRank: RankLink {
     package let communicator: Communicator
     private let transport: VirtualTransport
     private var scheduler: VirtualScheduler { transport.scheduler }
-    /// The tasks of each lane that have not ended, in order.
+    /// For each lane, the queue of its unfinished tasks.
     private var queues: [Int: Deque<(number: Int, body: (VirtualRank) throws -> Void)>] = [:]
     private var started = 0
-    /// The program of a lane, which counts its traffic.
+    /// For a lane: the rank's main program, to which the lane's traffic is added.
     private var owner: VirtualRank?
     private var bytesOfLanes = 0
 
-    /// Nil on other clocks.
+    /// Returns nil unless the communicator uses the virtual clock.
     package init?(_ communicator: Communicator) {
         guard let transport = communicator.transport as? VirtualTransport else { return nil }
         (self.communicator, self.transport) = (communicator, transport)
@@ -49,7 +49,7 @@ package final class VirtualRank: RankLink {
             byteCount: byteCount, from: transport.rank, to: transport.first + peer, arrives: passage == .arrives)
     }
 
-    /// Takes the time of a push to `owner` that a fault makes useless.
+    /// Simulates a push to `owner` that gets lost: it takes the usual time, but changes nothing.
     package func losePush(byteCount: Int, to owner: Int) throws(FabricError) {
         communicator.countPushed(byteCount)
         communicator.count(.lost)
@@ -109,8 +109,10 @@ package final class VirtualRank: RankLink {
 
     private var laneCount: Int { scheduler.count / scheduler.owners - 1 }
 
-    /// Lets `body` communicate beside the program, with the tasks that have the same number on other ranks. Returns that
-    /// number, from 1; nil without lanes. Tasks take the lanes in turn, and wait while theirs is busy.
+    /// Starts `body` as a background task. It communicates with the tasks that have the same number on other ranks.
+    /// Returns that number, counted from 1, or nil if the fabric has no lanes.
+    ///
+    /// Tasks are assigned to the lanes round robin. A task waits while its lane is busy.
     package func start(_ body: @escaping (_ number: Int, VirtualRank) throws -> Void) -> Int? {
         guard laneCount > 0 else { return nil }
         started += 1
@@ -146,7 +148,7 @@ package final class VirtualRank: RankLink {
         while queues.values.contains(where: { $0.contains { $0.number == number } }) { try suspend() }
     }
 
-    /// The program's clock does not wait for the tasks.
+    /// Lets the remaining tasks finish, without adding their time to the program's clock.
     package func finish() throws(FabricError) {
         let end = transport.now
         defer { scheduler.rewind(transport.rank, to: end) }

@@ -4,13 +4,13 @@ internal import HeapModule
 internal import Platform
 internal import SwitchModel
 
-/// Runs one rank at a time, always the one with the smallest (time, rank), so that the switch sees all messages in that order. Keeps the messages
-/// that are in flight.
+/// The discrete-event scheduler of the virtual clock. It runs one rank at a time, always the one with the smallest
+/// (time, rank), so the switch sees all messages in that order. It also holds the messages in flight.
 ///
-/// A rank may have lanes, which communicate beside its program. Here each is a rank of its own, `lane` N + `rank`, that uses
-/// the ports of its owner.
+/// A rank may have lanes, which run its background tasks. The scheduler treats each lane as a rank with the number
+/// `lane * N + rank`. A lane uses the ports of the rank that owns it.
 @safe final class VirtualScheduler: @unchecked Sendable {
-    // Sendable: only the running rank accesses anything; `RankTurns` orders one rank after the other.
+    // Sendable: only the running rank accesses the scheduler, and `RankTurns` synchronises each hand-over.
 
     /// A rank's clock and what it waits for.
     private struct State {
@@ -23,9 +23,9 @@ internal import SwitchModel
         /// The rank's `Communicator.endsBefore`.
         var endsBefore = UInt64.max
 
-        /// The factor on the size of the rank's next messages, when they are priced.
+        /// The rank's next messages are charged as if they were this many times as long.
         var sizeFactor = 1.0
-        /// Whether its waits may end before a message that is in flight arrives.
+        /// Whether the rank has ever waited with a deadline. Such a wait may end before a message in flight arrives.
         var hasDeadlines = false
 
         static let nobody = -1
@@ -34,23 +34,23 @@ internal import SwitchModel
         static let resumption = -4
     }
 
-    /// N, and the number of ranks together with their lanes.
+    /// `owners` is N, the number of real ranks. `count` also includes their lanes.
     let owners, count: Int
-    /// What the messages of `VirtualRank` in flight contain, by sender and receiver.
+    /// The contents of the messages in flight that a `VirtualRank` has sent, by (sender, receiver).
     var contents: [SIMD2<Int>: Deque<[UInt8]>] = [:]
     /// The program of each lane.
     private var lanes: [Int: () -> Void] = [:]
-    /// Messages of this instant that have not reserved their ports yet, and their senders.
+    /// The messages from `sendTogether` that have not reserved their ports yet, and their senders.
     private var batch: [(from: Int, to: Int, send: () -> Void)] = []
     private var batchSenders: Set<Int> = []
     let turns: any RankTurns
     private var runnable: ReadyQueue
     private var actions = ActionQueue()
     private(set) var ports: Switch
-    /// Whether a message can arrive before one that another rank has posted earlier to the same receiver.
+    /// Whether a message can overtake one that another rank has posted earlier to the same receiver.
     private let overtakes: Bool
     private let states: UnsafeMutablePointer<State>
-    /// By lane.
+    /// For each lane, the ranks that wait at its barrier.
     private var barriers: [Int: [Int]] = [:]
     /// For each rank that waits for a message from any of several peers, those peers.
     private var peers: [Int: [Int]] = [:]
@@ -95,7 +95,7 @@ internal import SwitchModel
         }
     }
 
-    /// Runs what `start` gives to the lane, until its owner has ended.
+    /// The main loop of a lane. It runs each program that `start` assigns, until the owning rank has ended.
     private func serve(lane: Int) {
         while unsafe !failure.isOver && !states[lane % owners].hasEnded {
             if let program = lanes.removeValue(forKey: lane) { program() } else { suspend(lane) }
@@ -103,7 +103,7 @@ internal import SwitchModel
         lanes[lane] = nil
     }
 
-    /// Gives an idle lane a program, from the time of its owner on.
+    /// Assigns a program to an idle lane. The program starts at the owning rank's current time.
     func start(lane: Int, _ program: @escaping () -> Void) {
         lanes[lane] = program
         resume(lane, by: lane % owners)
@@ -121,12 +121,12 @@ internal import SwitchModel
         recorder?.enter(activity, rank, at: seconds(of: rank))
     }
 
-    /// Lets `rank` continue at the time of `other`, if it is suspended.
+    /// Resumes `rank`, if it is suspended, at the current time of rank `other`.
     func resume(_ rank: Int, by other: Int) {
         if unsafe !failure.isOver && states[rank].awaited == State.resumption { wake(rank, at: seconds(of: other)) }
     }
 
-    /// Sets the clock of a rank back, which must do nothing afterwards but end.
+    /// Sets a rank's clock back. The rank must end right afterwards.
     func rewind(_ rank: Int, to time: Double) { unsafe states[rank].seconds = time }
 
     func setSizeFactor(of rank: Int, to factor: Double) { unsafe states[rank].sizeFactor = factor }
@@ -140,7 +140,8 @@ internal import SwitchModel
         return runnable.popFirst()?.rank
     }
 
-    /// Performs `action` at `time`, as if `rank` did it then. It runs on the stack of whichever rank is running.
+    /// Schedules `action` for `time`, in the order of (time, rank). It runs on the stack of whichever rank is running
+    /// then.
     func perform(at time: Double, for rank: Int, _ action: @escaping () -> Void) {
         if failure.isOver { return }
         if unsafe time == states[rank].seconds { return action() }
@@ -193,14 +194,15 @@ internal import SwitchModel
 
     func seconds(of rank: Int) -> Double { unsafe states[rank].seconds }
 
-    /// Moves the rank's clock to `time`. Returns after all turns ordered before (`time`, `rank`) have run.
+    /// Moves the rank's clock to `time`. Returns after all ranks and actions that come before (`time`, `rank`) have
+    /// run.
     func advance(_ rank: Int, to time: Double) {
         // If the time does not advance, this rank keeps running, even if other ranks are ready.
         if unsafe failure.isOver || time == states[rank].seconds { return }
         unsafe states[rank].seconds = time
         let turn = ReadyQueue.Entry(time: time, rank: rank)
         let isFirst = runnable.first.map { !($0 < turn) } ?? true
-        // Most runs have no actions.
+        // Fast path: if this rank is still the earliest, it continues without using the queue.
         if isFirst && (actions.first.map { turn < $0.turn } ?? true) { return }
         runnable.push(turn)
         leave(rank)
@@ -231,8 +233,9 @@ internal import SwitchModel
         unsafe deliver(byteCount: byteCount, from: rank, to: peer, posted: time, at: end, fill)
     }
 
-    /// Like `send`, for a message without content. It reserves its ports after all ranks have run at this instant, in an
-    /// order in which such messages do not wait for each other needlessly. Unless it `arrives`, it does nothing else.
+    /// Like `send`, but for a message without content, and batched with the other messages of this instant. The batch
+    /// reserves its ports in an order that avoids needless waits (see `SendOrder`). If `arrives` is false, the message
+    /// occupies the ports but is not delivered.
     func sendTogether(byteCount: Int, from rank: Int, to peer: Int, arrives: Bool) {
         if failure.isOver { return }
         let (time, factor) = unsafe (states[rank].seconds, states[rank].sizeFactor)
@@ -261,7 +264,7 @@ internal import SwitchModel
         unsafe fill(message.bytes)
         unsafe mail.append(message, from: rank, to: peer)
         let awaited = unsafe states[peer].awaited
-        // A receiver waits for the sender only until the message is posted.
+        // In the log, the receiver's wait ends and its transfer begins when the message is posted.
         if awaited == rank {
             recorder?.enter(.transfer, peer, at: posted)
             wake(peer, at: end)
@@ -283,7 +286,7 @@ internal import SwitchModel
         unsafe runnable.push(ReadyQueue.Entry(time: state.pointee.seconds, rank: rank))
     }
 
-    /// Wakes a rank at `time` if it still waits for a message from any of several peers then.
+    /// Schedules a wake-up at `time`. It only takes effect if the rank is then still waiting in `awaitAny`.
     private func remind(_ rank: Int, at time: Double) {
         actions.push(ReadyQueue.Entry(time: time, rank: rank)) { [unowned self] in
             if unsafe states[rank].awaited == State.anybody { wake(rank, at: time) }
@@ -337,7 +340,8 @@ internal import SwitchModel
         return nil
     }
 
-    /// The same for a message that arrives until `deadline`, which may have passed. Returns nil if none does.
+    /// Like `firstToArrive(_:of:)`, but returns nil if no message arrives by `deadline`. The deadline may be in the
+    /// past.
     func firstToArrive(_ rank: Int, of peers: [Int], until deadline: Double) -> Int? {
         while !failure.isOver {
             let first = earliest(to: rank, of: peers)
@@ -361,7 +365,8 @@ internal import SwitchModel
         return first
     }
 
-    /// It may return early, because of a reminder for an earlier wait.
+    /// Waits for a message from any of `peers`. It may return early, if `remind` has scheduled a wake-up for an earlier
+    /// wait.
     private func awaitAny(_ rank: Int, of peers: [Int]) {
         unsafe states[rank].awaited = State.anybody
         self.peers[rank] = peers

@@ -5,12 +5,12 @@ internal import SwitchModel
 /// One rank on the virtual clock.
 final class VirtualTransport: Transport {
     private let context: RankContext
-    /// The scheduler's numbers of this rank and of rank 0, both in this lane.
+    /// The scheduler's numbers for this rank and for rank 0. Both are offset by `lane * N`.
     let rank, first: Int
     let scheduler: VirtualScheduler
     /// The senders of the messages that were received; nil if they are not recorded.
     var senders: [Int]?
-    /// When everything that this rank pulls has arrived.
+    /// The time at which all of this rank's pending pulls will have arrived.
     private var pulledSeconds = 0.0
     /// The arrival times of this rank's posted pushes. They are in order, because the pushes take turns at the rank's send port.
     private var posted: Deque<Double> = []

@@ -3,19 +3,19 @@ internal import Glibc
 internal import Platform
 internal import SwitchModel
 
-/// Reserves the ports of the switch in real time, and measures how late the machine is.
+/// The state that all ranks share on the wall clock: the real time, and the reservations of the switch's ports.
 ///
-/// Each rank keeps its due time: when its last call should have ended, plus its real computation since then. If the
-/// machine wakes the rank late, its next message still counts as posted at the due time, and messages take the ports in
-/// the order of their due times. So the delays of the machine do not add up.
+/// Each rank keeps a due time: the time at which it would be if the operating system had never woken it late. Its
+/// messages count as posted at the due time, and take the ports in that order. So late wake-ups do not add up.
 final class WallClock: Sendable {
     let ports: ReservationBook
     let cost: NetworkCost
-    /// When the fabric was created, on the clock `time`. The run's time begins there.
+    /// The value of `time` when the fabric was created. The run's time counts from there.
     private let origin: UInt64
     private let time: RunTime
 
-    /// When each rank should have reached the barrier. There are two rows, because a rank may reach the next barrier while others still read.
+    /// Each rank's due time at a barrier. Barriers alternate between two rows, because one rank may reach the next
+    /// barrier while others still read the current row.
     private let barrierDueTimes: PageBuffer<Double>
     private let count: Int
 
@@ -42,8 +42,8 @@ final class WallClock: Sendable {
         (0..<count).reduce(0) { unsafe max($0, barrierDueTimes.pointer[barrier % 2 * count + $1]) }
     }
 
-    /// Waits until the clock shows `time`: calls `sleep` while that is far away, then spins or yields. Returns how many seconds late it is, or nil if `isOver`
-    /// says that there is nothing to wait for.
+    /// Waits until the clock reaches `time`. It calls `sleep` for most of the wait, and spins or yields for the rest.
+    /// Returns by how many seconds it is late, or nil if `isOver` has cancelled the wait.
     func wait(until time: Double, _ spinning: Spinning, or isOver: () -> Bool, sleep: (_ nanoseconds: Int64) -> Void)
         -> Double?
     {

@@ -2,24 +2,30 @@ internal import DequeModule
 internal import Platform
 internal import SwitchModel
 
-/// Sends messages like the native transport, but holds each back until it has arrived on the wall clock.
+/// Injects the delays of a modelled network into a run in real time.
+///
+/// Messages travel through the native transport at once. The sender also calls `reserve`, which books the switch's
+/// ports and computes an arrival time. The receiver then waits for that time in `awaitArrival`.
+///
+/// All times are computed from the rank's due time (see `WallClock`). Each call starts with `dueTime()` and ends with
+/// `setDueTime`.
 final class WallTransport: Transport {
     private let native: NativeTransport
     private let context: RankContext
     private let rank: Int
     private let wall: WallClock
-    /// The book of `wall`. Reaching it through `wall` would count a reference, which all ranks would write at the same time.
+    /// The same object as `wall.ports`. Going through `wall` would change a reference count on which all ranks contend.
     private let ports: ReservationBook
-    /// When this rank's last call should have ended, and the thread's processor time when that call returned.
+    /// The due time at the end of this rank's last call, and the thread's processor time at that moment.
     private var lastDueTime = 0.0
     private var lastThreadSeconds = 0.0
     /// The due time at which the current computation began.
     private var computationStart = 0.0
     private var barrierCount = 0
     private(set) var largestLatenessSeconds = 0.0
-    /// The owners of windows that this rank pulls and has not yet waited for.
+    /// The owners of the windows that `beginPull` has requested and `awaitPulled` has not yet waited for.
     private var pendingPullOwners: [Int] = []
-    /// Posted pushes that this rank has not yet seen arrive, in the order of their arrival.
+    /// This rank's posted pushes that may still be in flight, in the order of their arrival.
     private var pendingPushes: Deque<(stream: WindowStream, seconds: Double)> = []
 
     init(fabric: Fabric, rank: Int, wall: WallClock) {
@@ -43,12 +49,13 @@ final class WallTransport: Transport {
         setDueTime(wall.seconds)
     }
 
-    /// The rank's due time: when its last call should have ended, plus what its thread has computed since.
+    /// The rank's due time now: the due time at the end of its last call, plus the time that it has computed since.
     ///
     /// Computation is measured in processor time, so that ranks on the same processor do not pay for each other.
     private func dueTime() -> Double { lastDueTime + (threadSeconds() - lastThreadSeconds) }
 
-    /// Leaves a call that should end at `due`. If it ends later, the next wait is shorter by the delay.
+    /// Records that the current call should end at `due`. If it really ends later, the next wait is shorter by the
+    /// difference.
     private func setDueTime(_ due: Double) {
         lastDueTime = due
         lastThreadSeconds = threadSeconds()
@@ -63,23 +70,22 @@ final class WallTransport: Transport {
         try context.check()
     }
 
-    /// Whether waiting for the clock is over, because the run has ended or is about to.
+    /// Whether ranks have stopped waiting for the clock, because the run has ended or is about to end.
     private func areWaitsCancelled() -> Bool { context.signals.isOver || context.signals.endsWallWaits }
 
     /// Whether an event at `time` has already happened for a rank whose due time is `due`.
     private func hasPassed(_ time: Double, due: Double) -> Bool { time <= max(due, wall.seconds) }
 
-    // Once waits have been ended, the next two functions no longer use the reservation book. A
-    // sender that skips the book has seen the flag before it sends, so the receiver of its message sees the flag too and does not look the message
-    // up.
+    // After `Fabric.endWallWaits`, the next two functions bypass the reservation book. A receiver never looks up a
+    // message that was not booked: the sender saw the flag before it sent, so the receiver sees the flag too.
 
-    /// Reserves the ports for a message. Returns when it arrives, as far as is known.
+    /// Reserves the ports for a message, and returns its expected arrival time.
     private func reserve(at due: Double, from sender: Int, to receiver: Int, bytes: Int) -> Double {
         if context.signals.endsWallWaits { return due }
         return ports.reserve(at: due, from: sender, to: receiver, bytes: bytes)
     }
 
-    /// When the oldest message from `peer` arrives, as far as is known.
+    /// The expected arrival time of the oldest message from `peer`.
     private func arrival(from peer: Int) -> Double {
         context.signals.endsWallWaits ? -.infinity : ports.arrival(from: peer, to: rank)
     }
@@ -96,16 +102,16 @@ final class WallTransport: Transport {
 
     func endComputation(seconds: Double, untilMessageFrom peer: Int) throws(FabricError) -> Bool {
         let due = computationStart + seconds
-        while !native.messages.hasMessage(from: peer) {
+        while !native.messages.hasQueuedMessage(from: peer) {
             let remaining = due - wall.seconds
-            // The rank waits for the last 100 microseconds as it does after any other computation.
+            // Hands the last 100 microseconds to `wait`, which is more precise than a sleep.
             if remaining <= 1e-4 || areWaitsCancelled() {
                 try wait(until: due)
                 setDueTime(due)
                 return true
             }
             context.sleepers.sleep(rank, nanoseconds: Int64(min(remaining - 1e-4, 1e6) * 1e9), for: .anything) {
-                areWaitsCancelled() || native.messages.hasMessage(from: peer)
+                areWaitsCancelled() || native.messages.hasQueuedMessage(from: peer)
             }
         }
         let arrival = arrival(from: peer)
@@ -165,7 +171,8 @@ final class WallTransport: Transport {
 
     func awaitReaders() { native.awaitReaders() }
 
-    /// Returns the message while it is in flight, because reading it takes no modelled time.
+    /// Returns the message's bytes before their modelled arrival, so that reading them overlaps the delay. `finish`
+    /// waits for the arrival.
     func peek(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
         lastDueTime = dueTime()
         return try unsafe native.peek(from: peer)
@@ -176,8 +183,10 @@ final class WallTransport: Transport {
         setDueTime(try awaitArrival(from: peer, at: lastDueTime, expected: arrival(from: peer)))
     }
 
-    /// Waits until the oldest message between the two ranks is accepted, and returns the time of acceptance. `arrival`
-    /// is the latest estimate of its arrival time.
+    /// The injected delay: waits until the oldest message between the two ranks has arrived, and returns the new due
+    /// time.
+    ///
+    /// It loops, because another rank's late message may postpone the arrival during the wait.
     private func awaitArrival(
         from sender: Int, to receiver: Int? = nil, at due: Double, expected arrival: Double
     ) throws(FabricError) -> Double {
@@ -203,7 +212,7 @@ final class WallTransport: Transport {
         let due = dueTime()
         while true {
             var first: (peer: Int, arrival: Double)?
-            for peer in peers where native.messages.hasMessage(from: peer) {
+            for peer in peers where native.messages.hasQueuedMessage(from: peer) {
                 let arrival = self.arrival(from: peer)
                 if first.map({ arrival < $0.arrival }) ?? true { first = (peer, arrival) }
             }
@@ -212,13 +221,13 @@ final class WallTransport: Transport {
                     setDueTime(due)
                     return first.peer
                 }
-                // A message that is posted meanwhile may arrive earlier, and wakes this rank.
+                // Sleeps until that arrival. A newly posted message ends the sleep, because it may arrive earlier.
                 let nanoseconds = Int64(min(first.arrival - wall.seconds, 1e6) * 1e9)
                 if nanoseconds > 0 {
-                    let known = peers.filter { native.messages.hasMessage(from: $0) }.count
+                    let known = peers.filter { native.messages.hasQueuedMessage(from: $0) }.count
                     context.sleepers.sleep(rank, nanoseconds: nanoseconds, for: .anything) {
                         areWaitsCancelled()
-                            || peers.filter { native.messages.hasMessage(from: $0) }.count > known
+                            || peers.filter { native.messages.hasQueuedMessage(from: $0) }.count > known
                     }
                 }
                 try context.check()
@@ -258,7 +267,7 @@ final class WallTransport: Transport {
 
     // MARK: Windows
 
-    /// Logs a wait for the ports until the start of a message that arrives at `arrival`, and then its transfer.
+    /// Logs the time for which a message waits for the ports, followed by its transfer, which ends at `arrival`.
     private func logQueueing(from sender: Int, to receiver: Int, bytes: Int, arrival: Double) {
         guard let log = native.log else { return }
         let duration = wall.cost.between(sender, receiver).messageSeconds(megabytes: Double(bytes) / 1e6)
@@ -296,7 +305,8 @@ final class WallTransport: Transport {
         var hasWaited = false
         while true {
             if let changed = window.withLock({ condition(window.state) ? window.changedSeconds : nil }) {
-                // The condition may hold because another rank has ended, and the window does not know when that was.
+                // If the condition became true because a rank ended, the window has no time for that event. The current
+                // time is used instead.
                 let mayFollowRankEnd = hasWaited && (0..<context.count).contains(where: context.signals.hasLeft)
                 return max(due, changed, mayFollowRankEnd ? wall.seconds : 0)
             }
@@ -335,7 +345,7 @@ final class WallTransport: Transport {
         var arrival = due
         if stream.owner != rank {
             arrival = reserve(at: due, from: rank, to: stream.owner, bytes: stream.byteCount)
-            // No rank asks for this message again when it arrives, so it is accepted in advance.
+            // Accepts the message in advance, because no rank will call `accept` for it when it arrives.
             if !context.signals.endsWallWaits {
                 arrival = ports.accept(from: rank, to: stream.owner, at: arrival)
             }
@@ -363,7 +373,7 @@ final class WallTransport: Transport {
         setDueTime(due)
     }
 
-    /// Merges this rank's posted pushes that have arrived by `due`, unless other ranks have already merged them.
+    /// Applies this rank's posted pushes that have arrived by `due`, unless another rank has already applied them.
     private func applyArrivedPushes(at due: Double) {
         while let first = pendingPushes.first, first.seconds <= due || areWaitsCancelled() {
             pendingPushes.removeFirst()

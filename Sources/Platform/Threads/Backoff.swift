@@ -6,12 +6,12 @@ internal import Glibc
 
 /// How long a waiting thread spins before it gives up its core.
 package enum Spinning: UInt8, Sendable, BitwiseCopyable {
-    /// For a thread that shares its core, perhaps with the thread that it waits for.
+    /// No spinning. This suits a thread that shares its core, perhaps with the thread that it waits for.
     case never
-    /// Some microseconds.
+    /// Spins for a few microseconds.
     case briefly
-    /// Two milliseconds, for a thread with a core of its own. Waking a thread takes so long that the threads that wait
-    /// for it would fall asleep after a brief spin, too. From then on, every wait would be a sleep.
+    /// Spins for two milliseconds. This suits a thread with a core of its own. With a brief spin, one sleep would cause
+    /// the next: waking a thread takes so long that the threads waiting for it would fall asleep, too.
     case long
 
     /// `long` if each of `threads` threads can have a CPU of its own, otherwise `never`.
@@ -30,7 +30,7 @@ public struct Backoff: Sendable {
     private static let longSpinYields = 20
 
     private var round: Int
-    /// The yields that are left of a long spin.
+    /// How many more times a long spin yields before it ends.
     private var yieldsLeft: Int
     /// When a long spin yields next; 0 before its first check of the clock.
     private var nextYield: UInt64 = 0
@@ -58,7 +58,8 @@ public struct Backoff: Sendable {
         return true
     }
 
-    /// Adds the next rounds of a long spin. It follows the clock, because a pause takes 3 to 50 ns, depending on the processor.
+    /// Extends a long spin by some rounds. The spin is timed by the clock, because a pause instruction takes 3 to 50
+    /// ns, depending on the processor.
     private mutating func extendSpin() {
         let now = monotonicNanoseconds()
         if now >= nextYield {

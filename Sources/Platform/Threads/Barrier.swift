@@ -36,7 +36,7 @@ internal import Synchronization
     /// A barrier for `count` threads, at least 1.
     public init(count: Int) {
         let spinning = Spinning(threads: count)
-        // Threads that take turns on their cores form one group, because each level would cost them another turn.
+        // If threads share cores, they form a single group, because each level would cost another context switch.
         self.init(count: count, groupSize: spinning == .never ? count : 8, spinning)
     }
 
@@ -69,7 +69,8 @@ internal import Synchronization
 
     /// Waits until all `count` threads have called this method.
     public func wait() {
-        // Relaxed: the number only chooses a group. No thread draws another one before all have drawn theirs.
+        // Relaxed: the number only chooses a group. Each round uses each number once, because no thread can start the
+        // next round before all have arrived.
         wait(rank: groupCount == 1 ? 0 : Int(calls.value.wrappingAdd(1, ordering: .relaxed).oldValue % UInt64(count)))
     }
 
@@ -93,8 +94,8 @@ internal import Synchronization
             return
         }
         var backoff = Backoff(spinning)
-        // Acquires all threads' writes: pairs with the store of the last thread to arrive. A thread from another group
-        // may arrive before the previous round is marked as complete here, so it waits for its own round.
+        // Acquires all threads' writes: pairs with the store of the last thread to arrive. The loop waits for this
+        // thread's own round, because the previous round may not have been marked as complete in this group yet.
         while case let found = unsafe completed.pointee.load(ordering: .acquiring), Int32(bitPattern: found &- end) < 0
         {
             if backoff.pauseBriefly() { continue }

@@ -10,10 +10,10 @@ internal import Synchronization
 /// The body runs on several threads at once, so it may write only to memory of its own block. All its writes are
 /// visible when the call returns. It may itself call `Blocks`: the inner loop then runs on its own thread.
 package enum Blocks {
-    /// A length for loops that take about a nanosecond for each element.
+    /// The default block length. It suits loops that take about a nanosecond per element.
     package static let usualLength = 1 << 16
 
-    /// The number of threads that would share a long loop of the calling thread. No result may depend on it.
+    /// The number of threads that would work on a long loop if this thread started one. No result may depend on it.
     package static var threadCount: Int { SpareThreads.count }
 
     /// From now on, at most `count` threads work on a loop. This is for processes that share their machine with many others.
@@ -63,14 +63,16 @@ package enum Blocks {
         return holds.load(ordering: .relaxed)
     }
 
-    /// Where the output of each block starts, if `size` gives its length. One more element holds the total.
+    /// Returns the offset of each block's output, given the output's `size` for each block. An extra last element holds
+    /// the total.
     package static func starts(of count: Int, length: Int = usualLength, size: (Range<Int>) -> Int) -> [Int] {
         var starts = [0]
         for size in map(of: count, length: length, size) { starts.append(starts[starts.count - 1] + size) }
         return starts
     }
 
-    /// A length for loops that copy: a huge page, so that threads seldom wait for the kernel to clear the same one.
+    /// The block length for loops that copy. A block fills one huge page, so that two threads seldom wait for the
+    /// kernel to clear the same page.
     package static func copyLength<Element>(of _: Element.Type) -> Int {
         max(1, Page.hugeBytes / MemoryLayout<Element>.stride)
     }
@@ -83,7 +85,8 @@ package enum Blocks {
         }
     }
 
-    /// An array of `count` elements. `fill` must initialise those of its block, and gets the start of the whole array.
+    /// Builds an array of `count` elements in parallel. `fill` gets a block and the start of the whole array, and must
+    /// initialise the elements of that block.
     package static func array<Element>(
         of count: Int, length: Int = usualLength, _ fill: (Range<Int>, UnsafeMutablePointer<Element>) -> Void
     ) -> [Element] {
@@ -97,7 +100,7 @@ package enum Blocks {
 }
 
 extension WorkerTeam {
-    /// Like `Blocks.forEach`, but on this team, unless more cores are spare than the team has threads.
+    /// Like `Blocks.forEach`, but runs on this team's threads. It falls back to `Blocks` if that can use more threads.
     ///
     /// The team's workers get consecutive blocks. Has the same restrictions as `run`.
     package func forEachBlock(of count: Int, length: Int, _ body: @Sendable (Range<Int>) -> Void) {

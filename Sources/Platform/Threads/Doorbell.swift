@@ -2,19 +2,20 @@
 
 internal import Synchronization
 
-/// A count of events. A thread reads `rings`, checks its condition, and then waits for the count to change.
+/// An event count on which threads can sleep. A thread reads `rings`, checks its condition, and then waits for the
+/// count to change.
 package final class Doorbell: Sendable {
     private let futex = Futex(0)
     private let sleepers = Atomic(0)
 
     package init() {}
 
-    /// Acquires what was written before these rings: pairs with `ring`.
+    /// The number of calls of `ring` so far. The load acquires everything that was written before those calls.
     package var rings: UInt32 { unsafe futex.word.pointee.load(ordering: .acquiring) }
 
     /// Wakes all threads that wait. It makes a system call only if one of them sleeps.
     package func ring() {
-        // Sequentially consistent, as in `wait`: either this sees the sleeper, or the kernel sees the new count.
+        // Sequentially consistent, as in `wait`: either this thread sees the sleeper, or the kernel sees the new count.
         unsafe futex.word.pointee.wrappingAdd(1, ordering: .sequentiallyConsistent)
         if sleepers.load(ordering: .sequentiallyConsistent) > 0 { futex.wakeAll() }
     }

@@ -3,26 +3,29 @@
 internal import CPlatformShims
 internal import Synchronization
 
-/// A fair mutual exclusion lock: threads get it in the order in which they ask for it. It is not recursive.
+/// A fair ticket lock: threads get it in the order in which they ask for it. It is not recursive. An unfair lock would
+/// mostly go back to the thread that has just released it, because other cores learn of the release later.
 ///
-/// Each thread draws a ticket, a ticket number, and waits until that ticket has come. An unfair lock would mostly go back to the thread that has
-/// just released it, because other cores learn of the release later. Each thread polls a bell of its own, which rings when it becomes the next and
-/// when its ticket has come. So a hand-over takes the same time for any number of threads. Two threads poll the current ticket instead. It shares a
-/// cache line with `held`, the data that the lock protects, so that one transfer between cores brings both.
+/// Each thread draws a ticket, and waits until that ticket is served. While it waits, it polls a word of its own, its
+/// bell. The bell rings when the thread is next in line, and again when its ticket is served. So a hand-over takes the
+/// same time for any number of threads. With only two threads, both poll `nowServing` instead. That counter shares a
+/// cache line with `held`, the protected data, so one transfer between cores brings both.
 ///
-/// A thread that does not take its ticket, because the system has taken it off its core, is skipped. It is then late: when it returns, it gets
-/// the lock before all waiting threads. Threads sleep only if the lock stands still for milliseconds, and they keep their tickets.
+/// If a thread is descheduled and does not take its ticket, the next thread skips it. The skipped thread is called
+/// late: when it runs again, it gets the lock before all waiting threads. Threads sleep only if the lock does not move
+/// for milliseconds, and they keep their tickets while they sleep.
 ///
-/// If the threads outnumber the CPUs, most of them are off their cores. The lock then works without tickets, and any running thread may take it.
+/// If the threads outnumber the CPUs, most of them are descheduled at any time. The lock then uses no tickets, and any
+/// running thread may take it.
 @_documentation(visibility: internal)
 @safe public struct FairLock: ~Copyable, @unchecked Sendable {
     // Sendable: the pointers never change. Only the holder of the lock accesses `held`, and all other memory behind the
     // pointers is accessed atomically.
 
-    /// The current ticket (with `lateRequest` and `held`), the next ticket and the number of sleepers, each on cache lines of its own.
+    /// Three padded counters: `nowServing` (followed by `lateRequest` and `held`), `nextTicket` and `sleeperCount`.
     private let counters: UnsafeMutablePointer<PaddedCounter>
-    /// The states of the drawn tickets. Slot `ticket % slotCount` holds `ticket << 2 | state`, and a bell in its second cache
-    /// line. If threads take tickets, there are at least twice as many slots as threads.
+    /// One slot for each drawn ticket, at index `ticket % slotCount`. Its first cache line holds `ticket << 2 | state`,
+    /// and its second holds the ticket's bell. A lock with tickets has at least twice as many slots as threads.
     private let slots: UnsafeMutablePointer<PaddedCounter>
     private let slotCount: Int
     /// The lock that is used instead of tickets.
@@ -32,8 +35,9 @@ internal import Synchronization
     private let spinning: Spinning
     private let patience: Int
 
-    /// The longest sleep. A hand-over wakes only the next two tickets. If both were drawn for threads that never come
-    /// (`drawTicketsForAll`), no thread is awake to pass them over, so the sleepers behind them must wake by themselves.
+    /// The time limit of a sleep. A hand-over wakes only the threads of the next two tickets. If `drawTicketsForAll`
+    /// drew both for threads that never ask for the lock, no thread is awake to skip them. So the other sleepers must
+    /// wake by themselves.
     private static var sleepNanoseconds: Int64 { 10_000_000 }
 
     /// The size of `held` in bytes.
@@ -48,15 +52,18 @@ internal import Synchronization
         self.init(threads: threads, ticketSpinning: usesTickets ? .long : nil, patience: 256)
     }
 
-    /// - `ticketSpinning`: how long a thread spins while the lock stands still; nil for a lock without tickets.
-    /// - `patience`: after how many processor pauses a waiting thread skips a thread that does not take its ticket.
-    /// - `ticketsBefore`: how many tickets have already passed, for tests.
+    /// Creates a lock with explicit limits.
+    ///
+    /// - `ticketSpinning`: how long a thread spins while the lock does not move; nil for a lock without tickets.
+    /// - `patience`: the number of processor pauses after which a waiting thread skips a ticket that is not taken.
+    /// - `ticketsBefore`: how many tickets have already been served, for tests.
     init(threads: Int, ticketSpinning: Spinning?, patience: Int, ticketsBefore: UInt64 = 0) {
         usesTickets = ticketSpinning != nil
         self.threads = threads
         spinning = ticketSpinning ?? .never
         self.patience = patience
-        // At most two tickets of each thread matter at a time: the one it waits for, and an earlier one at which it was skipped.
+        // Each thread needs at most two slots: one for the ticket that it waits with, and one for an earlier ticket
+        // that was skipped.
         slotCount = ticketSpinning == nil ? 1 : 1 << (Int.bitWidth - (2 * (threads + 1) - 1).leadingZeroBitCount)
         unsafe counters = Self.counters(3)
         unsafe slots = Self.counters(slotCount)
@@ -86,7 +93,8 @@ internal import Synchronization
     /// An upper bound on the memory that a lock takes, in bytes.
     public static func byteCount(threads: Int) -> Int { 128 * (3 + 4 * (threads + 1)) }
 
-    /// The current ticket. The thread that has drawn it holds the lock; if no thread has, the lock is free.
+    /// The ticket that is being served. The thread that has drawn it holds the lock. If no thread has, the lock is
+    /// free.
     private var nowServing: UnsafeMutablePointer<PaddedCounter> { unsafe counters }
     /// The ticket that the next thread will draw.
     private var nextTicket: UnsafeMutablePointer<PaddedCounter> { unsafe counters + 1 }
@@ -94,13 +102,13 @@ internal import Synchronization
     private var lateRequest: UnsafeMutablePointer<Atomic<UInt32>> {
         unsafe (UnsafeMutableRawPointer(counters) + 8).assumingMemoryBound(to: Atomic<UInt32>.self)
     }
-    /// The number of threads that sleep until their ticket.
+    /// The number of threads that are asleep while they wait for the lock.
     private var sleeperCount: UnsafeMutablePointer<PaddedCounter> { unsafe counters + 2 }
 
     /// Memory for the thread that holds the lock, initially zero. It shares a cache line with the current ticket.
     public var held: UnsafeMutableRawPointer { unsafe UnsafeMutableRawPointer(counters) + 16 }
 
-    /// The number of drawn tickets that have not come yet.
+    /// The number of tickets that are waiting to be served.
     var waiting: UInt64 {
         // Relaxed: only tests read it.
         let next = unsafe nextTicket.pointee.value.load(ordering: .relaxed)
@@ -129,13 +137,13 @@ internal import Synchronization
         unsafe slots + (Int(truncatingIfNeeded: ticket) & (slotCount &- 1))
     }
 
-    /// The ticket that was current when the bell of this ticket last rang.
+    /// The bell of a ticket. It holds the value that `nowServing` had when the bell last rang.
     @inline(__always) private func bell(_ ticket: UInt64) -> UnsafeMutablePointer<Atomic<UInt64>> {
         unsafe (UnsafeMutableRawPointer(slot(ticket)) + 64).assumingMemoryBound(to: Atomic<UInt64>.self)
     }
 
-    /// The lower half of a bell, on which its thread sleeps, because a futex has only 32 bits. It comes first in
-    /// memory, because all supported processors are little-endian.
+    /// The lower 32 bits of a bell, which serve as the futex for its thread. They come first in memory, because all
+    /// supported processors are little-endian.
     private func lowHalfOfBell(_ ticket: UInt64) -> UnsafeMutablePointer<Atomic<UInt32>> {
         unsafe UnsafeMutableRawPointer(bell(ticket)).assumingMemoryBound(to: Atomic<UInt32>.self)
     }
@@ -174,7 +182,8 @@ internal import Synchronization
         return isFree ? served : nil
     }
 
-    /// Takes the lock at a ticket that was drawn for this thread, or as a late thread if it was skipped. No ticket is 0.
+    /// Takes the lock with a ticket that was drawn for this thread. If that ticket was skipped, takes it as a late
+    /// thread. Tickets are never 0.
     @inline(__always) package func lock(at ticket: UInt64) {
         if unsafe polledWord(for: ticket).pointee.load(ordering: .acquiring) != ticket || !mark(ticket, Self.taken) {
             lockContended(ticket)
@@ -186,7 +195,8 @@ internal import Synchronization
     /// A slot only moves on to later tickets, so if it holds a later one, this ticket has been skipped.
     @inline(__always) private func mark(_ ticket: UInt64, _ state: UInt64) -> Bool {
         let slot = unsafe slot(ticket)
-        // Relaxed: the exchanges decide the fate of a ticket among themselves, and `nowServing` orders everything else.
+        // Relaxed: the compare-and-swap alone decides whether the ticket is taken or skipped. `nowServing` orders
+        // everything else.
         var found = unsafe slot.pointee.value.load(ordering: .relaxed)
         while found <= ticket &<< 2 | Self.pending {
             let marked = unsafe slot.pointee.value.compareExchange(
@@ -202,17 +212,17 @@ internal import Synchronization
         while !waitAndTake(ticket) && !takeAsLate() { ticket = drawTicket() }
     }
 
-    /// Waits for the ticket and takes it. Returns false if the ticket was skipped.
+    /// Waits until the ticket is served, and takes the lock. Returns false if the ticket was skipped.
     private func waitAndTake(_ ticket: UInt64) -> Bool {
-        // Fetches the slot's cache line before the ticket comes.
+        // Marking the ticket as pending also fetches the slot's cache line in advance.
         if !mark(ticket, Self.pending) { return false }
         let polledWord = unsafe polledWord(for: ticket)
         var backoff = Backoff(spinning)
         var lastPolled = unsafe polledWord.pointee.load(ordering: .acquiring)
         var served = lastPolled
         while served < ticket {
-            // The next thread watches for an absent one. In case it is absent, too, the others check after a time in
-            // which their ticket would usually have come.
+            // The thread that is next in line skips an absent thread after `patience` pauses. It may be absent too, so
+            // the others also check, but later: when their own ticket would normally have been served.
             let pauses = patience + 64 * Int(min(ticket - served - 1, UInt64(threads - 1)))
             let maySpin = spin(pauses, &backoff) { unsafe polledWord.pointee.load(ordering: .relaxed) != lastPolled }
             lastPolled = unsafe polledWord.pointee.load(ordering: .acquiring)
@@ -241,7 +251,8 @@ internal import Synchronization
     private func sleep(at ticket: UInt64, whileServing served: UInt64) {
         // Acquires the ticket for which the bell has rung: pairs with the release in `ring`.
         let rung = UInt32(truncatingIfNeeded: unsafe bell(ticket).pointee.load(ordering: .acquiring))
-        // Pairs with the store and the load in `serve`: either that thread sees a sleeper, or this one sees the new ticket.
+        // Pairs with the store and the load in `serve`: either the unlocking thread sees this sleeper, or this thread
+        // sees the new ticket.
         unsafe sleeperCount.pointee.value.wrappingAdd(1, ordering: .sequentiallyConsistent)
         if unsafe nowServing.pointee.value.load(ordering: .sequentiallyConsistent) == served {
             unsafe Futex.wait(on: lowHalfOfBell(ticket), while: rung, nanoseconds: Self.sleepNanoseconds)
@@ -258,8 +269,8 @@ internal import Synchronization
         return true
     }
 
-    /// Asks the holder to hand the lock to this thread, ahead of all tickets. Returns false if this thread has to draw a
-    /// new ticket instead, because the lock is free or stands still.
+    /// Asks the holder to hand the lock directly to this thread, ahead of all tickets. Returns false if the lock is
+    /// free or does not move. The thread must then draw a new ticket.
     private func takeAsLate() -> Bool {
         var backoff = Backoff(spinning)
         while true {
@@ -291,7 +302,8 @@ internal import Synchronization
         serve(unsafe nowServing.pointee.value.load(ordering: .relaxed) &+ 1)
     }
 
-    /// Lets the late thread continue the current ticket. Returns false if it has withdrawn its request.
+    /// Hands the lock to the late thread, without advancing `nowServing`. Returns false if that thread has withdrawn
+    /// its request.
     private func handToLate() -> Bool {
         unsafe lateRequest.pointee.compareExchange(
             expected: Self.requested, desired: Self.granted, ordering: .releasing
@@ -301,7 +313,7 @@ internal import Synchronization
 
     /// Makes `ticket` the current one.
     @inline(__always) private func serve(_ ticket: UInt64) {
-        // Either way, the store comes before the load below for all threads: pairs with `sleep`.
+        // Both branches order the store before the load of `sleeperCount` below. This pairs with `sleep`.
         if pollsBells {
             unsafe nowServing.pointee.value.store(ticket, ordering: .releasing)
             ring(ticket)
@@ -312,14 +324,17 @@ internal import Synchronization
         if unsafe sleeperCount.pointee.value.load(ordering: .sequentiallyConsistent) != 0 { wake(at: ticket) }
     }
 
-    /// Tells the threads of this ticket and the next that it has come. Releases what the holder wrote: pairs with the acquiring loads of a bell.
+    /// Rings the bells of `ticket` and of the next ticket. Releases the holder's writes: pairs with the acquiring loads
+    /// of a bell.
     @inline(__always) func ring(_ ticket: UInt64) {
         raiseBell(of: ticket, to: ticket, from: ticket &- 1)
         raiseBell(of: ticket &+ 1, to: ticket, from: ticket &+ 1 &- UInt64(slotCount))
     }
 
-    /// Sets a bell to `ticket`, unless it has rung for a later one: the lock can move on while the ringing thread is off
-    /// its core. `likelyValue` is what the bell most likely holds. To load it instead would fetch its cache line twice.
+    /// Sets a bell to `ticket`, unless it already holds a later one. That can happen if this thread was descheduled.
+    ///
+    /// The first compare-and-swap guesses `likelyValue`, because loading the bell first would fetch its cache line
+    /// twice.
     @inline(__always) private func raiseBell(of owner: UInt64, to ticket: UInt64, from likelyValue: UInt64) {
         var found = likelyValue
         while found < ticket {
@@ -330,7 +345,8 @@ internal import Synchronization
         }
     }
 
-    /// Wakes the threads of this ticket and the next. The next one skips the first if that takes long to wake up.
+    /// Wakes the threads of `ticket` and of the next ticket. The second thread skips the first if the first is slow to
+    /// wake up.
     private func wake(at ticket: UInt64) {
         if !pollsBells { ring(ticket) }
         for ticket in ticket...ticket &+ 1 { unsafe Futex.wake(.max, on: lowHalfOfBell(ticket)) }

@@ -21,8 +21,8 @@ internal import Glibc
 
     @inlinable @inline(__always) public func set() { unsafe relaxed_set_sequence(word) }
 
-    /// 0 if the thread has been taken off its core since `set`, and otherwise a constant. The bitwise "and" of several readings is therefore 0
-    /// if one of them is.
+    /// 0 if the thread has been taken off its core since `set`, and otherwise a fixed non-zero value. So several
+    /// readings can be combined with a bitwise AND.
     @inlinable @inline(__always) public var bits: UInt64 { unsafe relaxed_sequence(word) }
 }
 
@@ -33,7 +33,7 @@ public func threadContextSwitches() -> UInt64 {
     return UInt64(usage.ru_nvcsw) &+ UInt64(usage.ru_nivcsw)
 }
 
-/// How often the operating system has taken the calling thread off its core so far while it had more to do.
+/// How often the operating system has preempted the calling thread so far.
 @_documentation(visibility: internal)
 public func threadInterruptions() -> UInt64 { UInt64(threadUsage().ru_nivcsw) }
 

@@ -32,7 +32,7 @@
 }
 
 extension Locked {
-    /// The value, which the first caller computes. Other callers wait for it meanwhile.
+    /// Returns the value, and computes it on the first call. Other callers wait until it is ready.
     package func once<Known, Failure: Error>(_ compute: () throws(Failure) -> Known) throws(Failure) -> Known
     where Value == Known? {
         try withLock { value throws(Failure) in

@@ -4,10 +4,11 @@ internal import CPlatformShims
 internal import Glibc
 internal import Synchronization
 
-/// The threads that help one caller at a time. They start when a loop needs them, and sleep between loops. They end
-/// after a while without work, so that a program that has called the library is left with no thread of it.
+/// A pool of helper threads, which serves one caller at a time. The threads start when a loop needs them, and sleep
+/// between loops. They exit after 200 ms without work, so that the library leaves no idle threads in its host program.
 ///
-/// The caller works too, and waits only for tasks that have been claimed. So a loop ends even if no thread ever comes.
+/// The caller works on the loop too, and waits only for tasks that a helper has claimed. So a loop finishes even if no
+/// helper starts.
 @safe final class SpareThreads: @unchecked Sendable {
     // Sendable: only the thread that has set `isBusy` uses `owningProcess`, and writes `task` and `taskCount`.
     // A helper reads those two only between its claim of a task and its report to `unfinished`.
@@ -17,24 +18,25 @@ internal import Synchronization
     /// See `Blocks.limitThreads`. Relaxed: it publishes no other data.
     static let requestedLimit = Atomic(Int.max)
 
-    /// The most threads that work on one loop, with the caller.
+    /// The maximum number of threads for one loop, including the caller.
     private var limit: Int { min(affordableCount, Self.requestedLimit.load(ordering: .relaxed)) }
     private let affordableCount = (try? Topology.ignoringLoad())?.affordableHelperCount ?? 1
     private let isBusy = Atomic(false)
-    /// The threads that exist. Relaxed: if one ends unnoticed, a loop only has less help.
+    /// The number of helper threads. Relaxed: if the count is outdated, a loop merely gets fewer helpers.
     private let liveThreadCount = Atomic(0)
     /// The process that started the threads. The child of a `fork` has none of them.
     private var owningProcess = getpid()
     private var task: UnsafePointer<(Int) -> Void>? = nil
     private var taskCount = 0
-    /// The number of unclaimed tasks, as the bits of an Int64. It falls below 0 when threads come too late.
+    /// The number of unclaimed tasks, as the bits of an Int64. It becomes negative when threads try to claim a task and
+    /// none is left.
     private let unclaimed = PaddedCounter()
     private let unfinished = Futex(0)
     private let generation = Futex(0)
 
-    /// The most threads that work on a loop of the calling thread, itself included.
+    /// The maximum number of threads for a loop that this thread starts, including this thread.
     ///
-    /// A pinned thread gets no help, because it belongs to a team that has the other cores.
+    /// A pinned thread gets no helpers, because the other cores belong to the rest of its team.
     static var count: Int { Affinity.ofCallingThread().count > 1 ? shared.limit : 1 }
 
     /// Calls `task` once with each number below `tasks`.
@@ -142,9 +144,9 @@ internal import Synchronization
 }
 
 extension Topology {
-    /// The most threads that may share reading or another pass over the data.
+    /// The maximum number of threads for reading the data, or for another pass over it.
     ///
-    /// Under `ulimit -v`, their stacks and the arenas of malloc get at most an eighth of the free addresses.
+    /// Under `ulimit -v`, the threads' stacks and malloc arenas may take at most an eighth of the free address space.
     package var affordableHelperCount: Int {
         max(1, min(defaultWorkerCount, (availableAddressBytes() ?? .max) / 8 / (72 << 20)))
     }

@@ -9,7 +9,7 @@ internal import Synchronization
 ///
 /// The workers may far outnumber the CPUs. They sleep between runs, and end when the team is deallocated, which waits for them.
 public final class WorkerTeam: Sendable {
-    /// The places of the workers. Worker `rank` has the place `placement.workers[rank]`.
+    /// The CPU and the memory node of each worker. Worker `rank` is described by `placement.workers[rank]`.
     public let placement: Placement
     /// The number of workers.
     public var count: Int { placement.workers.count }
@@ -17,8 +17,8 @@ public final class WorkerTeam: Sendable {
     private let state: TeamState
     private let threads: [pthread_t]
 
-    /// The approximate bytes that a running worker thread takes beyond its start-up memory. This measured figure covers
-    /// stack pages and the C library's per-thread data.
+    /// The approximate number of bytes that a worker thread uses while it runs, in addition to its start-up memory.
+    /// This was measured, and covers stack pages and the C library's per-thread data.
     public static let threadBytes = 16 << 10
 
     /// Starts one thread per worker of `placement`, pins it to its CPU and checks that the kernel has done so. Where NUMA is available, the
@@ -113,7 +113,7 @@ public final class WorkerTeam: Sendable {
     public func pinnedCPUs() -> [Int?] {
         let cpus = Locked(placement.workers.map(\.cpu))
         if placement.workers.allSatisfy({ $0.cpu == nil }) { return cpus.withLock { $0 } }
-        // Only a thread that has lost its CPU takes the lock, because 128 threads would queue for it.
+        // A worker takes the lock only if it has lost its pinning. Otherwise all workers would queue for the lock.
         run { [placement] rank in
             guard let cpu = placement.workers[rank].cpu, Affinity.ofCallingThread() != [cpu] else { return }
             cpus.withLock { $0[rank] = nil }
@@ -207,7 +207,7 @@ private final class TeamState: @unchecked Sendable {
         return true
     }
 
-    /// Returns whether `status` had the value `old`. The access is acquiring.
+    /// Sets `status` to `new` if it is `old`, with acquiring order. Returns whether it did.
     private func changeStatus(from old: UInt32, to new: UInt32) -> Bool {
         unsafe status.word.pointee.compareExchange(expected: old, desired: new, ordering: .acquiring).exchanged
     }
@@ -251,7 +251,8 @@ private final class TeamState: @unchecked Sendable {
             seen &+= 1
             if isStopping { return }
             runBody(rank)
-            // Acquire and release: the last worker passes on the writes of all.
+            // Acquire and release: the last worker to finish acquires the writes of all the others, and passes them on
+            // below.
             if unfinishedCount.value.subtract(1, ordering: .acquiringAndReleasing).newValue == 0 {
                 // Releases all workers' writes: pairs with the acquiring loads of the caller.
                 unsafe status.word.pointee.store(Self.finished, ordering: .releasing)
