@@ -40,8 +40,7 @@ final class LayoutEstimate {
     private let distances: CoreDistances
     private let epochs: Int
     private let hasDominantClass: Bool
-    /// Step sizes above this one get a `DampingDiscount`. It is infinite for the squared loss, where each overshoot
-    /// would enlarge the next one.
+    /// The first step size times the curvature of a row's loss. The larger it is, the more often replicas merge.
     private let stepShare: Double
     /// Step sizes above this one get a `DampingDiscount`. It is infinite for the squared loss, where each overshoot
     /// would enlarge the next one.
@@ -163,7 +162,7 @@ final class LayoutEstimate {
 
     private func sharedSeconds(workers: Int) -> Double {
         let parallel = stepSeconds(sharedFeatures: sample.featuresPerRow, workers: workers) / Double(workers)
-        // The seconds per row with `layout=frequent`; nil if no feature is frequent.
+        // The workers queue for the cache line of the most frequent feature, which limits the speed.
         return workers == 1
             ? parallel : max(parallel, sample.largestShare * distances.lineTransferSeconds(workers: workers))
     }
@@ -175,7 +174,7 @@ final class LayoutEstimate {
         guard frequent > 0 else { return nil }
         let rows = Double(period.rows(atShareOfFirstStep: 0.5))
         let merging = Double(frequent * sample.source.tables.width) * mergeSeconds(workers: workers) / rows
-        // Merges queue for each cache line of the shared copy, which limits the speed.
+        // The features of all rows are remapped once, and the whole model is copied after each epoch.
         let remapping = Self.remapSeconds * sample.featuresPerRow / Double(max(1, epochs))
         let settling = Self.floatSeconds * Double(problem.parameterCount) / Double(max(1, problem.rowCount))
         let step = stepSeconds(sharedFeatures: rarePerRow, workers: workers)

@@ -15,13 +15,13 @@ struct Shortlist {
     /// A larger worker count is only chosen if it is faster by this factor. More workers have staler gradients, and
     /// take cores from other programs.
     static let minSpeedUp = 1.15
-    /// Without an estimate, consecutive worker counts differ by about this factor at most.
+    /// The factor by which an estimate may be wrong. A candidate is not timed if its estimate trails the best one by
+    /// more.
     private static let estimateError = 4.0
-    /// Sorted by worker count.
+    /// Without an estimate, consecutive worker counts differ by about this factor at most.
     private static let maxGrowthFactor = 8
 
-    /// The promising candidate with the most workers. It is always timed, because the speed can drop just beyond one
-    /// cache and rise again with many more workers.
+    /// Sorted by worker count.
     let candidates: [WorkerCandidate]
     let starts: [WorkerCandidate]
     /// The promising candidate with the most workers. It is always timed, because the speed can drop just beyond one
