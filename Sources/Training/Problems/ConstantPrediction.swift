@@ -1,11 +1,12 @@
-// Computes the loss of a model that ignores its features. The coordinator uses it after a run.
+// Computes the baseline loss of a model that predicts the same value for every row. The coordinator uses it after a
+// run.
 
 internal import Datasets
 internal import Glibc
 internal import Objectives
 internal import Platform
 
-/// Rows with a class or a target each.
+/// A data set in which each row has a class or a target value.
 protocol RowLabels {
     var rowCount: Int { get }
     func label(ofRow row: Int) -> Float
@@ -18,8 +19,8 @@ extension RatingsDataset: RowLabels {
 }
 
 extension RowLabels {
-    /// The loss of the constant prediction that is best for these rows: on `test`, or else on these rows. `loss` is nil
-    /// for softmax. Infinite if `test` has a class that these rows lack.
+    /// Fits the best constant prediction to these rows, and returns its loss on `test`, or on these rows if `test` is
+    /// nil. `loss` is nil for softmax. The result is infinite if `test` has a class that these rows lack.
     func constantLoss(_ loss: LossKind?, classes: Int = 2, on test: Self?) -> Double {
         if loss == .squared {
             let best = mean { $0 }
@@ -44,7 +45,7 @@ extension RowLabels {
             var counts = [Int](repeating: 0, count: classes)
             let last = Float(classes - 1)
             for row in rows {
-                // Comparisons in this form compile to instructions for the maximum and the minimum, not to branches.
+                // Written this way, the comparisons compile to max and min instructions instead of branches.
                 let label = label(ofRow: row)
                 let atLeastZero = label > 0 ? label : 0
                 counts[Int(atLeastZero < last ? atLeastZero : last)] += 1

@@ -1,5 +1,5 @@
-// Defines the problem of fitting linear models and multi-layer perceptrons to dense rows, and the steps of models
-// without hidden layers in shared memory. All workers share one instance of the problem. Each worker has its own step.
+// Defines the problem of fitting linear models and multi-layer perceptrons to dense rows. It also has the in-place step
+// for models without hidden layers. All workers share the problem, and each has its own step.
 
 public import Datasets
 internal import Kernels
@@ -65,7 +65,8 @@ public final class DenseProblem: MinibatchProblem {
 
     public func place(_ ranges: NodeRanges) { train.place(ranges) }
 
-    /// Finds columns by name. The value of a text column is the number of the row's category.
+    /// Returns the values of the named column, or the labels if `column` is nil. A text column gives the index of each
+    /// row's category.
     public func values(ofColumn column: String?) throws(InputError) -> [Float] {
         guard let column else { return (0..<rowCount).map { train.label(ofRow: $0) } }
         if let place = train.columns.firstIndex(where: { $0.name == column }) {
@@ -103,15 +104,18 @@ extension DenseProblem: InPlaceProblem {
     /// Models with hidden layers are trained on minibatches, with matrix products.
     var canStepInPlace: Bool { network.hidden.isEmpty }
     var hasSparseSteps: Bool { false }
-    /// The outputs, followed by the row's values as floats if the data store them as bytes or packed.
+    /// The floats of scratch space per row: one per output, and one per feature if the data are stored as bytes or
+    /// packed.
     var outputCount: Int { network.outputs + (areUnpacked ? network.inputs : 0) }
-    /// All parameters. Eight adjacent ones count as one.
+    /// Every row touches all parameters. Eight adjacent ones count as one, because they are processed together.
     var parametersPerRow: Double { Double(parameterCount) / 8 }
 
-    /// As on sparse rows, a quarter of the step size that fits an average row: 1 / (4 (mean norm((x, 1))^2 + l2)).
+    /// 1 / (4 (mean norm((x, 1))^2 + l2)). As on sparse rows, this is a quarter of the step size that would fit an
+    /// average row exactly.
     var automaticInPlaceStepSize: Double { 1 / (4 * (1 + train.meanRowNormSquared + network.l2)) }
 
-    /// A network with softmax counts as a linear model on its inputs and hidden outputs: see `NetworkCurvature`.
+    /// Estimates the largest curvature. A neural network with softmax is treated as a linear model on its inputs and
+    /// hidden outputs: see `NetworkCurvature`.
     func largestCurvature() throws(InputError) -> Double? {
         if let rows = capabilities.linearRows { return try rows.largestCurvature() }
         guard network.loss == .softmax else { return nil }
@@ -157,7 +161,7 @@ extension DenseProblem: InPlaceProblem {
     private let outputs: Int
     private let isSoftmax: Bool
     private let worker: SharedWorker
-    /// The weight of the penalty that steps along rows apply.
+    /// The L2 coefficient that each single-row step applies; 0 if steps leave the penalty out.
     private let ownL2: Double
     let l2: Float
     let outputCount: Int
@@ -212,7 +216,8 @@ extension DenseProblem: InPlaceProblem {
         unsafe applyBiases(derivatives, stepSize)
     }
 
-    /// The penalty changes all weights. A change that a float cannot represent to within 1 percent accumulates until it is large enough.
+    /// Applies the L2 penalty, which shrinks all weights. Tiny changes are accumulated until a float can represent them
+    /// to within 1 percent.
     private func shrinkWhereDue(_ stepSize: Float) {
         guard ownL2 > 0 else { return }
         worker.owedShrinkage += Double(stepSize) * ownL2
@@ -271,7 +276,8 @@ extension DenseProblem: InPlaceProblem {
 }
 
 @safe private final class DenseGradients: MinibatchGradients {
-    /// Owns the memory of `rows`. A gradient counts no reference to it: all workers would write that count at the same time.
+    /// Keeps the memory of `rows` alive. Gradients use `rows` directly, because all workers would contend for the
+    /// reference count of `data`.
     private let data: DenseDataset
     private let rows: LabelledRows
     private let workspace: any DenseWorkspace

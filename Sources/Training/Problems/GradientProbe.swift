@@ -1,4 +1,5 @@
-// Compares the gradients of sampled updates with those at the model of their write. All workers share one instance.
+// Measures the gradient error of stale updates: it compares the gradient at the model that was read with the gradient
+// at the model that is written. All workers share one instance.
 
 internal import Kernels
 internal import Measurement
@@ -6,9 +7,9 @@ internal import Objectives
 internal import Platform
 internal import Synchronization
 
-/// An algorithm whose loops give sampled updates to `TrainingOptions.gradientProbe`.
+/// An algorithm that passes sampled updates to `TrainingOptions.gradientProbe`.
 protocol GradientComparing {
-    /// Whether they do so with this algorithm's settings. Default: true.
+    /// Whether the algorithm supports the probe with its current settings. Default: true.
     var comparesGradients: Bool { get }
 }
 
@@ -24,7 +25,7 @@ extension GradientComparing {
     // Sendable: only the thread that has set `isBusy` uses the buffers and the sums.
 
     private static let (fewestSamples, mostSamples) = (64, 8_192)
-    /// The samples of a dense model together have at most this many coordinates.
+    /// For dense models, this limits the number of samples times the number of parameters.
     private static let mostCoordinates = 1 << 28
 
     /// One update in this many is sampled.
@@ -33,7 +34,7 @@ extension GradientComparing {
     private let sparse: (any SparseRowProblem)?
     /// Computes whole gradients; nil on sparse rows.
     private let dense: (any MinibatchGradients)?
-    /// Both are zeros between two samples.
+    /// The two gradients of a sample. Both are all zeros between samples.
     private let (atRead, atWrite): (SharedParameters, SharedParameters)
     private let runs: PageBuffer<ParameterRun>
     private let outputs: PageBuffer<Float>
@@ -56,8 +57,8 @@ extension GradientComparing {
         outputs = try PageBuffer(count: sparse?.outputCount ?? 0)
     }
 
-    /// Workers take their samples one at a time. So N workers sample one update in 2 N at most, or they would queue.
-    /// Only a short epoch is sampled more densely.
+    /// The sampling period. Only one worker can take a sample at a time, so N workers sample at most one update in 2 N.
+    /// Short epochs are sampled more often, to get enough samples.
     private static func period(updates: Int, workers: Int, mostSamples: Int) -> Int {
         let affordable = (updates - 1) / max(fewestSamples, mostSamples) + 1
         if workers == 1 { return max(1, affordable) }
@@ -65,16 +66,17 @@ extension GradientComparing {
         return max(dense, affordable, min(2 * workers, updates / fewestSamples))
     }
 
-    /// Whether update `t` of a model is sampled. Multiples of the golden ratio are spread evenly, and do not keep step
-    /// with workers that take turns.
+    /// Whether update `t` is sampled. Multiples of the golden ratio spread the samples evenly, and do not always hit
+    /// the same worker if workers take turns.
     func isSampled(_ t: UInt64) -> Bool { t &* 0x9E37_79B9_7F4A_7C15 <= .max / UInt64(period) }
 
-    /// For workers that know only their own `updates`: how many more come before a sampled one.
+    /// The number of updates until the next sample, for a worker that knows only its own count of `updates`.
     func updatesUntilSample(after updates: UInt64, rank: Int) -> Int {
         period - 1 - (Int(updates) + rank * period / workers) % period
     }
 
-    /// Nil if no update was sampled, if all gradients were 0, or if one was not finite. Read it after the workers have ended.
+    /// The relative gradient error. Nil if no update was sampled, if all gradients were 0, or if one was not finite.
+    /// Read it after the workers have ended.
     var gradientError: RunRecord.GradientError? {
         let value = (squaredErrors / squaredNorms).squareRoot()
         return value.isFinite && squaredNorms.isFinite ? RunRecord.GradientError(value: value, samples: samples) : nil
@@ -82,9 +84,11 @@ extension GradientComparing {
 
     // MARK: Samples
 
-    /// Adds a sample. `fill` adds both mean gradients of `rows` to vectors of zeros.
+    /// Adds a sample. `fill` receives two vectors of zeros, and adds the mean gradient of `rows` at the read and at the
+    /// write to them.
     ///
-    /// The sample is dropped if another worker is adding one: a worker that waited here would be missing from the race.
+    /// The sample is dropped if another worker is adding one, because waiting here would change the staleness that is
+    /// being measured.
     func compare(
         _ rows: UnsafeBufferPointer<Int>, _ fill: (_ atRead: SharedParameters, _ atWrite: SharedParameters) -> Void
     ) {
@@ -95,12 +99,12 @@ extension GradientComparing {
         samples += 1
         guard let sparse else { return addAndClear(ParameterRun(first: 0, count: atRead.count)) }
         for i in 0..<rows.count {
-            // A coordinate that several rows have is 0 after the first, so it counts once.
+            // A coordinate that several rows share is cleared at its first visit, so it counts once.
             for k in unsafe 0..<sparse.findParameters(of: rows[i], runs.pointer) { unsafe addAndClear(runs.pointer[k]) }
         }
     }
 
-    /// Adds a sample from the model that was read and the model of the write.
+    /// Adds a sample, given the model as it was read and as it is at the write.
     func compare(_ rows: UnsafeBufferPointer<Int>, read: UnsafePointer<Float>, write: UnsafePointer<Float>) {
         unsafe compare(rows) { atRead, atWrite in
             unsafe addGradient(of: rows, at: read, to: atRead)
@@ -108,7 +112,7 @@ extension GradientComparing {
         }
     }
 
-    /// Adds a sample from the derivative of each row's loss at the model that was read, and the model of the write.
+    /// Adds a sample, given the derivative of each row's loss at the read, and the model at the write.
     func compare(
         _ rows: UnsafeBufferPointer<Int>, derivatives: UnsafePointer<Float>, of problem: LinearProblem,
         write: UnsafePointer<Float>

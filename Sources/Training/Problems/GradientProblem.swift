@@ -3,7 +3,8 @@
 
 internal import Platform
 
-/// A problem without steps along rows. Like a model with hidden layers, it suits only algorithms that ask for gradients.
+/// Adapts a problem that cannot update its model row by row. Like a neural network, it only works with algorithms that
+/// compute whole gradients.
 struct GradientProblem: InPlaceProblem {
     private let problem: any MinibatchProblem
 

@@ -6,19 +6,18 @@ internal import Measurement
 internal import Objectives
 internal import Platform
 
-/// A linear problem whose row i is drawn with a probability p_i proportional to its norm, and has the weight
-/// 1 / (M p_i). The norm includes the 1 of the intercept.
+/// A linear problem with importance sampling. Row i is drawn with a probability p_i proportional to its norm, and has
+/// the weight 1 / (M p_i). The norm includes the 1 of the intercept.
 ///
-/// Loops that are specialised for `LinearProblem` know no weights. This problem does not offer them, and so the run takes
-/// the general path.
+/// The fast loops for `LinearProblem` do not support weights, so this problem uses the general ones.
 final class ImportanceProblem: InPlaceProblem {
     private let problem: any InPlaceProblem
     private let rows: LinearRows
     let distribution: AliasTable
     /// 1 / (M p_i); 0 for a row of zeros, which is never drawn.
     let weights: [Float]
-    /// (mean norm)^2 / mean(norm^2). The mean squared norm of a gradient falls to this share if the derivatives of all
-    /// rows are equally large, as those of a classifier are at x = 0.
+    /// (mean norm)^2 / mean(norm^2). Importance sampling reduces the mean squared norm of a gradient by this factor, if
+    /// all rows have equally large derivatives. That holds for a classifier at x = 0.
     let share: Double
 
     init(_ problem: any MinibatchProblem) throws(InputError) {

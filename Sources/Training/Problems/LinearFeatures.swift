@@ -7,7 +7,8 @@ internal import Platform
 
 /// The features of a model whose K predictions are linear in sparse rows. The intercept is the last feature.
 @safe struct LinearFeatures: SparseFeatures {
-    /// Makes a worker's step on a model. The intercept is feature `features`. `penalty` has the weights of `SparsePenalty`.
+    /// Creates a worker's step on `model`. The intercept has the index `features`. `penalty` points to the weights of
+    /// `SparsePenalty`.
     typealias Step =
         @Sendable (
             _ worker: SharedWorker, _ rows: CSRRows, _ features: Int, _ model: ParameterPointer,
@@ -43,13 +44,13 @@ internal import Platform
 
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows { try Renamed(self, wide) }
 
-    /// New indices for the nonzeros. Values and labels stay those of the data.
+    /// The rows with remapped feature indices. The values and labels are shared with the original data.
     @safe private final class Renamed: RenamedRows {
         private let source: LinearFeatures
         private let rows: CSRRows
         private let indices: PageBuffer<UInt32>
         private let penalty: SparsePenalty?
-        /// The weights of `penalty` under the new names; empty without a penalty.
+        /// The weights of `penalty` at the remapped indices; empty without a penalty.
         private let weights: PageBuffer<Float>
 
         init(_ source: LinearFeatures, _ wide: FeatureTables) throws(InputError) {
@@ -71,7 +72,8 @@ internal import Platform
         func step(of worker: SharedWorker, on model: SharedParameters, with names: FeatureNames) -> ProblemStep {
             let features = source.data.featureCount
             if let penalty {
-                // The first worker's step copies the weights of all features, and each step those of its own copy.
+                // Worker 0 copies the penalty weights of all features. Each worker then adds the weights for its own
+                // copies of the frequent features.
                 if worker.rank == 0 { unsafe weights.pointer.update(from: penalty.weights.pointer, count: features) }
                 for feature in unsafe names.frequent where feature < features {
                     unsafe weights.pointer[Int(names[feature])] = penalty.weights.pointer[Int(feature)]

@@ -31,19 +31,19 @@ public final class LinearProblem: MinibatchProblem {
     public var hasSparseGradients: Bool { objective.l2 == 0 }
     public var hasHessian: Bool { objective.loss != .hinge }
 
-    /// 1 / (c mean norm(x)^2 + l2), with c = 1/4 for logistic loss, its largest second derivative, and c = 1 for the others. This is at most 1/L,
-    /// since L of the mean loss is at most c times the mean squared norm of a row.
+    /// 1 / (c mean norm(x)^2 + l2), where c bounds the second derivative of the loss: 1/4 for the logistic loss, and 1
+    /// for the others. This is at most 1/L, since L of the mean loss is at most c times the mean squared norm of a row.
     public var automaticStepSize: Double { 1 / objective.curvature(meanRowNormSquared: meanRowNormSquared) }
 
-    /// A quarter of the step size that fits one row: 1 / (4 (mean norm(x)^2 + l2)).
+    /// 1 / (4 (mean norm(x)^2 + l2)): a quarter of the step size that would fit an average row exactly.
     public var automaticRowStepSize: Double { 1 / (4 * (meanRowNormSquared + objective.l2)) }
 
     private var meanRowNormSquared: Double {
         max(train.meanRowNormSquared(intercept: objective.intercept), 1e-30)
     }
 
-    /// The most that one row can change a parameter in the first step, at step size 1. This is the largest derivative
-    /// at a prediction of 0 times the largest feature value, over up to 1,024 rows.
+    /// The largest change of a parameter in the first step, at step size 1. It is the largest derivative at a
+    /// prediction of 0, times the largest feature value, in a sample of about 1,024 rows.
     var largestFirstStep: Float {
         let (rows, stride) = unsafe (train.rows, max(1, rowCount / 1_024))
         var (derivative, value): (Float, Float) = (0, objective.intercept ? 1 : 0)
@@ -152,7 +152,7 @@ extension LinearProblem: InPlaceProblem {
             })
     }
 
-    /// It is kept, because each check of a run asks for it.
+    /// The result is cached, because every check of a run needs it.
     func largestCurvature() throws(InputError) -> Double? {
         try sampledCurvature.once { () throws(InputError) in try capabilities.linearRows?.largestCurvature() }
     }
@@ -173,7 +173,8 @@ extension LinearProblem: InPlaceProblem {
         }
     }
 
-    /// The step on `parameters`, valid while these, the problem and the penalty exist. `dither` is the worker's random state for rounding the penalty.
+    /// Creates a step on `parameters`. It is valid while the parameters, the problem and the penalty exist. `dither` is
+    /// the worker's random state for rounding the penalty.
     func step(
         on parameters: SharedParameters, _ penalty: SparsePenalty?, dither: UnsafeMutablePointer<UInt64>
     ) -> LinearStep {
@@ -244,9 +245,10 @@ private final class LinearGradients: MinibatchGradients {
     static let mostRowsInFloat = 1_024
 
     private let problem: LinearProblem
-    /// A copy, so that a gradient counts no reference to the data: all workers would write that count at the same time.
+    /// Copied from the data, so that gradients do not touch the data's reference count, for which all workers would
+    /// contend.
     private let features: Int
-    /// One sum per parameter for sums in double precision; otherwise empty.
+    /// One double-precision sum per parameter for large minibatches; otherwise empty.
     private let totals: PageBuffer<Double>
 
     init(_ problem: LinearProblem, batchSize: Int) throws(InputError) {

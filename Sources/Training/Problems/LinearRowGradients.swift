@@ -8,18 +8,18 @@ internal import Platform
 
 /// Gradients that are computed now and applied later. Each one waits in a numbered slot.
 protocol PendingGradients {
-    /// Chooses the next rows for a slot. Returns the number of their parameters.
+    /// Samples the next rows for a slot. Returns the number of parameters that they touch.
     @discardableResult func choose(_ sampler: RowSampler, _ slot: Int) -> Int
     /// Computes the slot's gradient at `x`. Returns false if it is not finite; it is then 0. `zeros` is scratch space.
     func compute(_ slot: Int, at x: Vector, _ zeros: Vector) -> Bool
     /// x -= stepSize times the slot's gradient.
     func descend(_ x: Vector, _ stepSize: Float, _ slot: Int)
-    /// Gives the probe the slot's gradient, and that of the same rows at `x`.
+    /// Passes two gradients to the probe: the one in the slot, and the gradient of the same rows at `x`.
     func compareGradients(_ slot: Int, at x: Vector, _ probe: GradientProbe)
 }
 
-/// The gradient of one row is a multiple of the row, so a slot stores only that factor. The results have the same bits
-/// as with whole vectors.
+/// Pending gradients of single rows of a linear model. Such a gradient is a multiple of its row, so a slot stores only
+/// that factor. The results are bit-identical to computing with dense vectors.
 @safe final class LinearRowGradients: PendingGradients {
     private let problem: LinearProblem
     private let step: LinearStep

@@ -6,16 +6,16 @@ internal import Measurement
 internal import Objectives
 internal import Platform
 
-/// The rows a_i of a model whose K scores are linear in its parameters. The intercept is a last column of ones.
+/// The rows of a model whose K scores are linear in its parameters. The intercept is a last column of ones.
 ///
-/// The gradient of a row's loss is the row times K derivatives, so that K numbers suffice to store it.
+/// The gradient of a row's loss is the row times K derivatives, so K numbers suffice to store it.
 struct LinearRows: Sendable {
     fileprivate let sparse: SparseDataset?
     fileprivate let dense: DenseDataset?
-    /// M.
+    /// M, the number of rows.
     let count: Int
     let features: Int
-    /// K.
+    /// K, the number of scores per row.
     let outputs: Int
     let hasIntercept: Bool
     let l2: Double
@@ -40,7 +40,8 @@ struct LinearRows: Sendable {
         isDense = dense != nil
     }
 
-    /// The rows of `problem`. Throws an error at the option `place` if the model is not linear. `user` is what needs one.
+    /// The rows of `problem`. Throws an error at the option `place` if the model is not linear. `user` names the
+    /// algorithm or option that needs a linear model.
     static func of(_ problem: any MinibatchProblem, for user: String, at place: String) throws(InputError) -> Self {
         if let rows = problem.capabilities.linearRows { return rows }
         if problem.capabilities.isHosted {
@@ -62,7 +63,7 @@ struct LinearRows: Sendable {
 
     var predictsProbabilities: Bool { loss == nil || loss == .logistic }
 
-    /// Whether four fifths of a sample of the rows are of one class.
+    /// Whether at least 80% of a sample of the rows belong to one class.
     var hasDominantClass: Bool {
         guard loss != .squared else { return false }
         let sample = min(count, 1_021)
@@ -91,13 +92,13 @@ struct LinearRows: Sendable {
     }
 }
 
-/// The entries of one row, the intercept's last. They are valid until their reader loads another row.
+/// The entries of one row, with the intercept last. They are valid until the reader loads another row.
 @safe struct LinearRow {
     /// Nil if the row has all features.
     private let columns: UnsafePointer<UInt32>?
     private let values: UnsafePointer<Float>
     private let interceptColumn: Int
-    /// The number of entries without the intercept's, and with it.
+    /// The number of entries without the intercept. `count` includes it.
     let featureCount: Int
     let count: Int
 
@@ -132,7 +133,7 @@ struct LinearRows: Sendable {
     let rows: LinearRows
     /// The K scores of a row, which `differentiate` replaces by the derivatives of its loss.
     let outputs: AtomicDoubles
-    /// 2 K numbers for the caller.
+    /// Scratch space for the caller: 2 K numbers.
     let scratch: AtomicDoubles
     private let compressed: CSRRows?
     private let labels: UnsafePointer<Float>

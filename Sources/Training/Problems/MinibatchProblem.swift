@@ -20,7 +20,7 @@ public protocol MinibatchProblem: Sendable {
     var automaticStepSize: Double { get }
     /// The step size `auto` for steps along gradients of single rows. Default: `automaticStepSize`.
     var automaticRowStepSize: Double { get }
-    /// Whether steps include a multiple of x, as an L2 penalty does. Default: whether `summary` has an l2 above 0.
+    /// Whether gradients include a multiple of x, as with an L2 penalty. Default: `summary.l2 > 0`.
     var hasPenalty: Bool { get }
 
     /// Whether f has second derivatives, from which L is computed. Default: true.
@@ -33,10 +33,11 @@ public protocol MinibatchProblem: Sendable {
     var startsAtZero: Bool { get }
     /// Creates one worker's buffers for gradients of up to `batchSize` rows; throws if there is not enough memory.
     func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients
-    /// The approximate memory of these buffers, in bytes. Page buffers need not be included. Default: 0.
-    func gradientBytes(batchSize: Int) -> Double
-    /// The approximate memory of an evaluator that uses `workers` threads, in bytes. Page buffers need not be included.
+    /// The approximate bytes of the buffers from `makeGradients`. Page buffers count themselves, and can be left out.
     /// Default: 0.
+    func gradientBytes(batchSize: Int) -> Double
+    /// The approximate bytes of an evaluator that uses `workers` threads. Page buffers count themselves, and can be
+    /// left out. Default: 0.
     func evaluatorBytes(workers: Int, withGradient: Bool) -> Int
     /// Creates an evaluator, which may use all threads of `team`.
     func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator
@@ -44,8 +45,8 @@ public protocol MinibatchProblem: Sendable {
     func place(_ ranges: NodeRanges)
     /// The size in bytes of the copy of the training rows that `shuffled` makes; nil if it makes none. Default: nil.
     var shuffledBytes: Int? { get }
-    /// The same problem with its training rows moved to a random order in memory, which `seed` determines. Blocks of neighbours are then random
-    /// samples. Only called if `shuffledBytes` is not nil.
+    /// Returns the problem with its training rows physically shuffled, using `seed`. Blocks of adjacent rows are then
+    /// random samples. Only called if `shuffledBytes` is not nil.
     func shuffled(seed: UInt64, team: WorkerTeam) throws(InputError) -> any MinibatchProblem
     /// The labels of the training rows, or the values of `column` if it is not nil. `--partition` uses them to give workers different data. Throws if
     /// there is no such column. Default: always throws.
@@ -54,7 +55,7 @@ public protocol MinibatchProblem: Sendable {
     var summary: ProblemSummary { get }
     /// A checksum of the training rows, which a replay compares with the recorded one. Default: 0.
     var dataChecksum: UInt64 { get }
-    /// The faster paths of the library's own problems. Keep the default, which has none.
+    /// Optional fast paths, which only the library's own problems have. Do not override this.
     var capabilities: ProblemCapabilities { get }
 }
 
@@ -100,7 +101,7 @@ public protocol MinibatchGradients: AnyObject, Sendable {
 
 /// Evaluates parameters between the segments of a run.
 public protocol ProblemEvaluator: AnyObject {
-    /// Computes the requested figures at x, and the penalty.
+    /// Computes the requested metrics at x, and the penalty.
     ///
     /// `train` and `test` are nil if they were not requested. `test` is also nil if there are no test rows. If
     /// `figures` contains `.gradient`, the gradient of f over all training rows, penalty included, is written to
@@ -109,15 +110,15 @@ public protocol ProblemEvaluator: AnyObject {
         _ parameters: Span<Float>, _ figures: EvaluationFigures, gradient: inout [Double]
     ) throws(InputError) -> (train: Evaluation?, test: Evaluation?, penalty: Double)
 
-    /// Makes the buffers for the gradient over all rows, without touching them. Default: does nothing; `evaluate` then
-    /// makes them.
+    /// Reserves the buffers for the gradient over all rows, without touching them. Default: does nothing, and
+    /// `evaluate` allocates them when needed.
     func layOutGradient() throws(InputError)
 
     /// The squared norm of the gradient over all rows, computed in less memory than the gradient takes. Returns nil
     /// (the default) if the evaluator cannot do so.
     func gradientNormSquared(at parameters: Span<Float>) throws(InputError) -> Double?
-    /// Makes or counts the buffers for the norm of a gradient with d elements, without touching them. Default: the
-    /// buffers for the gradient itself.
+    /// Reserves the buffers for the norm of a gradient with d elements, without touching them. Default: the buffers for
+    /// the gradient itself.
     func layOutNorm(parameterCount: Int) throws(InputError)
 }
 
@@ -131,7 +132,7 @@ extension ProblemEvaluator {
     }
 }
 
-/// Evaluates the training rows and the test rows of a problem with these functions.
+/// An evaluator that is assembled from closures for the training rows, the test rows, the gradient and the penalty.
 final class DatasetEvaluator: ProblemEvaluator {
     /// Evaluates one data set. Only `auc` and `sample` in `figures` affect it.
     typealias Evaluate = (_ parameters: Span<Float>, _ figures: EvaluationFigures) -> Evaluation

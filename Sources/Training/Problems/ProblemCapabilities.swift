@@ -8,11 +8,11 @@ internal import SwitchModel
 
 /// The faster paths and extra features of a problem. A run asks for these instead of testing the problem's type.
 @_documentation(visibility: internal) public struct ProblemCapabilities: Sendable {
-    /// Steps in place, in shared memory.
+    /// The problem, if workers can update its model in place in shared memory.
     var inPlace: (any InPlaceProblem)?
     /// A linear model with one output on sparse rows, whose steps work coordinate by coordinate.
     var linear: LinearProblem?
-    /// Gradients that are 0 except at the coordinates of their rows.
+    /// The problem, if the gradient of a row is nonzero only at that row's features.
     var sparseRows: (any SparseRowProblem)?
     /// The rows, if the model's scores are linear in its parameters.
     var linearRows: LinearRows?
@@ -20,7 +20,7 @@ internal import SwitchModel
     var layers: LayerSizes?
     /// Estimates the curvature, if the model has hidden layers and the squared loss.
     var networkCurvature: (@Sendable () throws(InputError) -> NetworkCurvature)?
-    /// Finds the largest curvature of one row's loss along its own step, if gradients have no bound.
+    /// Computes the largest curvature of a single row's loss; nil if gradients are bounded.
     var steepestRow: (@Sendable () throws(InputError) -> Double)?
     /// Makes the same problem with reversed labels.
     var flippingLabels: (@Sendable () throws(InputError) -> any MinibatchProblem)?
@@ -30,10 +30,11 @@ internal import SwitchModel
     var constantLoss: (@Sendable () -> Double)?
     /// The probabilities with which rows are drawn, if they are not equal.
     var rowDistribution: AliasTable?
-    /// The problem, if a host program computes the gradients. The work for a row is then unknown, and is taken to be d.
+    /// The problem, if a host program computes the gradients. The work per row is then unknown, and is assumed to be
+    /// the number of parameters.
     var host: HostedProblem?
     var isHosted: Bool { host != nil }
-    /// Figures for the record of a run.
+    /// Extra entries for the record of a run.
     var figures: [AlgorithmFigure] = []
 }
 

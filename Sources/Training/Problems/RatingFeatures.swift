@@ -11,7 +11,8 @@ struct RatingFeatures: SparseFeatures {
     let data: RatingsDataset
 
     var tables: FeatureTables { FeatureTables(features: shape.users + shape.items, widths: [shape.factors, 1]) }
-    /// The squared norm of the other side's K factors is about sigma. Along the bias the curvature is the scale.
+    /// The curvatures along a factor and along a bias. The K factors that a factor is multiplied with have a squared
+    /// norm of about sigma, the standard deviation of the ratings.
     var curvatures: [Float] { [shape.deviation / Float(shape.factors), shape.scale].map { $0 + Float(shape.l2) } }
     /// 0, since each rating's loss includes its penalty.
     var penaltyCurvature: Float { 0 }
@@ -32,7 +33,8 @@ struct RatingFeatures: SparseFeatures {
 
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows { try Renamed(self, wide) }
 
-    /// The ratings for a factorisation with more items. The copy of a user is among these items, too: both share their tables.
+    /// The ratings with remapped indices, for a factorisation with extra items that hold the workers' copies. Copies of
+    /// users are stored as items, too, because users and items share their tables.
     @safe private final class Renamed: RenamedRows {
         private let data: RatingsDataset
         private let shape: MatrixFactorisation

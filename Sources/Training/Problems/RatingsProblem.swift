@@ -16,7 +16,7 @@ public final class RatingsProblem: MinibatchProblem {
     /// The number of training ratings of each user and each item.
     let counts: (users: [Int], items: [Int])
 
-    /// K = `factors`. `test` must have the same users and items as `train`.
+    /// `factors` is K, the number of factors per user and item. `test` must have the same users and items as `train`.
     public init(
         factors: Int, l2: Double = 0, train: RatingsDataset, test: RatingsDataset? = nil
     ) throws(InputError) {
@@ -35,8 +35,8 @@ public final class RatingsProblem: MinibatchProblem {
         self.counts = counts
     }
 
-    /// The same problem with the mean and the deviation of the ratings that `model` was first trained on. Those of a
-    /// later file can be far off, since it may be small.
+    /// The same problem, with the mean and the standard deviation of the ratings that `model` was first trained on. A
+    /// later file may be small, so its own statistics can be far off.
     package func keepingScale(of model: RatingsModel) throws(InputError) -> RatingsProblem {
         // Earlier versions did not save the deviation. On the usual scales, it is about a quarter of the range.
         let guess = model.range.map { $0.upperBound / 4 - $0.lowerBound / 4 } ?? 0
@@ -46,12 +46,13 @@ public final class RatingsProblem: MinibatchProblem {
         return RatingsProblem(kept, train: train, test: test, counts: counts)
     }
 
-    /// The same problem with a penalty, a step size and biases that follow the scale of ratings within `range`.
+    /// The same problem, with its penalty, step size and biases scaled to suit ratings within `range`.
     package func followingScale(within range: ClosedRange<Float>?) -> RatingsProblem {
         RatingsProblem(shape.scaled(to: scaleOfRatings(within: range)), train: train, test: test, counts: counts)
     }
 
-    /// 1 for stars and for ratings with a similar spread, otherwise the power of two nearest to the standard deviation.
+    /// The scale of the ratings: 1 for star ratings and others with a similar spread, otherwise the power of two
+    /// nearest to the standard deviation.
     private func scaleOfRatings(within range: ClosedRange<Float>?) -> Float {
         let areStars = range.map { $0.lowerBound >= 0 && (4...5).contains($0.upperBound) } ?? false
         let deviation = shape.deviation
@@ -68,7 +69,7 @@ public final class RatingsProblem: MinibatchProblem {
     public var hasSparseGradients: Bool { true }
 
     /// 1 / (5 (s + sigma + l2)), where s is the scale and sigma the standard deviation of the ratings. The curvature of
-    /// one rating's loss is 2 s along the biases. Along the factors, it is their squared norms, each of which is about sigma.
+    /// one rating's loss is 2 s along the biases, and about 2 sigma along the factors.
     public var automaticRowStepSize: Double { 1 / (5 * (Double(shape.scale) + Double(shape.deviation) + shape.l2)) }
 
     /// 32 times the step size for a row. In a minibatch few ratings share a user or an item, so a coordinate's gradient
@@ -116,7 +117,8 @@ extension RatingsProblem: InPlaceProblem {
     /// The curvature of a rating's loss along its own step.
     private var rowCurvature: Double { Double(2 * shape.scale + 2 * shape.deviation + Float(shape.l2)) }
 
-    /// The largest such curvature. To fit a rating, the squares of both factors grow to its distance from the mean.
+    /// The largest curvature of a single rating's loss. To fit a rating, the squared norms of the user's and the item's
+    /// factors each grow to the rating's distance from the mean.
     var steepestRating: Double {
         let farthest = train.range.map { max(abs($0.lowerBound - shape.mean), abs($0.upperBound - shape.mean)) } ?? 0
         return 2 * Double(shape.scale) + 2 * Double(farthest)
@@ -127,9 +129,9 @@ extension RatingsProblem: InPlaceProblem {
         rowCurvature * Double(max(counts.users.max() ?? 0, counts.items.max() ?? 0)) / Double(rowCount)
     }
 
-    /// The curvature of a rating's loss along a factor of its user is the square of the item's factor, and the other
-    /// way round. This is sigma / K on average, because the squared norm of the K factors of a user or an item is about
-    /// sigma.
+    /// Computes how often replicas merge, from the curvature of each parameter. The curvature along a user's factor is
+    /// the square of the item's factor, and vice versa. That is sigma / K on average, because the K factors have a
+    /// squared norm of about sigma.
     func mergePeriod(replicas: Int, rows: Int) throws(InputError) -> MergePeriod {
         let curvatures = try PageBuffer<Float>(count: parameterCount)
         let (sigma, l2) = (shape.deviation, Float(shape.l2))
@@ -151,7 +153,7 @@ extension RatingsProblem: InPlaceProblem {
             mostSteps: MergePeriod.mostSteps(replicas: replicas, rowCurvature: rowCurvature), rows: rows)
     }
 
-    /// With every algorithm, the step along a rating includes the penalty on the parameters that it changes.
+    /// `spreadsPenalty` is ignored: the step on a rating always includes the penalty on the parameters that it changes.
     func makeSteps(spreadsPenalty: Bool) -> StepMaker {
         { worker, parameters in
             unsafe .rating(
@@ -201,7 +203,8 @@ extension RatingsProblem: InPlaceProblem {
             inBlocks: worker.schedule.blockLength > 1)
     }
 
-    /// The error, both biases, the user's factors and the item's factors, as they were read.
+    /// The floats of scratch space per rating: the error, and copies of both biases and both factor vectors as they
+    /// were read.
     static func outputCount(factors: Int) -> Int { 3 + 2 * factors }
     @inline(__always) var outputCount: Int { Self.outputCount(factors: shape.factors) }
     /// 0, since each rating's step applies its own penalty.
@@ -235,7 +238,7 @@ extension RatingsProblem: InPlaceProblem {
         unsafe prefetchForWriting(model + biases(row).item)
     }
 
-    /// Prefetches what `prefetchItem` leaves out: the user's parameters, and the item's further cache lines.
+    /// Prefetches the user's parameters and the item's remaining cache lines, which `prefetchItem` leaves out.
     @inline(__always) private func prefetchRest(_ row: Int) {
         let rating = unsafe step.ratings[row]
         var (user, item) = (UInt32(rating.user), UInt32(rating.item))
@@ -291,7 +294,7 @@ extension RatingsProblem: InPlaceProblem {
         unsafe move(model + biases.item, keepsRows ? derivatives[2] : nil)
     }
 
-    /// All factors of the user and the item.
+    /// The number of coordinates that can be checked for lost updates: all factors of the user and the item.
     func watchableCount(_ row: Int) -> Int { 2 &* shape.factors }
 
     func applyCheckingLostWrite(

@@ -4,10 +4,10 @@ internal import Kernels
 internal import Objectives
 internal import Platform
 
-/// Rows that are spread evenly over the data, the intercept's 1 included. Only the columns that they use have numbers,
-/// so the cost does not depend on the number of features.
+/// An evenly spaced sample of the rows, including the intercept's 1. Only the columns that occur in it are stored, so
+/// the cost does not depend on the number of features.
 struct RowSample {
-    /// The approximate number of values. The sample has between 256 and 4,096 rows.
+    /// The approximate number of nonzeros in the sample. The sample has between 256 and 4,096 rows.
     private static let values = 1 << 16
     private static let iterations = 16
 
@@ -46,8 +46,8 @@ struct RowSample {
         for index in entries.indices { entries[index].value /= squares[entries[index].column].squareRoot() }
     }
 
-    /// The largest eigenvalue of the mean of x x^T, by power iteration. It starts at random: in centred data, the mean
-    /// row is itself an eigenvector, but not the largest.
+    /// The largest eigenvalue of the mean of x x^T, by power iteration. It starts from a random vector and not from the
+    /// mean row, which in centred data is an eigenvector of a smaller eigenvalue.
     var largestEigenvalue: Double {
         var stream = RandomStream(seed: 0, for: .theory)
         var vector = (0..<columnCount).map { _ in stream.nextUnitDouble() }
@@ -69,10 +69,10 @@ struct RowSample {
 }
 
 extension LinearRows {
-    /// An estimate of the largest eigenvalue of the objective's second derivative.
+    /// An estimate of the largest eigenvalue of the objective's Hessian.
     ///
-    /// Along the scores, softmax has about the curvature of the most frequent class's share. The hinge loss counts as
-    /// the logistic loss, which has about the same shape.
+    /// The curvature of softmax along the scores is about the share of the most frequent class. The hinge loss is
+    /// treated as the logistic loss, which has a similar shape.
     func largestCurvature() throws(InputError) -> Double {
         let sample = try RowSample(self)
         let alongScores = loss == nil ? min(0.5, sample.largestClassShare) : loss == .squared ? 1 : 0.25

@@ -1,10 +1,10 @@
-// Makes smaller problems from the training rows, on which step sizes are tried. The coordinator's thread uses it.
+// Makes smaller problems from samples of the training rows, for trying step sizes. The coordinator's thread uses it.
 
 internal import Datasets
 internal import Objectives
 package import Platform
 
-/// A problem whose rows the library has, so that it can hold some of them out.
+/// A built-in problem, whose rows can be sampled and held out.
 package protocol SampledProblem: MinibatchProblem {
     /// The same model on about `share` of the training rows. A quarter of these become its test rows. Nil if there are
     /// too few.

@@ -112,7 +112,7 @@ extension SoftmaxProblem: InPlaceProblem {
             })
     }
 
-    /// It is kept, because each check of a run asks for it.
+    /// The result is cached, because every check of a run needs it.
     func largestCurvature() throws(InputError) -> Double? {
         try sampledCurvature.once { () throws(InputError) in try capabilities.linearRows?.largestCurvature() }
     }
@@ -147,7 +147,8 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
     private let isShared: Bool
     private let objective: SoftmaxObjective
     private let features: Int
-    /// M / n_j for each feature j, which n_j of the M rows have. Nil if steps include no share of the penalty.
+    /// The penalty weight of each feature j: M / n_j, where n_j of the M rows have the feature. Nil if steps do not
+    /// apply the penalty.
     private let penalty: UnsafePointer<Float>?
     private let dither: UnsafeMutablePointer<UInt64>?
     private let classes: Int
@@ -282,7 +283,8 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
 
     var prefetchesByRow: Bool { weightPrefetch.isByRow }
 
-    /// Prefetches only the start of a long row. A longer burst stalls the core for as long as the row's own loads would.
+    /// Prefetches the weights for at most the first 32 features of a row. More prefetches at once would stall the core
+    /// for as long as the loads themselves.
     func prefetchWeights(of row: Int) {
         let (start, length) = nonzeros(row)
         let count = min(length, 32)
@@ -293,7 +295,8 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
 
 private final class SoftmaxGradients: MinibatchGradients {
     private let problem: SoftmaxProblem
-    /// A copy, for the same reason as in `LinearGradients`.
+    /// Copied from the data, so that gradients do not touch the data's reference count, for which all workers would
+    /// contend.
     private let features: Int
     /// The scores of one row.
     private let scores: PageBuffer<Float>

@@ -15,7 +15,7 @@ struct ParameterRun: BitwiseCopyable {
 
 /// A problem in which the gradient of a row is 0 except at a few coordinates.
 protocol SparseRowProblem: InPlaceProblem {
-    /// The largest number of runs of parameters that a row has, and the largest number of parameters.
+    /// The maximum number of `ParameterRun`s in a row, and the maximum number of parameters.
     var largestRow: (runs: Int, parameters: Int) { get }
     /// Writes the parameters of a row to `runs`, and returns the number of runs.
     func findParameters(of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>) -> Int
@@ -31,7 +31,7 @@ protocol SparseRowProblem: InPlaceProblem {
 /// computed and changed. The results are bit-identical to computing with dense vectors.
 @safe final class SparseGradients: PendingGradients {
     private let problem: any SparseRowProblem
-    /// B.
+    /// B, the batch size.
     private let batch: Int
     private let weight: Float
     private let outputs: PageBuffer<Float>
@@ -57,7 +57,7 @@ protocol SparseRowProblem: InPlaceProblem {
         runCounts = try PageBuffer(count: slots)
     }
 
-    /// Chooses the next rows, as minibatch `slot`. Returns the number of their parameters.
+    /// Samples the next rows as minibatch `slot`. Returns the number of parameters that they touch.
     @discardableResult func choose(_ sampler: RowSampler, _ slot: Int = 0) -> Int {
         sampler.advance()
         let (chosen, own) = unsafe (chosen.pointer + slot &* batch, runs.pointer + slot &* most.runs)
@@ -89,14 +89,14 @@ protocol SparseRowProblem: InPlaceProblem {
         }
     }
 
-    /// Copies the parameters of minibatch `slot` from one model to the same places of another.
+    /// Copies the parameters that minibatch `slot` touches from `x` to `own`.
     func copy(_ slot: Int = 0, from x: Vector, to own: Vector) {
         let (source, target) = unsafe (x.floats.baseAddress!, own.floats.baseAddress!)
         unsafe forEachParameter(slot) { j, _ in unsafe target[j] = source[j] }
     }
 
-    /// Computes the gradient of minibatch `slot` at `x`. Returns false if it is not finite; it is then 0. `zeros` is a
-    /// vector of zeros, and is one again afterwards.
+    /// Computes the gradient of minibatch `slot` at `x`. If it is not finite, stores zeros and returns false. `zeros`
+    /// is scratch space, which must be all zeros and is left that way.
     func compute(_ slot: Int = 0, at x: Vector, _ zeros: Vector) -> Bool {
         let rows = unsafe rows(of: slot)
         let (sums, weight) = unsafe (zeros.floats.baseAddress!, weight)
@@ -160,7 +160,7 @@ extension LinearProblem: SparseRowProblem {
         return unsafe addGradients(chosen, step(on: parameterPointer(x)), to: step(on: atomics(gradient)), &output)
     }
 
-    /// The step on some parameters, without a penalty.
+    /// Creates a step on `model`, without a penalty.
     func step(on model: ParameterPointer) -> LinearStep {
         unsafe LinearStep(
             objective: objective, features: train.featureCount, rows: train.rows, model: model, penaltyWeights: nil)
@@ -183,7 +183,8 @@ extension SoftmaxProblem: SparseRowProblem {
     }
 }
 
-/// Adds the mean gradient of some rows, without a penalty, to the parameters of `sums`. Reads the parameters of `model`.
+/// Computes the mean gradient of the `chosen` rows at the parameters of `model`, without a penalty, and adds it to the
+/// parameters of `sums`.
 private func addGradients<Step: RowStep>(
     _ chosen: UnsafeBufferPointer<Int>, _ model: Step, to sums: Step, _ outputs: UnsafeMutablePointer<Float>
 ) -> Bool {

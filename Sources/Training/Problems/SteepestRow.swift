@@ -1,13 +1,14 @@
-// Finds the row along which a step overshoots first. Any thread may use it.
+// Finds the row with the largest curvature, which is the first to make a large step overshoot. Any thread may use it.
 
 internal import Objectives
 internal import Platform
 
-/// The largest curvature of one row's squared loss, norm(x)^2. It takes a pass over the rows, so it is kept.
+/// The largest curvature of one row's squared loss, norm(x)^2. It is cached, because it takes a pass over the rows.
 final class SteepestRow: Sendable {
     private let known = Locked<Double?>(nil)
 
-    /// Nil for other losses. Their gradients are bounded, so a step that overshoots does not enlarge the next one.
+    /// Returns a function that computes the curvature; nil unless the loss is squared. Other losses have bounded
+    /// gradients, so an overshoot does not enlarge the next step.
     func of(_ rows: LinearRows) -> (@Sendable () throws(InputError) -> Double)? {
         guard rows.loss == .squared else { return nil }
         return { [self] () throws(InputError) in

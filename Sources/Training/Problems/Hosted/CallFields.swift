@@ -1,9 +1,10 @@
-// Translates between `HostCall` and the structs of relaxed.h, whose fields serve many operations. Any thread may use it.
+// Translates between `HostCall` and the structs of relaxed.h, which reuse the same fields for many operations. Any
+// thread may use it.
 
 package import Messaging
 package import Platform
 
-/// The fields of `relaxed_call`. Addresses are 0 if there is nothing.
+/// The fields of `relaxed_call`. Unused addresses are 0.
 package struct CallFields: Sendable {
     /// In the order of `relaxed_call_kind`.
     package enum Kind: Int32, Sendable {
@@ -27,7 +28,7 @@ package struct CallFields: Sendable {
     package var stepSize = 0.0
     package var factor = 0.0
     package var seconds = 0.0
-    /// What `values` and `bytes` show, if that is not the run's own memory.
+    /// Storage for `values` and `bytes`, if these do not point into the run's own memory.
     private var (ownValues, ownBytes) = ([Float](), [UInt8]())
 
     init(_ call: HostCall) {
@@ -131,7 +132,7 @@ package struct CallFields: Sendable {
         }
     }
 
-    /// Calls `body` with fields whose addresses are all valid.
+    /// Calls `body` with a copy whose `values` and `bytes` point to valid memory for the duration of the call.
     func pinned<Value>(_ body: (CallFields) -> Value) -> Value {
         unsafe ownValues.withUnsafeBufferPointer { values in
             unsafe ownBytes.withUnsafeBytes { bytes in
@@ -149,7 +150,7 @@ package struct CallFields: Sendable {
 }
 
 extension HostAnswer {
-    /// From the fields of `relaxed_answer`. Only operations with floats call `values`.
+    /// Decodes the fields of `relaxed_answer`. `values` is only called for operations that carry floats.
     package init(
         operation code: Int, number: Int, length: Int, real: Double, content: [UInt8]?,
         values: () throws(InputError) -> Vector

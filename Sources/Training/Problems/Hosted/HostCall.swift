@@ -1,10 +1,10 @@
-// Defines what a run asks of a host program, and the answers. `CallFields.swift` translates both for relaxed.h, which
-// documents them. Any thread may use these plain values.
+// Defines the calls from a run to a host program, and the host's answers. `CallFields.swift` translates both for
+// relaxed.h, which documents them. Any thread may use these plain values.
 
 package import Messaging
 
 package enum HostCall {
-    /// The run's own floats or bytes, which the host may change until it answers.
+    /// A buffer of floats or bytes that belongs to the run. The host may change it until it answers.
     package struct Memory {
         let address: UInt
         let count: Int
@@ -16,7 +16,8 @@ package enum HostCall {
         init(bytes: UnsafeRawBufferPointer) { (address, count) = (UInt(bitPattern: bytes.baseAddress), bytes.count) }
     }
 
-    /// How the steps of the workers' optimizers are related.
+    /// Whether each worker's optimizer makes its own steps, all make the same steps, or the workers are federated
+    /// clients.
     package enum Steps: Int { case own, same, ofClients }
 
     case step(x: Memory, gradient: Memory, first: Int, resets: Int, stepSize: Float, share: Float)
@@ -38,7 +39,7 @@ package enum HostCall {
     case apply(message: Memory, of: Int, window: Memory, tau: UInt64, stepSize: Float)
 }
 
-/// What a rank of a host's algorithm does next.
+/// The next operation that a host program's algorithm requests for one rank.
 package enum HostOperation: Sendable {
     case end, nextStep, neighbours, barrier, pull, drawClients, startTask, leave, workerRows, drop
     case gradient(isRepeated: Bool)
@@ -47,7 +48,7 @@ package enum HostOperation: Sendable {
     case sum(values: Vector)
     case mix(values: Vector)
     case send(bytes: Int, content: [UInt8]?, to: Int)
-    /// Nil stands for any rank, and for no deadline.
+    /// A nil `from` accepts any sender, and a nil `until` waits without a deadline.
     case receive(from: Int?, until: Double?)
     case tryReceive(from: Int)
     case push(gradient: Vector)
@@ -67,7 +68,7 @@ package enum HostResult {
     case numbers([Int])
     case message(sender: Int, content: [UInt8])
     case version(UInt64)
-    /// A push has reached the window, which the host now changes.
+    /// A push has reached the server's window, and the host must now apply it.
     case arrival(window: HostCall.Memory, tau: UInt64, stepSize: Float)
     case pushed(tau: UInt64)
     case task(Int)
@@ -75,20 +76,21 @@ package enum HostResult {
 
 /// The reply to a `HostCall`.
 package struct HostAnswer: Sendable {
-    /// For `start` and `resume`: the next operation, and whether its messages keep their size with --as-parameters.
+    /// The next operation, in answer to `start` and `resume`. If `hasFixedSize` is set, `--as-parameters` does not
+    /// scale its messages.
     var operation = HostOperation.end
     var hasFixedSize = false
-    /// Whether the program has not used a step size so far.
+    /// Whether the host's loop has not read the step size so far.
     var ignoresStepSize = false
-    /// For a push that has arrived.
+    /// Whether the host discards a push that has arrived.
     var drops: Bool { if case .drop = operation { true } else { false } }
-    /// For `encode`.
+    /// The length of the encoded message, in answer to `encode`.
     var messageBytes = 0
-    /// For the calls that ask a question.
+    /// The answer to a call that asks a yes-or-no question.
     var isYes = false
-    /// For `exportState`.
+    /// The host's state, in answer to `exportState`.
     var content: [UInt8]?
-    /// For `plan`.
+    /// The host's text, in answer to `plan`.
     package var text: String?
 
     package init(text: String?) { self.text = text }

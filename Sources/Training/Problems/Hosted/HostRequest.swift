@@ -1,30 +1,33 @@
-// Defines what a run asks of a host program. These are plain values, which any thread may use.
+// Defines the requests that a run sends to a host program. These are plain values, which any thread may use.
 
 /// Identifies a minibatch, so that a host can draw the same random numbers for it in every run.
 package struct MinibatchName: Sendable, Equatable {
     package let seed: UInt64
     package let worker: Int
-    /// The number of the worker's earlier minibatches.
+    /// The index of this minibatch among those of its worker, from 0.
     package var step: Int
 }
 
-/// A question about the model at x. The addresses are valid until the reply.
+/// A request to the host: a gradient or an evaluation at x, or a call to one of its components. The addresses are valid
+/// until the reply.
 package struct HostRequest: Sendable {
     package enum Kind: Sendable { case gradient, trainingFigures, testFigures, call }
 
-    /// Unique within a queue, which assigns it.
+    /// The queue assigns this, and it is unique within the queue.
     package var id: UInt64 = 0
     package let kind: Kind
     /// The number of runs that have begun on the problem.
     package let serial: UInt64
-    /// Nil unless this is the gradient of a worker's minibatch. Then `x` and `gradient` each begin a `PageBuffer`.
+    /// The worker's minibatch, if this request is for its gradient; nil otherwise. If set, `x` and `gradient` each
+    /// point to the start of a `PageBuffer`.
     package var minibatch: MinibatchName?
     /// The address of d floats.
     package let x: UInt
-    /// For a gradient: the address of `rowCount` integers, and that of the d floats to write. Otherwise 0.
+    /// For a gradient: `rows` is the address of `rowCount` row indices, and `gradient` the address of d floats to
+    /// write. Otherwise both are 0.
     package var rows: UInt = 0
     package var rowCount = 0
     package var gradient: UInt = 0
-    /// The arguments of a request to one of the host's parts.
+    /// The arguments, if this is a call to a component of the host, such as its codec.
     package var call: CallFields?
 }

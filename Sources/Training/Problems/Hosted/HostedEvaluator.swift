@@ -1,9 +1,10 @@
-// Asks a host program for the figures of a model. The coordinator's thread uses it.
+// Asks a host program for the metrics of a model. The coordinator's thread uses it.
 
 internal import Objectives
 internal import Platform
 
-/// Throws once the queue is cancelled, which ends the run without a record.
+/// The evaluator of a host program's problem. It throws once the queue is cancelled, which ends the run without a
+/// record.
 final class HostedEvaluator: ProblemEvaluator {
     /// The gradient over all rows is summed in double precision from parts of this many rows, unless the
     /// host has a limit of its own.
@@ -18,7 +19,8 @@ final class HostedEvaluator: ProblemEvaluator {
     func evaluate(
         _ parameters: Span<Float>, _ figures: EvaluationFigures, gradient: inout [Double]
     ) throws(InputError) -> (train: Evaluation?, test: Evaluation?, penalty: Double) {
-        // Every run begins with an evaluation. Runs that are only checked make an evaluator, too, but never use it.
+        // The first evaluation marks the start of a run. `init` cannot, because runs that are only checked also create
+        // an evaluator.
         if !hasBegun { problem.beginRun() }
         hasBegun = true
         if figures.contains(.gradient) { try fullGradient(at: parameters, into: &gradient) }

@@ -8,24 +8,25 @@ package import Platform
 internal import SwitchModel
 internal import Synchronization
 
-/// A problem that asks a `RequestQueue` for everything that depends on the model. Only one run at a time may use it.
+/// A problem that gets its gradients and evaluations from a host program, through a `RequestQueue`. Only one run at a
+/// time may use it.
 package final class HostedProblem: MinibatchProblem {
-    /// What the host knows about its problem. The host's interface has checked all of it.
+    /// The host's description of its problem. The C interface has validated it.
     package struct Facts: Sendable {
         package var name: String
         package var start: [Float]
         package var rowCount: Int
         package var testRowCount: Int?
         package var labels: [Float]?
-        /// The parameters of each layer, which add up to d.
+        /// The number of parameters in each layer. They add up to the length of x.
         package var layers: [Int]?
         /// The shape of each layer.
         package var shapes: [[Int]]?
-        /// The most rows in one request.
+        /// The maximum number of rows in one request.
         package var mostRows = Int.max
         /// The step size `auto`; nil if the host does not know one.
         package var stepSize: Double?
-        /// The client of each row, which is the column `client`.
+        /// The federated client that owns each row. Partitions refer to it as the column `client`.
         package var owners: [Float]?
         /// Whether a worker skips the rows at the end of a pass that do not fill a minibatch.
         package var dropsLast = false
@@ -33,7 +34,7 @@ package final class HostedProblem: MinibatchProblem {
         package var reportsPoints = false
         /// Whether the host is told when runs begin, and is asked for labels when they are needed.
         package var followsRuns = false
-        /// What changes whenever the problem's results would.
+        /// Text that changes whenever the problem's behaviour changes. It becomes part of a run's identity.
         package var fingerprint: String?
 
         package init(name: String, start: [Float], rowCount: Int) {
@@ -46,21 +47,23 @@ package final class HostedProblem: MinibatchProblem {
     package let facts: Facts
     let queue: RequestQueue
     private let runs = Atomic<UInt64>(0)
-    /// The serial of the latest run that the host has asked to end. Relaxed: only the coordinator uses it.
+    /// The serial number of the latest run that the host has asked to stop. Relaxed ordering suffices, because only the
+    /// coordinator uses it.
     private let stopped = Atomic<UInt64>(0)
 
-    /// Whether the host wants to know of the current run's rounds. Relaxed: see `serial`.
+    /// Whether the host wants to be told when a round begins. Relaxed ordering suffices, as for `serial`.
     private let followsRounds = Atomic(false)
 
     package init(_ facts: Facts, queue: RequestQueue) { (self.facts, self.queue) = (facts, queue) }
 
-    /// The number of runs that have begun. Relaxed: the start of a run's threads orders it.
+    /// The number of runs that have begun. Relaxed ordering suffices, because it only changes before a run's threads
+    /// start.
     package var serial: UInt64 { runs.load(ordering: .relaxed) }
 
     package var parameterCount: Int { facts.start.count }
     package var parameterShapes: [[Int]] { facts.shapes ?? (facts.layers ?? [parameterCount]).map { [$0] } }
     package var rowCount: Int { facts.rowCount }
-    /// Nothing is known about the curvature, so the default is that of the built-in networks.
+    /// The host's step size, or else 0.1 as for the built-in neural networks, since the curvature is unknown.
     package var automaticStepSize: Double { facts.stepSize ?? 0.1 }
 
     package var summary: ProblemSummary {
@@ -80,7 +83,7 @@ package final class HostedProblem: MinibatchProblem {
         if queue.ask(.point(json: json), serial: serial)?.isYes == true { stopped.store(serial, ordering: .relaxed) }
     }
 
-    /// Tells the host of the run whose first evaluation follows.
+    /// Tells the host that a run is about to begin, before its first evaluation.
     func announce(_ begin: HostCall) {
         if facts.followsRuns {
             followsRounds.store(queue.ask(begin, serial: serial + 1)?.isYes == true, ordering: .relaxed)
@@ -92,11 +95,11 @@ package final class HostedProblem: MinibatchProblem {
         if followsRounds.load(ordering: .relaxed) { _ = queue.ask(.round(rank: rank, number: number), serial: serial) }
     }
 
-    /// What the host's workers in this process have besides their parameters.
+    /// The serialised state of the host's workers in this process, apart from their parameters.
     func exportState() -> [UInt8]? { facts.followsRuns ? queue.ask(.exportState, serial: serial)?.content : nil }
     func importState(_ state: [UInt8]) { _ = queue.ask(.importState(state), serial: serial) }
 
-    /// To find the labels, a host may have to read every row, so it is asked only when they are needed.
+    /// The labels of the rows. The host is only asked when they are needed, because it may have to read every row.
     private var labels: [Float]? {
         guard facts.labels == nil, facts.followsRuns else { return facts.labels }
         var labels = [Float](repeating: 0, count: rowCount)
@@ -106,7 +109,7 @@ package final class HostedProblem: MinibatchProblem {
         return answer?.isYes == true ? labels : nil
     }
 
-    /// Whether the host has answered a point of the current run by asking it to end.
+    /// Whether the host has asked to stop the current run, in its answer to an evaluation.
     var endsRun: Bool { stopped.load(ordering: .relaxed) == serial }
 
     package func initialParameters(seed: UInt64) -> [Float] { facts.start }
@@ -130,17 +133,17 @@ package final class HostedProblem: MinibatchProblem {
 
     package func makeEvaluator(team: WorkerTeam) -> any ProblemEvaluator { HostedEvaluator(self) }
 
-    /// Relaxed: see `serial`.
+    /// Counts a new run. Relaxed ordering suffices: see `serial`.
     func beginRun() { runs.add(1, ordering: .relaxed) }
 }
 
-/// One worker's way to ask for gradients.
+/// Gets one worker's gradients from the host.
 final class HostedGradients: MinibatchGradients, @unchecked Sendable {
     // Sendable: only one thread at a time uses it.
 
     private let problem: HostedProblem
     private let asker = RequestQueue.Asker()
-    /// The gradient of one request, if a minibatch takes several.
+    /// The partial gradient of one request, if a minibatch is split into several requests.
     private let part: PageBuffer<Float>
     private var announced: MinibatchName?
 
@@ -149,7 +152,7 @@ final class HostedGradients: MinibatchGradients, @unchecked Sendable {
         part = try PageBuffer(count: batchSize > problem.facts.mostRows ? problem.parameterCount : 0)
     }
 
-    /// Says that the next gradient is that of a worker's minibatch. Its x and its result must each be a whole `Vector`.
+    /// Identifies the minibatch of the next gradient. That call must pass whole `Vector`s as x and as the gradient.
     func announce(_ minibatch: MinibatchName) { announced = minibatch }
 
     func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool {
@@ -168,7 +171,7 @@ final class HostedGradients: MinibatchGradients, @unchecked Sendable {
                     for i in 0..<count { unsafe sum[i] += share * part.pointer[i] }
                 }
             }
-            // The bits of a NaN count as larger than those of any number.
+            // `largestMagnitude` compares bit patterns, in which NaN exceeds every number, so this also detects NaN.
             return unsafe largestMagnitude(sum, count: count).isFinite
         }
     }

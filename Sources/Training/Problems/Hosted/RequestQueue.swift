@@ -4,13 +4,13 @@
 package import Messaging
 package import Platform
 
-/// The requests that wait for a host.
+/// The queue of requests from a run to a host program.
 ///
-/// A thread that asks does not continue while the host has its request, even after `cancel`. So the memory that a request
-/// points to cannot be freed under the host.
+/// A requesting thread stays blocked while the host is handling its request, even after `cancel`. So the memory that a
+/// request points to cannot be freed while the host uses it.
 ///
-/// One lock protects two lists with at most one entry for each rank, so an operation takes time proportional to N. That
-/// is a few nanoseconds for each rank, and a host needs microseconds for the smallest gradient.
+/// One lock protects two lists with at most one entry per rank, so an operation takes O(N) time. That is a few
+/// nanoseconds per rank, while a host needs microseconds for the smallest gradient.
 package final class RequestQueue: Sendable {
     /// The requests that a thread of the host serves.
     package enum Lane: Sendable, Equatable {
@@ -26,12 +26,12 @@ package final class RequestQueue: Sendable {
     }
 
     package enum Reply: Sendable {
-        /// The gradient is written.
+        /// The host has written the gradient to the request's buffer.
         case gradient
         case figures([String: Double])
         case answer(HostAnswer)
 
-        /// What a request of this kind needs, and what this reply is.
+        /// The name of the reply that a request of this kind needs, for error messages.
         fileprivate static func name(for kind: HostRequest.Kind) -> String {
             kind == .gradient ? "a gradient" : kind == .call ? "an answer" : "figures"
         }
@@ -45,14 +45,14 @@ package final class RequestQueue: Sendable {
         }
     }
 
-    /// Where one thread of a run waits for its replies.
+    /// The slot in which one thread of a run waits for its replies.
     final class Asker: @unchecked Sendable {
-        // Sendable: the thread that removes the request from the queue writes `reply` before it rings. The asker reads it
-        // after that ring.
+        // Sendable: the thread that removes the request from the queue writes `reply` and then rings the bell. The
+        // waiting thread only reads it after that ring.
 
         fileprivate let bell = Doorbell()
         fileprivate var reply: Reply?
-        /// The floats of the latest answer that had any. The host writes them while it has the request.
+        /// The floats of the latest answer that included any. The host writes them while it is handling the request.
         fileprivate var values: Vector?
 
         fileprivate func resume(with reply: Reply?) {
@@ -68,13 +68,14 @@ package final class RequestQueue: Sendable {
         var isCancelled = false
     }
 
-    /// A thread that asks soon gives up its core, which the host's BLAS may need for the gradient.
+    /// A requesting thread spins only briefly before it sleeps, because the host's BLAS may need its core for the
+    /// gradient.
     private static let askerSpinNanoseconds: UInt64 = 50_000
-    /// The next request usually follows a reply after one step of the algorithm.
+    /// A host thread spins for longer, because the next request usually arrives within one step of the algorithm.
     private static let takerSpinNanoseconds: UInt64 = 300_000
 
     private let state = Locked(State())
-    /// The first is for `Lane.all`. Workers share the others, so a request wakes few threads.
+    /// The first bell is for `Lane.all`. The workers are spread over the others, so that a request wakes few threads.
     private let bells = (0..<130).map { _ in Doorbell() }
 
     package init() {}
@@ -104,7 +105,7 @@ package final class RequestQueue: Sendable {
         return asker.reply
     }
 
-    /// The same for a call of one of the host's parts.
+    /// Posts a call to a component of the host, and waits for its answer. Returns nil if the queue is cancelled.
     func ask(_ fields: CallFields, serial: UInt64, as asker: Asker) -> HostAnswer? {
         fields.pinned { call in
             var request = HostRequest(kind: .call, serial: serial, x: call.values, gradient: call.gradient)
@@ -114,14 +115,14 @@ package final class RequestQueue: Sendable {
         }
     }
 
-    /// The same for a call that belongs to no part.
+    /// Posts a call about the run as a whole, and waits for its answer. Returns nil if the queue is cancelled.
     package func ask(_ call: HostCall, serial: UInt64) -> HostAnswer? {
         ask(CallFields(call), serial: serial, as: Asker())
     }
 
     // MARK: The host's side
 
-    /// The arguments of a taken request. Throws unless it is for a part.
+    /// The arguments of a request that the host has taken. Throws if the request is not a call.
     package func call(of id: UInt64) throws(InputError) -> CallFields {
         let call = try state.withLock { state throws(InputError) in
             state.taken[try Self.index(of: id, in: state)].request.call
@@ -130,14 +131,14 @@ package final class RequestQueue: Sendable {
         return call
     }
 
-    /// Copies the floats of an answer to a taken request. The asker's next answer overwrites them.
+    /// Copies the floats of the host's answer to request `id`. The next answer to the same thread overwrites them.
     package func store(_ floats: UnsafeBufferPointer<Float>, for id: UInt64) throws(InputError) -> Vector {
         let asker = try state.withLock { state throws(InputError) in
             state.taken[try Self.index(of: id, in: state)].asker
         }
         let vector =
             if let last = asker.values, last.count == floats.count { last } else { try Vector(count: floats.count) }
-        // The floats may lie in the last vector, if they are the result of the last operation.
+        // The source may overlap the vector, if the host passes back the result of the previous operation.
         unsafe UnsafeMutableRawBufferPointer(vector.floats).copyMemory(from: UnsafeRawBufferPointer(floats))
         asker.values = vector
         return vector
@@ -163,7 +164,8 @@ package final class RequestQueue: Sendable {
         }
     }
 
-    /// Throws if the request was not taken, already has its reply, or needs another kind of reply.
+    /// Delivers the host's reply. Throws if the request was not taken, was already answered, or needs another kind of
+    /// reply.
     package func reply(to id: UInt64, with reply: Reply) throws(InputError) {
         let (asker, isCancelled) = try state.withLock { state throws(InputError) in
             let index = try Self.index(of: id, in: state)
@@ -176,8 +178,8 @@ package final class RequestQueue: Sendable {
         asker.resume(with: isCancelled ? nil : reply)
     }
 
-    /// Keeps x and the gradient of a taken request mapped. The result is empty unless the request is for a minibatch, or
-    /// starts a rank.
+    /// Keeps the pages of a taken request's x and gradient mapped. The result is empty unless the request is for a
+    /// minibatch or starts a rank.
     package func hold(_ id: UInt64) throws(InputError) -> [HeldPages] {
         try state.withLock { state throws(InputError) in
             let request = state.taken[try Self.index(of: id, in: state)].request
@@ -191,8 +193,8 @@ package final class RequestQueue: Sendable {
         throw InputError(at: "request \(id)", "was not taken, or already has its reply")
     }
 
-    /// Fails all requests that were not taken, and all later ones. It also fails those that `thread` has taken. Returns
-    /// the number of requests that the host still has.
+    /// Fails all waiting and future requests, and those that `thread` has taken. Returns the number of requests that
+    /// the host is still handling.
     @discardableResult
     package func cancel(releasing thread: UInt? = nil) -> Int {
         let (askers, left) = state.withLock { state in
