@@ -7,7 +7,7 @@ enum KeptQuantity {
     case number(Int)
     case fraction(Double)
 
-    /// Takes the setting `fraction` or `k`. Default: a fraction of 0.01.
+    /// Reads the setting `fraction` or `k`. Default: a fraction of 0.01.
     init(_ settings: inout NamedSettings) throws(InputError) {
         if let fraction = try settings.positiveNumber("fraction", upTo: 1) {
             self = .fraction(fraction)

@@ -39,7 +39,7 @@ public protocol DenseWorkspace: AnyObject, Sendable {
         at parameters: Span<Float>, of rows: LabelledRows, in range: Range<Int>, into gradient: inout MutableSpan<Float>
     ) -> Double
 
-    /// Does the same for the rows with the indices `chosen`, which may repeat.
+    /// Like the function above, but for the rows with the indices `chosen`, which may repeat.
     func gradient(
         at parameters: Span<Float>, of rows: LabelledRows, chosen: Span<Int>, into gradient: inout MutableSpan<Float>
     ) -> Double

@@ -29,8 +29,8 @@ public enum SavedModel: Sendable {
             return
         }
         let text = try ModelText(bytes, name: path)
-        // All solvers but one train each class against the rest. They write one column of weights per class, or a
-        // single column for 2 classes.
+        // All LIBLINEAR solvers but one train each class against the rest. They write one column of weights per class,
+        // or a single column for 2 classes.
         let solver = try text.words("solver_type", 1)[0]
         let isOneVersusRest =
             if LinearModel.losses[solver]?.isClassification == true { try text.number("nr_class") > 2 } else { false }

@@ -18,7 +18,8 @@ package enum PredictionForm: String, CaseIterable {
 }
 
 extension PredictionForm {
-    /// The lines for the scores of a linear model. `names` are those of its negative and its positive class.
+    /// Formats the scores of a linear model, one line per row. `names` are the names of its negative and its positive
+    /// class.
     package func lines(_ scores: [Float], of model: LinearModel, names: [String]) -> BlockText {
         if self == .probabilities {
             return unsafe Self.lines(rows: scores.count, columns: 1, separator: " ") { row, _, text in

@@ -96,7 +96,7 @@ public final class CountSketchCodec: SummedCodec {
         histogram = try PageBuffer(count: 2_048)
     }
 
-    /// Takes the settings `rows`, `width`, `recover` and `k`.
+    /// Reads the settings `rows`, `width`, `recover` and `k`.
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         let rows = try settings.integer("rows", default: 5, in: 1...255)
         let width = try settings.integer("width", default: 0, in: 1...1 << 31)

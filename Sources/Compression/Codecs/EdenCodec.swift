@@ -37,7 +37,7 @@ package final class EdenCodec: ResizableCodec {
         header = CodecHeader(of: Self.facts, setting: UInt16(bits + 256 * bucket.trailingZeroBitCount), count: count)
     }
 
-    /// Takes the settings `bits` and `bucket`.
+    /// Reads the settings `bits` and `bucket`.
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         let bits = try settings.integer("bits", default: 4, in: 1...8)
         let bucket = try settings.integer("bucket", default: 1_024, in: EdenCoder.smallestBlock...65_536)

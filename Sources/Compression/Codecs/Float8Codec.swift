@@ -50,7 +50,7 @@ package final class Float8Codec: ResizableCodec {
         header = CodecHeader(of: Self.facts, setting: setting | (format == .e5m2 ? 0x8000 : 0), count: count)
     }
 
-    /// Takes the settings `format`, `scale`, `bucket` and `rounding`.
+    /// Reads the settings `format`, `scale`, `bucket` and `rounding`.
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         self.init(
             try settings.choice("format"), count: count, scaling: try Self.scaling(&settings),
@@ -93,8 +93,8 @@ package final class Float8Codec: ResizableCodec {
     package var hasFixedSize: Bool { true }
     package var isUnbiased: Bool { rounding == .stochastic && coder.scaling != .unscaled }
 
-    /// 1 for nearest rounding: a float that is too small for the format becomes 0. Stochastic rounding has no bound,
-    /// because a tiny float may become the smallest number of the format.
+    /// The bound is 1 for nearest rounding, because a float that is too small for the format becomes 0. Stochastic
+    /// rounding has no bound, because a tiny float may become the smallest number of the format.
     package var relativeErrorBound: Double? { rounding == .nearest ? 1 : nil }
 
     /// The expected squared error for this vector, plus a margin for the rounding of float32.

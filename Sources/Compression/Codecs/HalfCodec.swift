@@ -52,7 +52,7 @@ public final class HalfCodec: ResizableCodec {
         header = header.resized(to: count)
     }
 
-    /// Takes the setting `rounding`: `nearest` or `stochastic`.
+    /// Reads the setting `rounding`: `nearest` or `stochastic`.
     convenience init(_ format: HalfFormat, _ settings: inout NamedSettings, count: Int) throws(InputError) {
         self.init(format, count: count, rounding: try settings.choice("rounding", default: .nearest))
     }
@@ -63,9 +63,10 @@ public final class HalfCodec: ResizableCodec {
     public var hasFixedSize: Bool { true }
     public var isUnbiased: Bool { rounding == .stochastic }
 
-    /// 1 for nearest rounding: a float too small for the format becomes 0, so its error is the float itself. For other floats the error is at most
-    /// 2^-8 (`bf16`) or 2^-11 (`fp16`) of the float; see `errorBound(for:)`. Stochastic rounding has no bound, because a tiny float may become the
-    /// smallest number of the format.
+    /// The bound is 1 for nearest rounding, because a float too small for the format becomes 0, so its error is the
+    /// float itself. For other floats the error is at most 2^-8 (`bf16`) or 2^-11 (`fp16`) of the float; see
+    /// `errorBound(for:)`. Stochastic rounding has no bound, because a tiny float may become the smallest number of the
+    /// format.
     public var relativeErrorBound: Double? { rounding == .nearest ? 1 : nil }
 
     /// The expected squared error for this vector, plus a margin of about 0.1%.

@@ -79,7 +79,7 @@ public final class LowRankCodec: SummedCodec {
     private var startingQ: FactorMemory.Factor { memory[2] }
     private var lastRow: FactorMemory.Factor { memory[3] }
 
-    /// Takes the settings `rank`, `rows` and `start`.
+    /// Reads the settings `rank`, `rows` and `start`.
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         let rank = try settings.integer("rank", default: 4, in: 1...Int(UInt16.max))
         let rows = try settings.integer("rows", default: 0, in: 1...Int(UInt32.max))

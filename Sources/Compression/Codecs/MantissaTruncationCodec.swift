@@ -39,7 +39,7 @@ public final class MantissaTruncationCodec: ResizableCodec {
         header = header.resized(to: count)
     }
 
-    /// Takes the setting `k`. Default: 16.
+    /// Reads the setting `k`. Default: 16.
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         self.init(count: count, droppedBits: try settings.integer("k", default: 16, in: 0...31))
     }
@@ -49,8 +49,8 @@ public final class MantissaTruncationCodec: ResizableCodec {
     public var hasFixedSize: Bool { true }
     public var isUnbiased: Bool { droppedBits == 0 }
 
-    /// 1 if any bits are dropped, because denormals may become 0. With k up to 23, a float of at least 2^-126 loses less than 2^(k-23) of itself; see
-    /// `errorBound(for:)`.
+    /// The bound is 1 if any bits are dropped, because denormals may become 0. With k up to 23, a float of at least
+    /// 2^-126 loses less than 2^(k-23) of itself; see `errorBound(for:)`.
     public var relativeErrorBound: Double? { droppedBits == 0 ? 0 : 1 }
 
     /// The exact squared error for this vector.

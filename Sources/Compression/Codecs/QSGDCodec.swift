@@ -83,7 +83,7 @@ public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
         self.count = count
     }
 
-    /// Takes the settings `levels`, `bucket` and `layout`.
+    /// Reads the settings `levels`, `bucket` and `layout`.
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         try self.init(
             count: count, levels: try settings.integer("levels", default: 127, in: 1...Int(Int16.max)),

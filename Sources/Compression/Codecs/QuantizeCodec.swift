@@ -68,7 +68,7 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
 
     private enum Knobs: String, CaseIterable { case even, learned }
 
-    /// Takes the settings `bits`, `bucket` (a number of floats, or `whole`), `rounding` and `knobs`.
+    /// Reads the settings `bits`, `bucket` (a number of floats, or `whole`), `rounding` and `knobs`.
     static func make(_ settings: inout NamedSettings, count: Int) throws(InputError) -> any Codec {
         let isLearned = try settings.choice("knobs", Knobs.self) == .learned
         let bits = try settings.integer("bits", default: 8, in: 1...(isLearned ? 8 : 16))

@@ -53,7 +53,7 @@ public final class RandomKCodec: Sparsifier, SummedCodec {
         try self.init(count: count, kept: kept, quantity: "fraction=\(fraction)", scale: scale)
     }
 
-    /// Takes the settings `fraction` or `k`, and `scale` (`unbiased` or `none`).
+    /// Reads the settings `fraction` or `k`, and `scale` (`unbiased` or `none`).
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         let scale: Scale = try settings.choice("scale")
         switch try KeptQuantity(&settings) {

@@ -49,7 +49,7 @@ public final class SignCodec: FusedFeedbackCodec, ResizableCodec {
             of: Self.facts, setting: UInt16((bucket ?? 0) / 8) | (norm == .l2 ? 0x8000 : 0), count: count)
     }
 
-    /// Takes the settings `bucket` (a multiple of 8, or `whole`) and `norm` (`l1` or `l2`).
+    /// Reads the settings `bucket` (a multiple of 8, or `whole`) and `norm` (`l1` or `l2`).
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         let bucket = try settings.integer(
             "bucket", default: 512, in: 8...Self.largestBucket, orWord: "whole", meaning: 0)

@@ -41,7 +41,7 @@ public final class SparsifyCodec: Sparsifier {
 
     /// The probability with which an element is kept.
     public enum Probability: Sendable, Hashable {
-        /// The same for all elements, 1e-9 ... 1.
+        /// One probability for all elements, in 1e-9 ... 1.
         case uniform(Double)
         /// The probabilities with the least variance. `density` is the share of elements to keep on average, above 0 and at most 1.
         case optimal(density: Double)
@@ -74,7 +74,7 @@ public final class SparsifyCodec: Sparsifier {
         }
     }
 
-    /// Takes the setting `probability`, or `probability=optimal` and `density`.
+    /// Reads the setting `probability`, or `probability=optimal` and `density`.
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         guard !settings.word("probability", "optimal") else {
             let density = try settings.positiveNumber("density", upTo: 1) ?? 0.01

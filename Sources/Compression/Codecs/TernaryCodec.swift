@@ -39,7 +39,7 @@ public final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
         message.resize(to: count)
     }
 
-    /// Takes the setting `bucket`.
+    /// Reads the setting `bucket`.
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         self.init(
             count: count,

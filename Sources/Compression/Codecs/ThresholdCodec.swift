@@ -43,7 +43,7 @@ public final class ThresholdCodec: PlaceListSparsifier {
         selector = try MagnitudeSelector(count: count, largest: count, instructions: instructions)
     }
 
-    /// Takes the setting `value` or `rms`.
+    /// Reads the setting `value` or `rms`.
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         let value = try settings.positiveFloat("value")
         let multiple = try value == nil ? settings.positiveNumber("rms") ?? 2 : 0

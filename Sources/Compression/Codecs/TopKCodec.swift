@@ -38,7 +38,7 @@ public final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
         try self.init(count: count, kept: kept, name: "top-k:fraction=\(fraction)", instructions: instructions)
     }
 
-    /// Takes the setting `fraction` or `k`.
+    /// Reads the setting `fraction` or `k`.
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         switch try KeptQuantity(&settings) {
         case .number(let kept): try self.init(count: count, kept: kept)

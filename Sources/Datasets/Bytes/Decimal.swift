@@ -8,8 +8,8 @@
 
 package enum Decimal {
     static let tableLimit = 60
-    /// 10^0 ... 10^tableLimit, each as the nearest Double. Fetch the pointer once per chunk, since each access to a global costs a check. The table
-    /// never changes.
+    /// A table of 10^0 ... 10^tableLimit, each as the nearest Double. It never changes. Callers fetch the pointer once
+    /// per chunk, because each access to a global checks whether it is initialised.
     package nonisolated(unsafe) static let powers: UnsafePointer<Double> = {
         let table = UnsafeMutablePointer<Double>.allocate(capacity: tableLimit + 1)
         for k in 0...tableLimit { unsafe (table + k).initialize(to: Double("1e\(k)")!) }
@@ -141,7 +141,7 @@ package enum Decimal {
     @inline(__always)
     private static func nearest(_ mantissa: Int64, _ exponent: Int, _ powers: UnsafePointer<Double>) -> Double? {
         if mantissa <= 1 << 53 && abs(exponent) <= 22 {
-            // Both are exact, so the result is rounded only once.
+            // The mantissa and the power of ten are both exact as Doubles, so the result is rounded only once.
             let power = unsafe powers[abs(exponent)]
             return exponent < 0 ? Double(mantissa) / power : Double(mantissa) * power
         }

@@ -7,7 +7,7 @@ internal import Platform
 @safe final class LineEndDecoder: Decoder {
     private let decoder: any Decoder
 
-    /// Nil unless `head`, the first bytes of a text, has carriage returns and no newline.
+    /// Returns nil unless the first bytes of the text (`head`) have carriage returns and no newline.
     init?(_ decoder: any Decoder, head: [UInt8]) {
         guard head.contains(UInt8(ascii: "\r")), !head.contains(UInt8(ascii: "\n")), !head.contains(0),
             head.firstIndex(of: UInt8(ascii: "\r"))! < head.count - 1

@@ -79,7 +79,7 @@ package struct MappingGuard: ~Copyable {
 
     func leave(_ k: Int) {
         inUse.withLock { inUse in
-            // Relaxed: no thread reads the mapping any more, so no handler looks for it.
+            // Relaxed ordering suffices: no thread reads the mapping any more, so no handler looks for it.
             unsafe slots[k].begin.store(0, ordering: .relaxed)
             unsafe UnsafeMutablePointer<UInt8>(bitPattern: slots[k].line.load(ordering: .relaxed))?.deallocate()
             inUse -= 1
@@ -100,9 +100,9 @@ package struct MappingGuard: ~Copyable {
     /// again.
     private func end(at address: UInt) {
         for k in 0..<Self.slotCount {
-            // Acquires the rest of the slot: pairs with the releasing store in `enter`.
+            // The acquire pairs with the releasing store in `enter`, and makes the slot's other fields visible.
             let begin = unsafe slots[k].begin.load(ordering: .acquiring)
-            // Relaxed: the acquiring load of `begin` has already ordered this load.
+            // Relaxed ordering suffices: the acquiring load of `begin` has already ordered this load.
             if unsafe begin == 0 || address < begin || address >= slots[k].end.load(ordering: .relaxed) { continue }
             let line = unsafe UnsafeRawPointer(bitPattern: slots[k].line.load(ordering: .relaxed))
             _ = unsafe write(STDERR_FILENO, line, slots[k].lineBytes.load(ordering: .relaxed))

@@ -19,7 +19,7 @@ internal import Platform
     private var isAfterMark = false
     private var isAtEnd = false
 
-    /// Nil unless `head`, the first bytes, begins with a byte order mark of UTF-16.
+    /// Returns nil unless the first bytes (`head`) begin with a byte order mark of UTF-16.
     init?(_ decoder: any Decoder, head: [UInt8], name: String) throws(InputError) {
         guard head.starts(with: [0xFF, 0xFE]) || head.starts(with: [0xFE, 0xFF]) else { return nil }
         self.decoder = decoder

@@ -23,7 +23,7 @@ struct WesternText: ~Copyable {
     /// Valid as long as `self` exists.
     var text: UnsafeBufferPointer<UInt8> { unsafe UnsafeBufferPointer(start: buffer.pointer, count: count) }
 
-    /// Nil if the text has zero bytes, which do not occur in Windows-1252.
+    /// Converts the text. Returns nil if it has zero bytes, which do not occur in Windows-1252.
     init?(_ text: UnsafeBufferPointer<UInt8>) throws(InputError) {
         if unsafe text.contains(0) { return nil }
         let others = unsafe text.count { $0 >= 0x80 }

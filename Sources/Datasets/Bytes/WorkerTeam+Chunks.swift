@@ -31,7 +31,7 @@ extension WorkerTeam {
             nonisolated(unsafe) let chunks = unsafe chunks
             run { _ in
                 while true {
-                    // Relaxed: the counter only hands out indices and publishes no other data.
+                    // Relaxed ordering suffices: the counter only hands out indices and publishes no other data.
                     let k = claimed.wrappingAdd(1, ordering: .relaxed).oldValue
                     if unsafe k >= chunks.count { break }
                     if k < 0 { unsafe source?.prepareNext() } else { unsafe body(k, &chunks[k]) }

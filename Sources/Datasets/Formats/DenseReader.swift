@@ -12,7 +12,7 @@ public struct DenseReader: Sendable {
         case present = "yes"
         case absent = "no"
 
-        /// Nil for `automatic`.
+        /// Whether the first line has column names; nil if that is to be detected.
         var hasNames: Bool? { self == .automatic ? nil : self == .present }
     }
 

@@ -58,8 +58,8 @@ extension DenseDataset {
         throw InputError.oneClass(classNames[Int(first)], in: name)
     }
 
-    /// Whether the labels look like classes, and not like counts or years. Classes are texts, two distinct numbers, or
-    /// a few integers that begin at 0 or 1 and have hardly any gaps. A single number is a class only if it is -1, 0
+    /// Whether the labels look like classes, and not like counts or years. Classes are strings, two distinct numbers,
+    /// or a few integers that begin at 0 or 1 and have hardly any gaps. A single number is a class only if it is -1, 0
     /// or 1. False if there are no labels.
     public var hasClassLabels: Bool {
         if classNames != nil { return true }
@@ -68,7 +68,7 @@ extension DenseDataset {
 
     /// The same rows, after a check that their labels are numbers.
     ///
-    /// Throws if there are no labels, or if they are texts.
+    /// Throws if there are no labels, or if they are strings.
     public func measured() throws(InputError) -> DenseDataset {
         if labelName == nil { throw unlabelled() }
         guard let classNames else { return self }

@@ -16,7 +16,7 @@ extension NonzeroPages {
         nonisolated(unsafe) let offsets = unsafe rowOffsets.pointer
         nonisolated(unsafe) let features = unsafe indices.pointer
         nonisolated(unsafe) let numbers = unsafe values.pointer
-        // Relaxed: the end of the loop orders the stores before the load.
+        // Relaxed ordering suffices: the end of the loop orders the stores before the load.
         let hasRepeats = Atomic(false)
         team.forEachBlock(of: rows, length: length) { block in
             var pairs: [UInt64] = []

@@ -29,8 +29,8 @@ package struct SparseSample {
         let rows = unsafe UnsafeMutableRawPointer(counts.pointer).assumingMemoryBound(to: Atomic<UInt16>.self)
         train.forEachIndex { index in
             index = used[index]
-            // Relaxed: the counts are read only after the loop. Counting stops at `enoughRows`, which avoids contention
-            // on frequent features.
+            // Relaxed ordering suffices: the counts are read only after the loop. Counting stops at `enoughRows`, which
+            // avoids contention on frequent features.
             if unsafe rows[Int(index)].load(ordering: .relaxed) < Self.enoughRows {
                 unsafe rows[Int(index)].wrappingAdd(1, ordering: .relaxed)
             }

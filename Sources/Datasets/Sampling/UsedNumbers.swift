@@ -11,8 +11,8 @@ struct UsedNumbers: ~Copyable {
 
         @inline(__always) func mark(_ number: UInt32) {
             let (word, bit) = (Int(number >> 6), UInt64(1) &<< (number & 63))
-            // Relaxed: the bits are read only after the loop has ended. Loading first avoids repeated writes to the
-            // cache line of a frequent number.
+            // Relaxed ordering suffices: the bits are read only after the loop has ended. Loading first avoids repeated
+            // writes to the cache line of a frequent number.
             if unsafe words[word].load(ordering: .relaxed) & bit == 0 {
                 unsafe words[word].bitwiseOr(bit, ordering: .relaxed)
             }

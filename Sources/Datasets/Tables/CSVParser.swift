@@ -19,7 +19,7 @@ internal import Glibc
 @unsafe struct CSVParser {
     let base: UnsafePointer<UInt8>
     let begin: UnsafePointer<UInt8>
-    /// See `CSVCursor.end`.
+    /// The end of the records to parse. `CSVCursor.end` says which bytes after it must be readable.
     let end: UnsafePointer<UInt8>
     let syntax: CSVSyntax
 
@@ -205,7 +205,7 @@ internal import Glibc
         let digits = Decimal.eightDigits((fraction &<< 8) &<< UInt64(truncatingIfNeeded: 56 &- 8 &* places))
         let power = unsafe powers[places]
         let mantissa = Int64(bitPattern: integer) &* Int64(power) &+ Int64(bitPattern: digits)
-        // Both are exact, so the quotient is the nearest Double.
+        // The mantissa and the power of ten are both exact, so their quotient is the nearest Double.
         let value = Double(mantissa) / power
         unsafe q += 1 &+ places
         return isNegative ? -value : value

@@ -69,7 +69,7 @@ internal import Synchronization
         unsafe table.counts.withUnsafeMutableBufferPointer { counts in
             guard let counts = counts.baseAddress else { return }
             Blocks.forEach(of: times.count, length: Blocks.shortLength) { block in
-                // Relaxed: the end of the loop orders the additions.
+                // Relaxed ordering suffices: the end of the loop orders the additions.
                 for k in block { unsafe (counts + Int(numbers[k])).atomic.pointee.add(times[k], ordering: .relaxed) }
             }
         }

@@ -78,7 +78,7 @@ struct FieldTally {
     /// The first number whose value depends on the decimal mark.
     private var ambiguous: (sample: Sample, point: Double, comma: Double)?
 
-    /// If at least this share of the fields are numbers, the column is numeric, and other texts in it are errors.
+    /// If at least this share of the fields are numbers, the column is numeric, and other strings in it are errors.
     static let numericShare = 0.75
 
     static func += (tally: inout FieldTally, later: FieldTally) {

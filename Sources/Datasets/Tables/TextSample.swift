@@ -112,7 +112,7 @@ struct TextSample {
         for separator in FieldSeparator.allCases where last.counts[separator.rawValue] > 0 {
             let count = last.counts[separator.rawValue]
             let above = rows.count - rows.reversed().prefix { $0.counts[separator.rawValue] == count }.count
-            // Colons and blanks occur in many texts, so they separate fields only if nothing else does.
+            // Colons and spaces are common inside fields, so they count as the separator only if nothing else fits.
             if best != nil && (separator == .colon || separator == .blanks) { break }
             if above <= min(Self.mostLinesAbove, rows.count / 2), above < best?.above ?? .max {
                 best = (separator, above)

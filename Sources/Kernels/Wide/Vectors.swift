@@ -32,13 +32,13 @@ typealias Words = SIMD16<UInt32>
     unsafe relaxed_stream4(target + 12, values.highHalf.highHalf)
 }
 
-/// The sum of the lanes, folded by halves.
+/// The sum of the lanes, computed by repeatedly adding the upper half to the lower half.
 @inline(__always) func total(_ sums: SIMD8<Double>) -> Double {
     let four = sums.lowHalf + sums.highHalf
     return (four.x + four.z) + (four.y + four.w)
 }
 
-/// The sum of the lanes, folded by halves.
+/// The sum of the lanes, computed by repeatedly adding the upper half to the lower half.
 @inline(__always) func total(_ sums: Floats) -> Float {
     let eight = sums.lowHalf + sums.highHalf
     let four = eight.lowHalf + eight.highHalf
@@ -164,7 +164,7 @@ enum NoRounds: Rounds {
     @inline(__always) static func scramble(_ counters: SIMD4<UInt64>, _: SIMD4<UInt64>) -> SIMD4<UInt64> { counters }
 }
 
-/// Computes one block after the other.
+/// Computes the two random blocks one after the other, with the ordinary AES instruction.
 enum SingleRounds: Rounds {
     static var drawsNothing: Bool { @inline(__always) get { false } }
     @inline(__always) static func scramble(_ counters: SIMD4<UInt64>, _ keys: SIMD4<UInt64>) -> SIMD4<UInt64> {

@@ -178,7 +178,7 @@ public struct RatingsReader: Sendable {
                 if user == Rating.unknown || item == Rating.unknown { count += 1 }
                 unsafe rows[row] = Rating(user: user, item: item, value: rating.value)
             }
-            // Relaxed: the end of the team's run orders the addition before the load below.
+            // Relaxed ordering suffices: the end of the team's run orders the addition before the load below.
             unknownRatings.wrappingAdd(count, ordering: .relaxed)
         }
         var unknown = RatingsDataset.Unknown()

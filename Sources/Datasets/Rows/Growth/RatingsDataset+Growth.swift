@@ -74,8 +74,8 @@ extension RatingsDataset {
                 for row in rows {
                     guard let marked = number(row) else { continue }
                     let mark = unsafe (marks + marked).atomic
-                    // Relaxed: the end of the loop orders the stores. Loading first avoids repeated writes to the cache
-                    // line of a frequent number.
+                    // Relaxed ordering suffices: the end of the loop orders the stores. Loading first avoids repeated
+                    // writes to the cache line of a frequent number.
                     if unsafe mark.pointee.load(ordering: .relaxed) == 0 {
                         unsafe mark.pointee.store(1, ordering: .relaxed)
                     }

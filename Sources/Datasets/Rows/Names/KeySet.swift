@@ -41,7 +41,7 @@ struct KeySet: ~Copyable {
         var place = place(of: key, among: capacity)
         while true {
             let slot = unsafe (slots + place).atomic
-            // Relaxed: a slot is written once, and publishes no other data.
+            // Relaxed ordering suffices: a slot is written once, and publishes no other data.
             var found = unsafe slot.pointee.load(ordering: .relaxed)
             if found == 0 {
                 found = unsafe slot.pointee.compareExchange(expected: 0, desired: ~key, ordering: .relaxed).original

@@ -234,7 +234,8 @@ public struct NameTable: Sendable {
         while true {
             let slot = unsafe UnsafeMutableRawPointer(slots.baseAddress! + place)
             let number = unsafe (slot + MemoryLayout<UInt64>.size).assumingMemoryBound(to: Int32.self).atomic
-            // Relaxed: the numbers refer to names that no thread changes, and no thread reads a slot's key in this loop.
+            // Relaxed ordering suffices: the numbers refer to names that no thread changes, and no thread reads a
+            // slot's key in this loop.
             let (isClaimed, other) = unsafe number.pointee.compareExchange(
                 expected: -1, desired: Int32(k), ordering: .relaxed)
             if isClaimed {

@@ -86,8 +86,8 @@ private struct Remaining {
                 for row in rows {
                     let first = unsafe (firstRows + Int(number(row))).atomic
                     let own = isHeld[row] ? onlyHeld : row
-                    // Relaxed: only the minimum matters, and the end of the loop orders it. Loading first avoids
-                    // repeated writes to the cache line of a frequent name.
+                    // Relaxed ordering suffices: only the minimum matters, and the end of the loop orders it. Loading
+                    // first avoids repeated writes to the cache line of a frequent name.
                     if unsafe own < first.pointee.load(ordering: .relaxed) {
                         unsafe first.pointee.min(own, ordering: .relaxed)
                     }

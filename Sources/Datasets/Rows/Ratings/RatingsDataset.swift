@@ -149,7 +149,7 @@ public final class RatingsDataset: Sendable {
             guard let totals = counts.baseAddress else { return }
             func report(_ entry: (number: UInt32, count: Int)) {
                 if entry.number >= limit { return }
-                // Relaxed: the end of the loop orders the additions.
+                // Relaxed ordering suffices: the end of the loop orders the additions.
                 unsafe (totals + Int(entry.number)).atomic.pointee.add(entry.count, ordering: .relaxed)
             }
             Blocks.forEach(of: rowCount) { rows in
