@@ -1,26 +1,26 @@
-/// The updates that other workers made while one worker trained, and the part of them that fell into its absences.
+/// Counts the updates that other workers made while one worker trained, and how many of them it missed while it was
+/// paused.
 ///
-/// An absence is a time in which the worker was paused: see `UpdateProbe`. All updates count, whether they were stamped
-/// or not.
+/// A time in which the system has paused a worker is called an absence: see `UpdateProbe`. All updates count, with or
+/// without time stamps.
 struct LoggedDelays: Sendable {
     /// The number of this worker's own updates.
     var updates: UInt64 = 0
     /// Updates by each rank between the first and the last entry of this worker's log.
     var peerUpdates: [UInt64]
-    /// The parts of `peerUpdates` that fell into this worker's absences: those between the read and the write of an update,
-    /// those elsewhere in its loop, and those at an unknown place.
+    /// The parts of `peerUpdates` that fell into this worker's absences. They are split by where the worker was paused:
+    /// between a read and its write, between two updates, or at an unknown place.
     var missedInUpdate: [UInt64]
     var missedBetweenUpdates: [UInt64]
     var missedAtUnknownPlace: [UInt64]
     /// The number of this worker's absences, and their total length in ticks.
     var absences = 0
     var absentTicks = 0.0
-    /// The sum of the squared numbers of missed updates, over the absences at a known place and over those at an
-    /// unknown place.
+    /// Sums of the squared number of updates missed in each absence, for the standard error.
     var squaresAtKnownPlace = 0.0
     var squaresAtUnknownPlace = 0.0
-    /// The number of updates missed in each absence, for absences between a read and a write, and for those at an
-    /// unknown place. For the former, this number is the staleness of the interrupted update.
+    /// Histograms of the number of updates missed in one absence. For an absence between a read and its write, this
+    /// number is the staleness of the interrupted update.
     let stalenessInUpdate = StalenessRecorder()
     let stalenessAtUnknownPlace = StalenessRecorder()
 

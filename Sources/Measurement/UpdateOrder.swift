@@ -1,29 +1,32 @@
-/// The order of the updates in one window of the model: which worker made each of them, whose updates delayed it, and
-/// how many gradients were in flight.
+/// Reconstructs the order of the updates of one window of the model from the workers' traces. It finds which worker
+/// made each update, whose updates delayed it, and how many gradients were in flight.
 @_documentation(visibility: internal)
 public final class UpdateOrder {
     /// The most memory for all traces of a run, in bytes.
     public static let mostBytes = 64 << 20
     /// The largest number of workers for which the matrix `delayedBy` is computed. A larger matrix would be unreadable.
     public static let mostWorkers = 256
-    /// The most additions to the matrix per segment, which take some tenths of a second. Further updates are left out
-    /// of the matrix.
+    /// The limit on additions to the matrix in one segment. That many take a few tenths of a second. Later updates are
+    /// left out of the matrix.
     private static let mostAdditions = 1 << 28
-    /// The writers of this many versions before the current part are remembered. Updates with older reads may be left
-    /// out.
+    /// How many earlier versions are remembered, each with the worker that wrote it. An update that read an older
+    /// version may be left out.
     private static let history = 1 << 16
     /// The number of updates that are processed at once, so that their data stay in the caches.
     private static let partLength = 1 << 15
-    /// Initial values for a part. Copying them is faster than appending repeated elements one by one.
+    /// Zeros with which the arrays are extended for the next updates. Copying them is faster than appending them one by
+    /// one.
     private static let noWriters = [UInt8](repeating: 0, count: partLength)
     private static let noSteps = [Int32](repeating: 0, count: partLength)
 
     private let workers: Int
-    /// Row i, column j: updates by rank j between the reads and the updates of rank i, without those in `steady`.
+    /// Row i, column j: the updates by rank j between the reads and the writes of rank i. Excludes the delays counted
+    /// in `steady`.
     private var delays: [UInt64]
     /// The delays that are counted without examining each update.
     private var steady: SteadyOrder
-    /// The number of updates that were examined one by one, and the most gradients in flight among them.
+    /// The number of updates that were examined one by one, and the largest number of gradients in flight at any of
+    /// them.
     private var single: UInt64 = 0
     private var most = 0
     /// The number of updates whose delays are in the matrix.
@@ -88,8 +91,8 @@ public final class UpdateOrder {
         for trace in traces { trace.begin(at: end) }
     }
 
-    // The next functions take some nanoseconds per update, and the run waits for them between two segments. So they use
-    // plain pointers, after checking the indices.
+    // The following functions run for every update while training waits between two segments. For speed, they check the
+    // indices once and then use raw pointers.
 
     /// Adds the next updates. `places` are their versions, counted from `first`.
     private func merge(_ parts: [TracePart], of places: Range<Int>, _ additions: inout Int) {
@@ -160,10 +163,10 @@ public final class UpdateOrder {
         }
     }
 
-    /// Adds the delays of one rank's updates.
+    /// Adds the delays of one rank's updates to the matrix.
     ///
-    /// A worker that reads right after each of its updates is delayed by all updates that others make from its first
-    /// read to its last update. Such a sequence is counted at once.
+    /// If a worker reads the model right after each of its updates, it is delayed by every update that others make
+    /// between its first read and its last update. Such a sequence of updates is counted in one step.
     @unsafe private static func addDelays(
         _ rank: Int, _ part: TracePart, _ order: PartOrder, _ steps: UnsafeMutablePointer<Int32>,
         row: UnsafeMutablePointer<UInt64>, _ sums: inout Sums
@@ -221,8 +224,8 @@ public final class UpdateOrder {
         var least: Int
     }
 
-    /// Updates `most` from the part of `steps` that has changed: from the earliest read of the new updates to their
-    /// end.
+    /// Updates the maximum number of gradients in flight. Only `steps` from the earliest read of the new updates
+    /// onwards has changed.
     private func noteMostUnderWay(_ sums: Sums, until end: Int) {
         var sum = summed.value + sums.early
         for index in sums.least..<sums.summed { sum &-= Int(steps[index]) }
@@ -261,7 +264,7 @@ public final class UpdateOrder {
     }
 }
 
-/// The part of `UpdateOrder` for workers that always have exactly one gradient in flight.
+/// The fast path of `UpdateOrder`, for workers that always have exactly one gradient in flight.
 ///
 /// Such a worker is delayed by every update that the others make between its first read and its last update, in any
 /// order. So it is enough to know how many updates each rank had made at these two moments.
@@ -300,9 +303,9 @@ struct SteadyOrder {
         for (rank, part) in parts.enumerated() {
             var count = part.count
             if stretches[rank] == nil {
-                // The sequence begins with the worker's very first read. After a gap, that read lies before this
-                // segment, and the read for the worker's first update here lies in the gap. The sequence then begins
-                // with the next read, which follows this first update.
+                // Normally the sequence begins with the worker's very first read. If some updates were not recorded,
+                // the read for its first update in this segment is unknown. The sequence then begins with the read that
+                // follows that update.
                 var read = traces[rank].firstRead
                 if count > 0, read.map({ $0 < start }) ?? true {
                     read = start + UInt64(part.place(0)) + 1

@@ -1,25 +1,25 @@
 public import Platform
 
-/// One worker's log of a stretch of training. It has its own memory, so that recording an update touches no cache line
-/// of another worker.
+/// One worker's log of time stamps, from which its staleness is computed. The log covers one stretch of training, after
+/// which it is evaluated and cleared. It has its own memory, so recording touches no cache line of another worker.
 ///
-/// The worker passes the time to all methods. While no window is open, it checks the clock every ``updatesPerLook``
-/// updates, and the probe learns how long these usually take. If a check comes much later than usual, the operating
-/// system or a hypervisor had paused the worker. Such a pause is called an absence.
+/// The worker passes the time to all methods. Outside the sampling windows, it checks the clock every
+/// ``updatesPerLook`` updates, and the probe learns how long these usually take. If a check comes much later than
+/// usual, the operating system or a hypervisor had paused the worker. Such a pause is called an absence.
 ///
-/// The log has an entry at least every 100 microseconds, and before and after each absence. So the updates of a worker
-/// can be counted between any two moments (``UpdateMerge``).
+/// The log has an entry at least every 100 microseconds, and before and after each absence. So ``UpdateMerge`` can
+/// count a worker's updates between any two moments.
 @_documentation(visibility: internal)
 @safe public final class UpdateProbe: @unchecked Sendable {
     // Sendable: the worker's thread writes during a stretch, and other threads read between stretches. Starting and
     // ending the team of threads separates these accesses.
 
     public enum Mode: Sendable {
-        /// Only checks the clock from time to time.
+        /// Outside the sampling windows: the worker only checks the clock from time to time.
         case away
-        /// Stamps every update.
+        /// The worker records time stamps for every update.
         case stamping
-        /// Checks whether its updates overwrite those of other workers.
+        /// The worker checks whether its updates overwrite those of other workers.
         case watching
     }
 
@@ -37,8 +37,8 @@ public import Platform
             self.logPeriod = logPeriod
         }
 
-        /// 50 us for absences, or more if updates are long, and 100 us for the log. `updateTicks` is the usual length
-        /// of an update.
+        /// The default limits: 50 us to detect a pause, or more if updates are long, and 100 us between log entries.
+        /// `updateTicks` is the usual duration of an update.
         public init(ticksPerSecond: Double, updateTicks: Double) {
             self.init(
                 absence: UInt64(50e-6 * ticksPerSecond + min(8 * updateTicks, 1e15)),
@@ -138,7 +138,8 @@ public import Platform
     public func look(at now: UInt64, completed: UInt64, interrupted: Bool?) {
         if interrupted != false { wasInterrupted = interrupted }
         let updates = Int(completed &- lastCheck.completed)
-        // The worker ran out of rows before the check was due. The count of updates continues with its next rows.
+        // The worker has run out of rows before the next clock check was due. Counting continues when it gets its next
+        // rows.
         if updates < updatesPerLook && now < modeEnd { return }
         let elapsed = now &- lastCheck.time
         if updates == updatesPerLook { usualCheckTicks.add(elapsed) }
@@ -254,8 +255,8 @@ extension UpdateStamps {
     enum Absence: UInt64 {
         /// Between the read and the write of an update.
         case inUpdate = 1
-        /// Outside read and write: the operating system counted a context switch, but the worker's mark did not
-        /// disappear.
+        /// The worker was paused between two updates: the operating system counted a context switch, but the
+        /// `InterruptionMark` of the update was intact.
         case betweenUpdates
         /// Unknown: the operating system did not notice the absence, as when a hypervisor pauses a virtual processor,
         /// or does not report interruptions.
@@ -277,8 +278,8 @@ extension UpdateStamps {
     @usableFromInline let stamps: UnsafeMutablePointer<UpdateStamps>
     @usableFromInline let limit: Int
     @usableFromInline let end: UInt64
-    /// Only updates whose reads begin in this range are evaluated. The others just count as updates for the worker's
-    /// peers.
+    /// Staleness is computed only for updates whose reads begin in this range. The other updates are logged only
+    /// because they delay other workers.
     @usableFromInline let counted: Range<UInt64>
     @usableFromInline var count: Int
 

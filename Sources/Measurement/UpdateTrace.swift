@@ -16,8 +16,8 @@ public import Platform
     }
 
     private let buffer: PageBuffer<UInt64>
-    /// The number of entries, followed by the entries. The number is not a property, so that appending needs no
-    /// exclusivity check at run time.
+    /// The count of entries, followed by the entries themselves. The count is stored here and not in a property, which
+    /// would need an exclusivity check on every append.
     @usableFromInline let cells: UnsafeMutablePointer<UInt64>
     @usableFromInline let capacity: UInt64
 
@@ -50,7 +50,8 @@ public import Platform
         if count <= capacity { unsafe cells[Int(count)] = t &<< 32 | min(tau, UInt64(UInt32.max)) }
     }
 
-    /// Removes all entries, for a trace in another process. Returns the number of updates, followed by the entries.
+    /// Removes all entries, so that they can be sent to another process. Returns the number of updates, followed by the
+    /// entries.
     package func drain() -> [UInt64] {
         defer { unsafe cells[0] = 0 }
         return unsafe Array(UnsafeBufferPointer(start: cells, count: count + 1))
@@ -115,8 +116,8 @@ public import Platform
         return low
     }
 
-    /// The number of consecutive entries, from `first` >= 1 on, whose reads began right after the update of the
-    /// previous entry. Then t - tau is one more than the previous t.
+    /// Counts the consecutive entries, starting at `first` >= 1, whose reads came right after the previous entry's
+    /// update. For such an entry, t - tau is the previous t plus 1.
     func countReadRightBehind(from first: Int) -> Int {
         precondition(first >= 1 && first <= count, "entry \(first) of \(count)")
         guard let entries = unsafe entries.baseAddress else { return 0 }

@@ -3,11 +3,12 @@
 internal import Kernels
 internal import Platform
 
-/// The mean of p (1 - p) over a worker's rows, for the logistic loss and softmax. With rare labels it is hundreds of
-/// times below its bound, so merges that assumed the bound would discard most progress.
+/// Measures the mean curvature p (1 - p) of the logistic or softmax loss over a worker's rows. With rare labels, it is
+/// hundreds of times smaller than its upper bound. A merge that was damped for that bound would discard most of the
+/// progress.
 ///
-/// Other losses need no meter. The squared loss has a constant curvature. That of the hinge loss is all in its kink,
-/// which the rows of a dominant class stay close to.
+/// Other losses need no meter. The squared loss has a constant curvature. The hinge loss has all its curvature in its
+/// kink, and the rows of a dominant class stay close to the kink.
 final class CurvatureMeter {
     /// For each class, the sums of p (1 - p) and of the squared derivative.
     @safe struct Sums {
@@ -16,7 +17,7 @@ final class CurvatureMeter {
 
         /// Counts a row. The magnitude of each derivative is p or 1 - p.
         @inline(__always) func add(_ derivatives: UnsafePointer<Float>, of step: some RowStep) {
-            // For one output, the compiler then knows that there is no loop.
+            // Written this way, the compiler can remove the loop for steps with one output.
             let count = step.outputCount == 1 ? 1 : classes
             for k in 0..<count {
                 let size = unsafe Double(abs(derivatives[k]))
@@ -45,8 +46,9 @@ final class CurvatureMeter {
         var largest = 0.0
         for k in 0..<sums.classes {
             let (expected, squares) = unsafe (sums.pointer[k], sums.pointer[sums.classes + k])
-            // If the probabilities are right, both sums have the same mean. Far more errors show that the rows have
-            // changed, and that the merged model will reach a higher curvature than this worker has seen.
+            // If the predicted probabilities are right, both sums have the same mean. A much larger sum of squares
+            // shows that the rows have changed. The merged model will then reach a higher curvature than this worker
+            // has seen.
             largest = max(largest, expected, squares - 2 - 3 * expected.squareRoot())
         }
         unsafe sums.pointer.update(repeating: 0, count: memory.count)

@@ -15,7 +15,8 @@ protocol InPlaceProblem: MinibatchProblem {
     var hasSparseSteps: Bool { get }
     /// The number of floats that a step stores per row: `RowStep.outputCount`.
     var outputCount: Int { get }
-    /// The mean number of parameters that a step on one row changes. Eight adjacent ones count as one, since they take no longer.
+    /// The mean number of parameters that a step on one row changes, as a measure of its cost. Eight adjacent
+    /// parameters count as one, because they take no longer.
     var parametersPerRow: Double { get }
     /// The features of the rows, if each row has few of them. Default: nil.
     var sparseFeatures: (any SparseFeatures)? { get }

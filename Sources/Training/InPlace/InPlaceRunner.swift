@@ -6,7 +6,7 @@ internal import Measurement
 internal import Objectives
 internal import Platform
 
-/// What an algorithm in shared memory trains, and the threads that do it.
+/// The setup of a run in shared memory: its problem, its model and its threads.
 struct InPlaceSetup {
     let plan: RunPlan
     let problem: any InPlaceProblem
@@ -14,10 +14,10 @@ struct InPlaceSetup {
     let team: WorkerTeam
     let stop: StopRequest
     let model: SharedParameters
-    /// The model that was kept last, at first the initial one.
+    /// The last model that was saved as the run's result. It starts as the initial model.
     let kept: SharedParameters
     let evaluator: any ProblemEvaluator
-    /// In a control whose workers share nothing: the model of each worker. Otherwise empty.
+    /// One model for each worker, in a control run that measures the speed without sharing. Otherwise empty.
     let privateModels: [SharedParameters]
 
     init(
@@ -42,7 +42,7 @@ struct InPlaceSetup {
     /// The model that a worker trains.
     func model(of rank: Int) -> SharedParameters { privateModels.isEmpty ? model : privateModels[rank] }
 
-    /// x_0; empty for zeros.
+    /// The initial model x_0; empty if it is all zeros.
     static func start(_ plan: RunPlan) throws(InputError) -> [Float] {
         plan.options.startParameters == nil && plan.problem.startsAtZero ? [] : try plan.startParameters()
     }
@@ -77,13 +77,14 @@ final class InPlaceRunner: Runner {
     init(_ algorithm: any SharedAlgorithm, _ run: InPlaceSetup) throws(InputError) {
         self.run = run
         trainer = try algorithm.makeTrainer(for: run)
-        // The parameters that the run returns.
+        // Count the memory for the parameters that the run returns.
         try MemoryCount.add(MemoryLayout<Float>.stride, times: run.model.count)
         try MemoryCount.add(WorkerTeam.threadBytes, times: run.team.count)
     }
 
     func fill() throws(InputError) {
-        // The first evaluation reads the model. Some kernels give only small pages to memory that is read before it is written.
+        // Allocate the pages before the first evaluation reads the model. Some Linux kernels give no huge pages to
+        // memory that is read before it is written.
         if usesMostPages { run.model.allocatePages(team: run.team) }
         // A trial only measures speed, and keeps no model.
         if usesMostPages && !run.plan.options.isTrial { run.kept.allocatePages(team: run.team) }
@@ -116,7 +117,8 @@ final class InPlaceRunner: Runner {
         return wanted > 0 && trainer.mostSegments >> wanted >= run.plan.options.evaluationsPerEpoch ? wanted : 0
     }
 
-    /// A segment as number `index` of `count` equal parts of its epoch. After the first probe, each doubles the rows so far.
+    /// Locates a segment as part `index` of `count` equal parts of its epoch. The first segment may be split for extra
+    /// evaluations. Each of these pieces after the first doubles the rows trained so far.
     private func place(of segment: Int, perEpoch: Int) -> (epoch: Int, index: Int, count: Int) {
         let usual = segment - halvings
         if usual > 0 { return (usual / perEpoch, usual % perEpoch, perEpoch) }

@@ -5,7 +5,8 @@ internal import Measurement
 internal import Platform
 internal import Synchronization
 
-/// Workers that take their work from one list, and label each update after its read (Leblond et al. 2018).
+/// Workers that take their work from one list, and give each update a sequence number, its label, after its read
+/// (Leblond et al. 2018).
 ///
 /// Update t is the t-th whose read is complete. Its read has therefore seen only updates with smaller labels. Its
 /// staleness is the number of labels that other workers took during the read.

@@ -30,13 +30,14 @@ protocol WorkerCopy: AnyObject {
     func begin(stepSize: Double)
     /// Counts `updates` new updates.
     func count(_ updates: Int)
-    /// Merges what is due. `updates` is the worker's total. The next updates take steps of `stepSize` per row.
+    /// Merges the parameters that are due for it. `updates` is the worker's total count, and `stepSize` is the step
+    /// size per row of its next updates.
     func merge(updates: UInt64, stepSize: Double)
     /// Ends a segment.
     func finish(updates: UInt64)
 }
 
-/// How one worker has merged since the run began.
+/// Statistics on one worker's merges since the run began.
 struct MergeTally {
     /// The current number of rows between two merges.
     var rowsBetween = 0

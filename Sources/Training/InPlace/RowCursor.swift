@@ -40,7 +40,8 @@
         return block < endBlock ? unsafe Int(starts[block]) : nil
     }
 
-    /// Prefetches what the hardware cannot predict: the first rows of later blocks. From there on the hardware prefetcher follows.
+    /// Prefetches the first rows of later blocks, whose addresses the hardware cannot predict. Within a block, the
+    /// hardware prefetcher takes over.
     @inline(__always) private func prefetch(_ step: some RowStep) {
         if block &+ 8 < endBlock { unsafe step.prefetchPlace(of: Int(starts[block &+ 8])) }
         let ahead = blockLength == 1 ? block &+ 3 : block

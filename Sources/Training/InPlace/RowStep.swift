@@ -1,14 +1,14 @@
-// Defines the interface between training loops in shared memory and a problem's steps along rows. Each worker's thread
-// has its own step.
+// Defines the SGD step on one row, which connects the training loops in shared memory to a problem. Each worker's
+// thread has its own step.
 
 internal import Kernels
 internal import Objectives
 
-/// One worker's steps along rows, in place, on parameters that other workers may change at the same time.
+/// One worker's SGD step on a single row. It updates the parameters in place, while other workers may change them too.
 ///
-/// A step consists of `predict`, `differentiate` and `apply`. In between, a loop can read the clock, or read the parameters for more rows. The calls
-/// pass `outputCount` floats to each other, in the worker's own memory. Loops are generic, and specialised for each type of step: see
-/// `InPlaceAlgorithm.run(_:blocks:stepSize:on:)`.
+/// A step calls `predict`, `differentiate` and `apply` in turn. They are separate so that a loop can read the clock or
+/// further rows in between. They pass `outputCount` floats to each other, in the worker's own memory. Loops are
+/// generic, and specialised for each type of step: see `InPlaceAlgorithm.run(_:blocks:stepSize:on:)`.
 protocol RowStep {
     /// Whether the step is only used on single rows of a shared model, without checks for lost updates. The other loops are then not compiled
     /// for it. Default: false.
@@ -43,7 +43,8 @@ protocol RowStep {
     func prefetch(_ rows: Range<Int>)
     /// Whether a loop should call `prefetchWeights` for the row after the current one. Default: false.
     var prefetchesByRow: Bool { get }
-    /// Prefetches the parameters that a row reads. This is no read of the model, so it does not count for tau.
+    /// Prefetches the parameters that a row will read. A prefetch does not count as a read of the model, so it does not
+    /// affect tau.
     func prefetchWeights(of row: Int)
 }
 
@@ -68,7 +69,7 @@ extension RowStep {
     case rating(RatingRowStep)
     case weighted(WeightedStep)
 
-    /// The step for occasional use. A loop on it would not be specialised.
+    /// The step as an existential. Use it only outside hot loops, because calls through it are not specialised.
     var rowStep: any RowStep {
         switch self {
         case .linear(let step): return unsafe step as any RowStep

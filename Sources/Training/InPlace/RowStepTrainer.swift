@@ -6,7 +6,8 @@ internal import Kernels
 internal import Platform
 internal import SwitchModel
 
-/// The workers of one algorithm that update a model in place, and what they share in addition to the model.
+/// Trains a model in place with a team of workers. It owns the workers, their counters and the measurement of their
+/// staleness.
 class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     // Sendable: constants, values with their own synchronisation, and workers, each touched only by its own thread.
 
@@ -16,12 +17,12 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     let run: InPlaceSetup
     let workers: [SharedWorker]
     let batchSize: Int
-    /// The algorithm, and what makes a worker's step on some parameters. Both are nil in a subclass that overrides `work`.
+    /// The algorithm, and the function that creates a worker's step. Both are nil in a subclass that overrides `work`.
     private let algorithm: (any InPlaceAlgorithm)?
     private let makeStep: StepMaker!
     private let updateCounts: WorkerCounters
     let recording: StalenessRecording
-    /// How updates are observed to measure staleness; nil if they are not.
+    /// Measures the staleness of the updates; nil if it is not measured.
     var sampler: StalenessSampler?
     /// The copies that workers update instead of the model; nil if they update the model itself.
     private(set) var copies: (any ModelCopies)?
@@ -30,9 +31,9 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     private var overTime = StalenessOverTime()
     /// Rows visited by each worker; `updateCounts` has their updates.
     private let rowsVisited: WorkerCounters
-    /// Where the workers meet before each call of `work`, which all of them must make; nil if they need not meet.
+    /// The barrier at which all workers wait at the start of `work`; nil if they need none.
     let startLine: StartLine?
-    /// Nil without a timeline and without stragglers.
+    /// Logs what the workers do, and slows down stragglers; nil if the run needs neither.
     private let activities: TeamActivities?
 
     /// - `recording`: how to record staleness; by default as the run's options say.
@@ -107,7 +108,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         }
     }
 
-    /// Runs a part of the training in which all workers have one activity.
+    /// Runs `body`, and logs its duration as the same activity for all workers.
     private func runTogether(_ activity: Activity, _ body: () -> Double) -> Double {
         activities?.together(activity, body) ?? body()
     }
@@ -115,7 +116,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     /// Makes the workers update these copies from now on. Returns the seconds that count as training. Must not be called during a segment.
     func use(_ copies: any ModelCopies) throws(InputError) -> Double {
         self.copies = copies
-        // The delay of copies is computed from counts of merged updates.
+        // With copies, the delay is computed from the counts of merged updates, so no time stamps are needed.
         sampler = nil
         let rows = run.problem.capabilities.linearRows
         for worker in workers { (worker.probe, worker.meter) = (nil, try CurvatureMeter(rows)) }
@@ -204,7 +205,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     func complete(_ result: inout RunnerResult, seconds: Double, status: RunStatus) throws(InputError) {
         result.workers = workers.count
         result.placement.cpus = Array(result.placement.cpus.prefix(workers.count))
-        // A minibatch ends with the rows of its worker.
+        // A minibatch cannot have more rows than its worker has.
         result.batchSize = min(batchSize, workers.reduce(1) { max($0, $1.schedule.partition.rowCount) })
         activities?.complete(&result)
         sampler?.finish(workers, team: run.team)
@@ -237,7 +238,8 @@ extension RowStepTrainer {
             if copies != nil {
                 let delayedBy = workers.compactMap { $0.copy?.delayedBy }
                 summary.delayedBy = delayedBy.isEmpty ? nil : delayedBy
-                // Merge delay counts updates that were made but not merged yet. No gradient was in flight during that time.
+                // The number of gradients in flight does not apply to merge delay, which counts updates that were made
+                // but not merged yet.
                 summary.concurrencyMean = nil
             }
             return summary
@@ -273,7 +275,7 @@ extension RowStepTrainer {
 }
 
 extension RowStepTrainer {
-    // In shorter passes, reading the clock and waking up threads would dominate.
+    // The duration of one timed pass. In shorter passes, reading the clock and waking up threads would dominate.
     private static var secondsPerPass: Double { 0.02 }
     private static var minPairs: Int { 9 }
     private static var maxSeconds: Double { 4 }

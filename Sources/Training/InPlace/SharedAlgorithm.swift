@@ -10,7 +10,7 @@ internal import Platform
 protocol SharedAlgorithm: TrainingAlgorithm {
     /// Whether the result depends on the order of the rows that the run's options request. Default: true.
     static var usesRowOrder: Bool { get }
-    /// The algorithm that takes its place if the problem has no steps along rows. Default: none.
+    /// The algorithm to run instead if the problem has no `RowStep`. Default: none.
     static var withoutRowSteps: (any SharedAlgorithm.Type)? { get }
     /// For an algorithm that can also exchange messages: whether this run shares memory. Nil (the default) leaves the
     /// choice to `RunPlan.inSharedMemory`.
@@ -33,7 +33,8 @@ extension SharedAlgorithm {
 
 /// Trains the model of one run, from one evaluation to the next. The coordinator's thread uses it.
 protocol SharedTrainer: AnyObject {
-    /// Completes the preparation of a run that fits into memory. The initialiser only lays out buffers. Default: does nothing.
+    /// Initialises the buffers, once the run is known to fit into memory. The initialiser only reserves them. Default:
+    /// does nothing.
     func fill() throws(InputError)
     /// The largest number of segments per epoch.
     var mostSegments: Int { get }
@@ -43,7 +44,8 @@ protocol SharedTrainer: AnyObject {
     var rowsDone: UInt64 { get }
     /// The step size that replaces the plan's, once the first epoch is prepared. Default: none.
     var ownStep: ResolvedStepSize? { get }
-    /// The part of the latest segment's seconds in which copies were added to the model, after the last row. Default: 0.
+    /// The time that the latest segment spent on merging the workers' copies into the model after its last row.
+    /// Default: 0.
     var settlingSeconds: Double { get }
 
     /// Prepares an epoch that begins with steps of size `stepSize`. Returns the seconds that count as training. Default: does nothing.
@@ -69,7 +71,7 @@ protocol InPlaceAlgorithm: SharedAlgorithm {
     var spreadsPenalty: Bool { get }
     /// Trains on some blocks of the worker's order, on the worker's thread.
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, with step: some RowStep)
-    /// The same for any step. The default implementation suits all algorithms.
+    /// Calls the method above with the concrete type of `step`. The default implementation suits all algorithms.
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, on step: ProblemStep)
 }
 

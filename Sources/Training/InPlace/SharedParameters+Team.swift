@@ -24,7 +24,7 @@ extension SharedParameters {
         inParts(team) { copy($0, from: other) }
     }
 
-    /// Like `copy(from:team:)`, but leaves untouched the pages that stay 0.
+    /// Like `copy(from:team:)`, but does not touch pages that are zero in both models.
     func copyChanges(from other: SharedParameters, team: WorkerTeam) {
         precondition(count == other.count, "\(other.count) coordinates into \(count)")
         inParts(team) { unsafe other.copy($0, sparingZerosOf: floats) }
@@ -37,7 +37,7 @@ extension SharedParameters {
         }
     }
 
-    /// Copies the coordinates `range` of `other` to those that are `shift` further on in this model.
+    /// Copies the coordinates `range` of `other` into this model, at positions offset by `shift`.
     @inline(__always) func copy(_ range: Range<Int>, from other: SharedParameters, shift: Int = 0) {
         unsafe UnsafeMutableRawPointer(pointer + range.lowerBound + shift).copyMemory(
             from: other.pointer + range.lowerBound, byteCount: MemoryLayout<Float>.stride * range.count)

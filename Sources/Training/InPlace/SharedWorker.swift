@@ -19,30 +19,32 @@ final class SharedWorker: @unchecked Sendable {
     let batchSize: Int
     /// Floats that a step stores per row: `RowStep.outputCount`.
     let outputs: Int
-    /// The divisor of gradient sums: B, or M/N if workers have fewer rows than that. All rows then have the same weight.
+    /// The divisor that turns a sum of gradients into a mean: the batch size B, or the rows per worker M/N if that is
+    /// smaller. A short last batch uses the same divisor, so all rows have the same weight.
     let fullBatch: Float
     /// The share by which the penalty still has to shrink the weights.
     var owedShrinkage = 0.0
     /// Updates made so far by this worker.
     var updates: UInt64 = 0
-    /// The staleness of its updates.
+    /// The staleness of this worker's updates.
     let staleness = StalenessRecorder()
     /// For each stamped update, how many updates other workers made while this worker read the model.
     let readSpan = StalenessRecorder()
-    /// The other results from its log, such as which workers made the updates that its own updates missed.
+    /// Further results from this worker's log of time stamps, such as which other workers delayed its updates.
     var logResult: UpdateMerge.Result
-    /// Its log of stamped updates; nil if staleness is not observed.
+    /// This worker's log of time stamps; nil if staleness is not measured.
     var probe: UpdateProbe?
-    /// The bitwise AND of all readings of its `InterruptionMark` since its last check of the clock: 0 after an interruption.
+    /// The bitwise AND of all readings of the `InterruptionMark` since the last clock check. It is 0 if the worker was
+    /// interrupted.
     var interruptionBits = UInt64.max
-    /// Merges its copy of the parameters; nil if it updates the model itself.
+    /// This worker's copy of the parameters, which it merges periodically; nil if it updates the model directly.
     var copy: (any WorkerCopy)?
-    /// Measures the curvature for the merges of its copy; nil if they need none.
+    /// Measures the curvature by which merges of `copy` are damped; nil if they need none.
     var meter: CurvatureMeter?
-    /// The log of its activities, and what makes it a straggler; nil if the run needs none.
+    /// The log for the timeline, and the slowdown of a straggler. Each is nil if the run does not need it.
     var log: ThreadLog?
     var slowdown: Slowdown?
-    /// Its step on the model or on its copy. `RowStepTrainer` sets it.
+    /// This worker's SGD step on the model or on its copy. `RowStepTrainer` sets it.
     var step: ProblemStep!
     /// Coordinate updates that were checked for lost updates, how many of them overwrote another worker's, and the sum of the overwritten values.
     var checkedCoordinates: UInt64 = 0
@@ -58,11 +60,12 @@ final class SharedWorker: @unchecked Sendable {
     /// The rows of the current minibatch, and the floats that a step stores for each.
     let batchRows: PageBuffer<Int>
     let batchDerivatives: PageBuffer<Float>
-    /// If the run measures the gradient error: the same floats for the model of the write. Otherwise empty.
+    /// The derivatives at the model just before the write, if the run measures the gradient error. Otherwise empty.
     let derivativesAtWrite: PageBuffer<Float>
     /// Makes steps that leave out the penalty; nil unless the run measures the gradient error.
     let makeLossStep: StepMaker?
-    /// Rows of a minibatch that is not complete yet. It continues after a check of the clock, and in the next segment.
+    /// The number of rows in a minibatch that is not complete yet. The minibatch continues with the worker's next
+    /// blocks of rows.
     var pendingRows = 0
     /// Whether the current blocks are the last of the epoch, whose last minibatch may be smaller.
     var isAtEpochEnd = false
@@ -90,13 +93,14 @@ final class SharedWorker: @unchecked Sendable {
         self.makeLossStep = makeLossStep
     }
 
-    /// Whether no other thread touches the parameters that it updates.
+    /// Whether no other thread touches the parameters that this worker updates.
     var isAlone: Bool { workers == 1 || copy?.isAlone == true }
 
-    /// Whether its steps are applied later than they are read, or to other parameters.
+    /// Whether this worker does not apply each row right after reading it: with minibatches, or when it compares
+    /// gradients.
     var defersSteps: Bool { batchSize > 1 || makeLossStep != nil }
 
-    /// How its steps along `rows` prefetch the weights of a model with `outputs` floats for each of `features`.
+    /// Chooses how this worker's steps prefetch weights, for a model with `outputs` floats for each of `features`.
     func weightPrefetch(_ rows: CSRRows, features: Int) -> WeightPrefetch {
         guard CoreCache.isExceeded(byParameters: features * outputs) else { return WeightPrefetch() }
         guard schedule.blockLength > 1 || schedule.order == .sequential else { return .byRow }
@@ -108,7 +112,7 @@ final class SharedWorker: @unchecked Sendable {
         return unsafe .inStorageOrder(nonzeros: nonzeros, distance: max(64, 2 * nonzeros / max(1, rows.rowCount)))
     }
 
-    /// The step size per row of its next update.
+    /// The step size per row of this worker's next update.
     func stepSizePerRow(_ stepSize: EpochStepSize) -> Double {
         Double(stepSize.value(updates &* UInt64(workers))) / Double(fullBatch)
     }

@@ -2,12 +2,13 @@
 
 internal import Platform
 
-/// A meeting of the workers right before their first rows.
+/// A barrier at which the workers wait right before their first rows.
 ///
-/// A team starts its threads together, but each then counts references to objects that all share. With 128 threads that
-/// takes milliseconds. In a short segment the first workers would be done before the last ones begin.
+/// A team starts its threads together, but they then contend for the reference counts of shared objects. With 128
+/// threads that takes milliseconds. Without the barrier, the first workers could finish a short segment before the last
+/// ones begin.
 final class StartLine: Sendable {
-    /// Fewer workers get ready within microseconds.
+    /// The barrier is used from this many workers on. Fewer workers get ready within microseconds.
     private static let fewestWorkers = 9
 
     private let barrier: Barrier
@@ -16,7 +17,7 @@ final class StartLine: Sendable {
     private let ends: WorkerCounters
     private let workers: Int
 
-    /// Nil if the workers are few, or take turns on their cores.
+    /// Returns nil if no barrier is useful: with few workers, or with more workers than cores.
     convenience init?(workers: Int, on placement: Placement) {
         guard workers >= Self.fewestWorkers, placement.oversubscription <= 1 else { return nil }
         self.init(workers: workers)

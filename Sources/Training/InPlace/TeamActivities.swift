@@ -10,14 +10,15 @@ internal import Synchronization
 /// An algorithm in shared memory whose workers can have a timeline, and can be stragglers.
 protocol LoggedAlgorithm: SharedAlgorithm {}
 
-/// What the workers do. They compute while they have rows, and then wait for the last one. Merges are their transfers.
+/// Logs the workers' activities for the timeline. A worker computes while it has rows, and then waits for the slowest
+/// worker. Merges are logged as transfers.
 @safe final class TeamActivities {
     private let logs: [ThreadLog]
     private let slowdowns: [Slowdown]
     private let keepsTimeline: Bool
     /// The value of `--straggler`, if there is one.
     private let straggler: String?
-    /// The nanoseconds in which the team did not train, and when it last stopped.
+    /// The total nanoseconds in which the team was not training, and the time at which it last stopped.
     private let paused: UnsafeMutablePointer<Atomic<UInt64>>
     private var stopped: UInt64
 
@@ -62,7 +63,7 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
     /// Stops the clock of the logs. Call this after the team has ended.
     func pause() { stopped = monotonicNanoseconds() }
 
-    /// Runs `body`, in which all workers have one activity. The clock of the logs runs meanwhile.
+    /// Runs `body`, and logs its duration as the same activity for all workers.
     func together<Result>(_ activity: Activity, _ body: () -> Result) -> Result {
         resume()
         for log in logs { log.enter(activity) }

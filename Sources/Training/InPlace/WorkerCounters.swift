@@ -3,7 +3,7 @@
 internal import Platform
 internal import Synchronization
 
-/// One counter per worker, each on its own cache line. They count updates, whose sum is t, or rows.
+/// One counter for each worker, each on its own cache line. They count a worker's updates or rows, for example.
 @safe struct WorkerCounters: ~Copyable, @unchecked Sendable {
     // Sendable: atomics, which never move.
 

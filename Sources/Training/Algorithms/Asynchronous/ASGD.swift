@@ -4,11 +4,12 @@ public import Messaging
 public import Platform
 internal import SwitchModel
 
-/// Workers pull the model from a server and push gradients to it, without waiting for each other: x_(t+1) = x_t - gamma g(x_D(t)).
+/// Workers pull the model from a server and push gradients to it, without waiting for each other: x_(t+1) = x_t - gamma
+/// g(x_D(t)).
 ///
-/// Under the native clock the server is a window in shared memory, protected by a lock. On a modelled clock it is a
-/// rank of its own, which is passive. Each read sees a single version and no update is lost, so tau = t - D(t) is
-/// exact. With N busy workers it is about N - 1.
+/// On the native clock, the server is a vector in shared memory, protected by a lock. On a modelled clock it is a
+/// separate rank that only answers requests. Each read sees a single version and no update is lost, so tau = t - D(t)
+/// is exact. With N busy workers tau is about N - 1.
 @_documentation(visibility: internal)
 public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(

@@ -7,11 +7,11 @@ internal import Measurement
 internal import Objectives
 public import Platform
 
-/// x_j -= (gamma / L_j) df/dx_j for one feature j at a time, where L_j bounds the curvature along x_j. With several
-/// classes, a step changes the weights of a feature for all of them.
+/// Coordinate descent updates one feature j at a time: x_j -= (gamma / L_j) df/dx_j, where L_j bounds the curvature
+/// along x_j. With several classes, a step changes the weights of a feature for all of them.
 ///
 /// An epoch has one step for each feature, and `--order` orders the features. With one worker and gamma <= 1, no step
-/// increases f. Many workers on correlated features need a smaller gamma, and `auto` has it.
+/// increases f. Many workers on correlated features need a smaller gamma, which the step size `auto` provides.
 @_documentation(visibility: internal)
 public struct CoordinateDescent: SharedAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
@@ -39,10 +39,11 @@ public struct CoordinateDescent: SharedAlgorithm, AdjustsAutomaticStep {
 
     func stepFacts(workers: Int) throws(InputError) -> StepFacts { StepFacts(ownSize: try automaticStepSize()) }
 
-    /// 1, but at most d / (kappa tau), where kappa is the largest eigenvalue of the normalised columns (Bradley et al. 2011).
+    /// The step size `auto`: min(1, d / (kappa tau)), where kappa is the largest eigenvalue of the normalised columns
+    /// (Bradley et al. 2011).
     private func automaticStepSize() throws(InputError) -> Double {
         let tau = min(workers, rows.columns) - 1
-        // kappa is at most d.
+        // kappa is at most d, so d / (kappa tau) is at least 1.
         if tau <= 1 { return 1 }
         var sample = try RowSample(rows)
         sample.normaliseColumns()
@@ -69,7 +70,8 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
     /// Column j has the entries `starts[j] ..< starts[j + 1]`.
     private var starts: [Int] = []
     private let entries: PageBuffer<Entry>
-    /// K parameters for each column, and K scores for each row. No addition is lost, so the scores stay those of x.
+    /// The model, with K parameters for each column, and the K scores of each row. Additions are atomic, so the scores
+    /// stay consistent with x.
     private let x: AtomicDoubles
     private let scores: AtomicDoubles
 
@@ -85,7 +87,7 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
             options.order, rowCount: rows.columns, rank: 0, workers: 1, seed: options.seed, batchSize: 1,
             name: data.name
         ).following(run.plan)
-        // `starts`, and the columns of a segment.
+        // Count the memory for `starts` and for the column order of a segment.
         try MemoryCount.add(2 * MemoryLayout<Int>.stride, times: rows.columns)
         entries = try PageBuffer(count: data.nonzeros + rows.count)
         x = try AtomicDoubles(count: run.model.count, isShared: isShared)
@@ -113,7 +115,7 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
 
     var mostSegments: Int { rows.columns }
     var updates: UInt64 { workers.updates }
-    /// A step for each column visits every value once, as a pass over the rows does.
+    /// The progress in rows. One step for every column visits each value once, so it counts as one pass over the rows.
     var rowsDone: UInt64 { UInt64(Double(updates) / Double(rows.columns) * Double(rows.count)) }
 
     func train(_ segment: Segment, whileWaiting: () -> Void) -> (seconds: Double, isFinite: Bool) {
@@ -144,7 +146,7 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
         let own = starts[column]..<starts[column + 1]
         let l2 = column < rows.features ? rows.l2 : 0
         let seen = workers.updates
-        // The slopes and the curvature are M times those of f.
+        // These slopes and this curvature are sums over the M rows, so they are M times those of the mean loss f.
         var curvature = Double(rows.count) * l2
         for k in 0..<outputs { reader.scratch[k] = curvature * x[column * outputs + k] }
         let bound = rows.curvature

@@ -4,16 +4,16 @@ public import Messaging
 public import Platform
 internal import SwitchModel
 
-/// asgd along g + lambda g g (x_now - x_read), element by element. This estimates the gradient at the current model
-/// from the one at the model that was read, with g g in place of the second derivative.
+/// ASGD that corrects each gradient for its delay: it steps along g + lambda g g (x_now - x_read), element by element.
+/// This estimates the gradient at the current model, with g g in place of the second derivative.
 ///
 /// With `adaptive=yes`, lambda is divided in each element by sqrt(m + 1e-7), where m is a moving mean of g g (decay
 /// 0.95) that the server keeps. Workers send only g: the server remembers which model each worker has read. Gradients
 /// are sent as whole vectors, also for sparse rows.
 ///
-/// The correction takes back the share gamma lambda g g of what the others have changed since the read. Large gradients would
-/// make every update undo the others, or amplify them, so one long row could make a run diverge. So the share is at most
-/// 1 / (1 + tau), unless `limit=no` asks for the paper's rule.
+/// The correction undoes a share gamma lambda g g of the changes that other workers made since the read. With a large
+/// gradient, this share could exceed 1, and a single row could make the run diverge. So the share is limited to 1 / (1
+/// + tau), unless `limit=no` selects the paper's rule.
 @_documentation(visibility: internal)
 public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
@@ -36,7 +36,8 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
     private let isAdaptive: Bool
     let delayed: DelayedStep
     let optimizer: ServerOptimizer
-    /// For an optimizer: the corrected gradient, and x_read - x_now. The holder of the lock uses them.
+    /// Scratch vectors for a run with an optimizer: the corrected gradient, and x_read - x_now. Only the thread that
+    /// holds the lock uses them.
     private let corrected, lag: Vector
     public let plan: RunPlan
 
@@ -52,7 +53,7 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
     }
 
     public var exchange: ExchangeShape { shape(.asgd) }
-    /// The moving mean of g g.
+    /// The size of the server's extra state: the moving mean of g g, if the correction is adaptive.
     public var serverStateCount: Int { isAdaptive ? plan.problem.parameterCount : 0 }
     var store: GradientStore { .vectors }
     var needsReadModel: Bool { true }
@@ -77,7 +78,7 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
         if optimizer.hasNoOptimizer {
             return descend(x, along: g, from: read, meanSquare: serverState, size, limit: limit)
         }
-        // A step of size -1 from 0 is the corrected gradient.
+        // Compute the corrected gradient with the same kernel: a step of size -1 from the zero vector yields it.
         lag.copy(from: read)
         lag.add(-1, times: x)
         corrected.fill(with: 0)

@@ -4,11 +4,10 @@ public import Messaging
 public import Platform
 
 /// The server collects B gradients that were computed at its current x, from any workers, and steps along their mean.
-/// It drops gradients of an older x, whose workers then read again. tau is 0.
+/// It drops gradients of an older x, and their workers read the model again. So tau is always 0.
 ///
-/// An update takes B gradients, and an epoch has enough updates to use all rows. Gradients that are dropped, or were
-/// collected for an update that the run does not reach, belong to no update and no sample, and are counted as dropped.
-/// Gradients are sent and summed as whole vectors, also for sparse rows.
+/// An epoch has enough updates to use all rows. A dropped gradient does not count as a sample. Gradients that are still
+/// collected when the run ends count as dropped. Gradients are sent and summed as whole vectors, also for sparse rows.
 @_documentation(visibility: internal)
 public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
@@ -24,7 +23,7 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     public let plan: RunPlan
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        // Up to 2^24, which floats can count exactly.
+        // The limit is 2^24, because the server counts the gradients in a float.
         batch = try settings.integer(
             "batch", default: run.workers, in: 1...1 << 24, orWord: "N", meaning: run.workers)
         optimizer = try ServerOptimizer(for: run, cutsGradients: true)
@@ -33,7 +32,7 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
 
     public var exchange: ExchangeShape { shape(mayDrop: true) }
     public var gradientsPerUpdate: Int { batch }
-    /// The sum of the collected gradients, and their number.
+    /// The size of the server's extra state: the sum of the collected gradients, and their count.
     public var serverStateCount: Int { plan.problem.parameterCount + 1 }
     var store: GradientStore { .vectors }
     func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: 0, rowsInMean: batch) }

@@ -3,7 +3,8 @@
 public import Messaging
 public import Platform
 
-/// asgd in which a worker that has made c updates waits, before it reads, until every other worker has made at least c - s.
+/// Stale synchronous parallel: ASGD in which no worker gets more than s updates ahead. A worker that has made c updates
+/// may only read the model when every other worker has made at least c - s.
 ///
 /// Between a worker's read and its update, each other worker makes at most 2 s + 1 updates, so tau is at most (2 s +
 /// 1)(N - 1), whichever workers are slow. With s = 0 the workers proceed in rounds, as in bulk-synchronous SGD: a read

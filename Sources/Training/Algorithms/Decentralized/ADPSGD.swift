@@ -6,13 +6,13 @@ internal import Kernels
 public import Messaging
 public import Platform
 
-/// Each worker, without waiting for others: g = g_n(x_n); x_n and the x_j of a random neighbour both become (x_n + x_j)
-/// / 2; x_n = x_n - gamma g (AD-PSGD, Lian et al. 2018, Algorithm 1).
+/// Asynchronous decentralized SGD (AD-PSGD, Lian et al. 2018, Algorithm 1). Each worker repeats three steps without
+/// waiting for others. It computes g = g_n(x_n). It sets both its model x_n and a random neighbour's x_j to (x_n + x_j)
+/// / 2. Then it steps x_n = x_n - gamma g.
 ///
-/// The neighbour does nothing for this and continues meanwhile, so no worker waits for a slow one. Averaging two models
-/// is one atomic operation on both vectors, and the worker that does it waits for no other. Workers therefore cannot
-/// deadlock, on any graph. An update is one worker's step. tau is how often others have changed x_n between the read
-/// for its gradient and the step along it.
+/// The neighbour keeps training meanwhile, so no worker waits for a slow one. Averaging is one atomic operation on both
+/// vectors, so workers cannot deadlock on any graph. An update is one worker's step. Its tau is the number of times
+/// that others changed x_n between the read and the step.
 @_documentation(visibility: internal)
 public struct ADPSGD: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
@@ -50,7 +50,7 @@ public struct ADPSGD: MessageAlgorithm {
         let rank = communicator.rank
         let own = communicator.window(.parameters, on: rank)
         let neighbours = (0..<graph.period).map { graph.targets(of: rank, round: $0) }
-        // Looking a window up takes a lock that all workers share.
+        // Cache the neighbours' windows, because looking one up takes a lock that all workers share.
         var windows: [Int: Window] = [:]
         var number: UInt64 = 0
         while let step = try worker.nextStep() {

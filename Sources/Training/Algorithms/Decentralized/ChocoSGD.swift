@@ -5,12 +5,14 @@ public import Measurement
 public import Messaging
 public import Platform
 
+/// CHOCO-SGD: neighbours keep an estimate x^ of each other's models, and send compressed corrections to it.
+///
 /// y_n = x_n - gamma g_n(x_n); x^_n = x^_n + Q(y_n - x^_n); x_n = y_n + eta sum_j W_nj (x^_j - x^_n) (Koloskova et al.
 /// 2019, Algorithm 2; eta is its consensus step gamma).
 ///
-/// Later messages make up for what a message leaves out. Any codec that keeps some of a vector therefore works, such as
-/// top-k, but needs a smaller eta. x^ starts as x_0, which all workers know, instead of 0. The mean of all x follows
-/// the mean gradient, whatever the codec does.
+/// Later messages correct the compression error of earlier ones. So even a biased codec works, such as top-k, but needs
+/// a smaller eta. x^ starts as x_0, which all workers know, instead of 0. The mean of all x follows the mean gradient,
+/// with any codec.
 @_documentation(visibility: internal)
 public struct ChocoSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
@@ -35,7 +37,7 @@ public struct ChocoSGD: StatefulAlgorithm {
     public struct State {
         let copies: [Vector]
         let change: Vector
-        /// As of the last whole step.
+        /// How far steps and mixing have moved the model, up to the last completed step.
         var watch = MixingWatch()
     }
 

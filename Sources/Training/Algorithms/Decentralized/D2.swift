@@ -5,14 +5,16 @@ public import Graphs
 public import Messaging
 public import Platform
 
+/// D2 is decentralized SGD that corrects for differences between the workers' data.
+///
 /// X_(t+1) = (2 X_t - X_(t-1) - gamma_t G_t + gamma_(t-1) G_(t-1)) W; the first step is a dsgd step (Tang et al. 2018b,
 /// Algorithm 1). The model that d2 converges to does not depend on varsigma, which measures how much the workers' data
 /// differ.
 ///
 /// W must be symmetric with lambda_min(W) > -1/3; otherwise some differences between workers grow. The book's ring with
-/// even N just fails this condition: its mode of alternating signs has lambda = -1/3 and radius 1 exactly, so noise in
-/// it adds up. If the standard weights fail the condition, d2 takes the lazy ones, (W + I)/2, and says so below tables
-/// and in the record. Other weights that fail it are refused.
+/// even N just fails this condition. Its eigenvector of alternating signs has lambda = -1/3 exactly, so noise along it
+/// never decays. If the standard weights fail the condition, d2 takes the lazy ones, (W + I)/2, and reports that in a
+/// note. Other weights that fail it are refused.
 @_documentation(visibility: internal)
 public struct D2: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(

@@ -4,6 +4,8 @@ internal import Collectives
 public import Messaging
 public import Platform
 
+/// Decentralized SGD in which workers send only the compressed change z of their model.
+///
 /// z_n = sum_j W_nj x_j - gamma g_n(x_n) - x_n; x_n = x_n + Q(z_n) (DCD-PSGD, Tang et al. 2018a, Algorithm 1).
 ///
 /// Only Q(z) is sent, and a model changes by exactly that, so neighbours know each other's models exactly. The codec's

@@ -61,7 +61,7 @@ public struct DSGD: StatefulAlgorithm {
     public var stopLatency: UInt64? { UInt64(graph.diameter * period) }
     public var mixing: Mixing? { sent == .models ? graph.mixing : nil }
 
-    /// H / (1 - rho): H steps reduce the spread of the models as much as one step of plain dsgd does.
+    /// The steps until the workers' models have mixed: H / (1 - rho) if they average every H steps. Nil if H is 1.
     public var stepsUntilMixed: Int? {
         guard period > 1, let rho = try? Spectrum(graph.mixing).rho, rho < 1 - 1e-9 else { return nil }
         return Int((Double(period) / (1 - rho)).rounded())
@@ -74,7 +74,7 @@ public struct DSGD: StatefulAlgorithm {
     }
 
     public struct State {
-        /// The next x or gradient, while it is mixed.
+        /// The buffer that receives the average of the neighbours' models or gradients.
         let mixed: Vector
     }
 

@@ -6,6 +6,8 @@ public import Measurement
 public import Messaging
 public import Platform
 
+/// Decentralized SGD with compressed models and error feedback, where delta is the compression error.
+///
 /// y_n = x_n - gamma g_n(x_n); v_n = y_n + delta_n; delta_n = v_n - Q(v_n); x_n = y_n + eta sum_j W_nj (Q(v_j) -
 /// Q(v_n)) (DeepSqueeze, Tang et al. 2019, Algorithm 1).
 ///
@@ -33,7 +35,7 @@ public struct DeepSqueeze: StatefulAlgorithm {
 
     public struct State {
         let scratch: Vector
-        /// As of the last whole step.
+        /// How far steps and mixing have moved the model, up to the last completed step.
         var watch = MixingWatch()
     }
 

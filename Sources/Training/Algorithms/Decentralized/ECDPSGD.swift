@@ -4,6 +4,9 @@ internal import Collectives
 public import Messaging
 public import Platform
 
+/// Decentralized SGD in which workers send a compressed extrapolation z of their model. Neighbours use it to update
+/// their estimate x~ of that model.
+///
 /// x_n' = sum_j W_nj x~_j - gamma g_n(x_n); z_n = (1 - t/2) x_n + (t/2) x_n'; x~_n = (1 - 2/t) x~_n + (2/t) Q(z_n), for
 /// t = 1, 2, … (ECD-PSGD, Tang et al. 2018a, Algorithm 2).
 ///

@@ -5,8 +5,9 @@ public import Graphs
 public import Messaging
 public import Platform
 
-/// Adapt, correct, combine: psi_(t+1) = x_t - gamma g(x_t); phi_(t+1) = psi_(t+1) + x_t - psi_t; x_(t+1) = A' phi_(t+1)
-/// with A' = (W + I)/2 and psi_0 = x_0 (Yuan et al. 2019, Algorithm 1).
+/// Decentralized SGD in three steps, which the paper calls adapt, correct and combine: psi_(t+1) = x_t - gamma g(x_t);
+/// phi_(t+1) = psi_(t+1) + x_t - psi_t; x_(t+1) = A' phi_(t+1) with A' = (W + I)/2 and psi_0 = x_0 (Yuan et al. 2019,
+/// Algorithm 1).
 ///
 /// The correction removes the bias that plain diffusion (dsgd) has when the workers' data differ. No eigenvalue of A'
 /// is negative, so W can be any symmetric matrix.

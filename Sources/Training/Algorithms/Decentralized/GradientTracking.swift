@@ -5,6 +5,8 @@ public import Graphs
 public import Messaging
 public import Platform
 
+/// Decentralized SGD in which each worker steps along y_n, its estimate of the mean gradient of all workers.
+///
 /// X_(t+1) = (X_t - gamma Y_t) W with Y_t = Y_(t-1) W + G_t - G_(t-1) and Y_0 = G_0 (Pu, Nedic 2021, eq. 7). In every
 /// step, the mean of Y equals the mean of G. If the workers agree, each y_n is the gradient over all rows, not only
 /// over the worker's own.

@@ -6,6 +6,8 @@ internal import Graphs
 public import Messaging
 public import Platform
 
+/// Decentralized SGD in which workers send only their models modulo a period B, quantised.
+///
 /// q_n = Q(x_n / B mod 1); x^_n = x_n + (q_n B - x_n mod B), x^_j = x_n + ((q_j B - x_n) mod B); x_n = x_n + sum_j W_nj
 /// (x^_j - x^_n) - gamma g_n(x_n) (Lu, De Sa 2020, Algorithm 1).
 ///
@@ -25,7 +27,7 @@ public struct Moniqua: StatefulAlgorithm, AdjustsAutomaticStep {
 
     private let compressed: CompressedNeighbours
     private let theta: Float
-    /// B.
+    /// The period B, modulo which models are sent.
     private let period: Float
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
@@ -44,7 +46,7 @@ public struct Moniqua: StatefulAlgorithm, AdjustsAutomaticStep {
     public var exchange: ExchangeShape { compressed.exchange }
 
     public struct State {
-        /// x / B mod 1, the decoded q of a message, and the update to x.
+        /// Buffers for x / B mod 1, for a neighbour's decoded message, and for the change of x.
         let phases, heard, change: Vector
     }
 

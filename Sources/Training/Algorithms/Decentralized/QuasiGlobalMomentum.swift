@@ -5,8 +5,9 @@ internal import Graphs
 public import Messaging
 public import Platform
 
-/// dsgd along g_n + beta v_n (QG-DSGDm, Lin et al. 2021, Algorithm 1): y_n = x_n - gamma (g_n(x_n) + beta v_n), x_n =
-/// sum_j W_nj y_j, v_n = mu v_n + (1 - mu) (x_n before - x_n after) / gamma, from v_n = 0.
+/// Decentralized SGD with momentum, which steps along g_n + beta v_n (QG-DSGDm, Lin et al. 2021, Algorithm 1): y_n =
+/// x_n - gamma (g_n(x_n) + beta v_n), x_n = sum_j W_nj y_j, v_n = mu v_n + (1 - mu) (x_n before - x_n after) / gamma,
+/// from v_n = 0.
 ///
 /// The velocity v_n follows the averaged models, not the worker's own gradients. If the workers' data differ,
 /// velocities that follow their own gradients would drive the models apart. Weight decay is part of the gradient.

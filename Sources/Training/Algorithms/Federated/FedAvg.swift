@@ -1,5 +1,5 @@
-// fedavg: drawn clients train alone, and a server averages their changes (McMahan et al. 2017). The thread of each rank
-// runs it.
+// fedavg: randomly sampled clients train locally, and a server averages their changes (McMahan et al. 2017). The thread
+// of each rank runs it.
 
 public import Measurement
 public import Messaging
@@ -30,7 +30,7 @@ public struct FedAvg: FederatedAlgorithm, StatefulAlgorithm {
     public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { rounds.figures }
 
     public struct State {
-        /// What a biased codec has lost of a client's changes.
+        /// For error feedback: the compression error that the client adds to its next upload.
         let residual: Vector?
     }
 

@@ -8,8 +8,9 @@ public import Platform
 /// Each client downloads x, makes local steps from it to y, uploads y - x, and begins again. The server collects K such
 /// changes, each times 1 / sqrt(1 + tau), and adds eta times their mean to x.
 ///
-/// tau counts the server's steps between a client's download and its upload. With N equally fast clients it is about
-/// N / K. As in the paper, rows do not count: a client that uploads more often weighs more.
+/// tau counts the server's steps between a client's download and its upload. With N equally fast clients it is about N
+/// / K. As in the paper, changes are not weighted by the clients' rows, so a client that uploads more often has more
+/// weight.
 @_documentation(visibility: internal)
 public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.federated(
@@ -29,14 +30,14 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let buffer = try settings.integer("buffer", default: min(10, run.workers), in: 1...1 << 24)
-        // N / K steps go into the model before a client sees the first of them, each with a weight near sqrt(K / N).
-        // Together they may add one mean change: with more, the model oscillates and grows.
+        // The server makes about N / K steps before a client sees the first of them, each with a weight near sqrt(K /
+        // N). Damp them so that together they add at most one mean change. Otherwise the model oscillates and grows.
         let damping = min(1, (Float(buffer) / Float(run.workers)).squareRoot())
         federation = try Federation(&settings, for: run, clientsPerRound: buffer, seats: run.workers, damping: damping)
     }
 
     public var gradientsPerUpdate: Int { federation.clientsPerRound }
-    /// The number of changes in the buffer.
+    /// The server's extra state is one float: the number of changes in its buffer.
     public var serverStateCount: Int { 1 }
 
     public var exchange: ExchangeShape {
@@ -47,7 +48,7 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
 
     public struct State {
         let y: Vector
-        /// What a biased codec has lost of a client's changes.
+        /// For error feedback: the compression error that the client adds to its next upload.
         let residual: Vector?
         var uploads: UInt64 = 0
     }
@@ -58,7 +59,7 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
             residual: federation.uplink.join(worker))
     }
 
-    /// The number of a client's changes that the server has taken.
+    /// The number of this client's uploads that the server has accepted.
     public func report(of state: State) -> UInt64? { state.y.count > 0 ? state.uploads : nil }
 
     public func figures(from uploads: [UInt64]) -> [AlgorithmFigure] {
@@ -67,7 +68,8 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
         let silent = uploads.count { $0 == 0 }
         var remarks: [String] = []
         if silent > 0 { remarks.append("\(silent) of \(plan.workers) clients have not uploaded once; use more rounds") }
-        // The first change of every client was computed from x_0, and met fewer steps than later ones.
+        // Every client starts from x_0, so its first upload is less stale than later ones. With few uploads, this
+        // biases tau.
         if silent == 0 && mean < 5 {
             remarks.append("clients have uploaded too rarely for tau to settle; use more rounds")
         }
@@ -86,7 +88,8 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
         let y = state.y
         let seat = worker.rank
         let buffered = server.serverState
-        // In shared memory an upload also downloads, in the same hold of the lock. This is the version that it got.
+        // In shared memory, a client downloads the next model while it holds the lock for an upload. This is the
+        // version of that model.
         var downloaded: UInt64?
         let readsAhead = plan.hasLockedWindows
         while try worker.nextStep() != nil {

@@ -5,11 +5,14 @@ public import Measurement
 public import Messaging
 public import Platform
 
-/// Client n downloads x and c, and steps along g_n(y) - c_n + c. Its new c_n is the mean of the g_n of these steps, which
-/// is option II of the paper. It uploads the changes of y and of c_n. The server keeps c, the mean of all c_n.
+/// SCAFFOLD corrects each client's local steps with control variates: c_n estimates the client's gradient, and c is the
+/// mean of all c_n.
 ///
-/// Both means are weighted by rows, so that the fixed point is the minimum over all rows. With a codec, a client changes
-/// c_n by what the server decodes, so c stays their mean.
+/// Client n downloads x and c, and steps along g_n(y) - c_n + c. Its new c_n is the mean gradient of these steps
+/// (option II of the paper). It uploads the changes of y and of c_n.
+///
+/// The server weights both means by rows, so that the fixed point is the minimum over all rows. With a codec, a client
+/// changes c_n by the decoded value of its upload, so that c stays the mean of all c_n.
 @_documentation(visibility: internal)
 public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts.federated(
@@ -19,7 +22,7 @@ public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticS
     ).with(rule: "fedavg along g_n - c_n + c; c_n = mean of the round's g_n; c = mean of all c_n")
 
     private let rounds: Rounds
-    /// For each seat: the sum of the gradients of a round.
+    /// For each client that takes part in a round: the sum of its gradients in that round.
     private let sums: [Vector]
     public var federation: Federation { rounds.federation }
 
@@ -36,12 +39,13 @@ public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticS
     public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { rounds.figures }
 
     public struct State {
-        /// c_n, or on the server c.
+        /// The control variate: c_n on a client, and c on the server.
         let control: Vector
-        /// What a biased codec has lost of a client's changes of y.
+        /// For error feedback: the compression error that the client adds to its next upload of y.
         let residual: Vector?
-        /// On a server with a rule or with liars: the c_n of all clients, and what makes c from them. A rule on their
-        /// changes would leave an error in c that never fades.
+        /// On a server with a robust aggregation rule or with Byzantine clients: every client's c_n, and the rule that
+        /// computes c from them. If the rule were applied to the changes of c_n instead, its error would stay in c
+        /// permanently.
         let inspected: (controls: [Vector], mean: any ClientMean)?
     }
 

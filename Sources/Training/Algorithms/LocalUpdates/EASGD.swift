@@ -10,8 +10,9 @@ internal import SwitchModel
 /// Algorithm 1).
 ///
 /// alpha is beta / N. The run evaluates the centre, and an update of it takes tau gradients. A worker reads c after
-/// computing its gradient. Over a network c may have changed when e arrives, as in the paper. In shared memory the
-/// exchange is one hold of the lock, so the staleness is 0. With momentum, each worker has a velocity of its own (EAMSGD).
+/// computing its gradient. Over a network c may have changed when e arrives, as in the paper. In shared memory a worker
+/// reads and updates c under one lock, so the staleness is 0. With momentum, each worker has a velocity of its own
+/// (EAMSGD).
 @_documentation(visibility: internal)
 public struct EASGD: ServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
@@ -44,7 +45,7 @@ public struct EASGD: ServerAlgorithm, StatefulAlgorithm {
     }
 
     public struct State {
-        /// c, and then e.
+        /// A buffer that first receives the centre c, and then holds the elastic difference e.
         let elastic: Vector
     }
 

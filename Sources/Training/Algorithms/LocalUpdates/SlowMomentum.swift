@@ -3,9 +3,9 @@
 public import Messaging
 public import Platform
 
-/// After every H-th step, u = beta u + (x_0 - x_H) / gamma, then x = x_0 - alpha gamma u on every worker (SlowMo, Wang
-/// et al. 2020, Algorithm 1). x_0 is the model after the previous average, and x_H is the mean of the workers' models
-/// now.
+/// Local SGD with a momentum u on the averaged model. After every H-th step, u = beta u + (x_0 - x_H) / gamma, then x =
+/// x_0 - alpha gamma u on every worker (SlowMo, Wang et al. 2020, Algorithm 1). x_0 is the model after the previous
+/// average, and x_H is the mean of the workers' models now.
 ///
 /// gamma is the size of the last step. With beta = 0 and alpha = 1 this is local-sgd, bit for bit. With momentum, each
 /// worker also has a velocity of its own.

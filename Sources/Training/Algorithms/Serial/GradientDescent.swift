@@ -90,8 +90,8 @@ private final class Descent: SharedTrainer {
                 model[j] = Float(exact)
                 lost[j] = Float(exact - Double(model[j]))
             }
-            // The loop ends at the latest when gamma is at most 1 / L. By the lemma of theorem 1.1.1, the loss then
-            // decreases enough.
+            // The line search ends at the latest when gamma is at most 1 / L, because the loss then decreases enough
+            // (the lemma of theorem 1.1.1).
             if !searches { return true }
             let fall = value - (try objective)
             if fall >= gamma / 2 * normSquared - Self.rounding * abs(value) { return true }

@@ -37,8 +37,8 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, AdjustsAutomatic
             let count = readBatch(worker, step, &cursor)
             if count == 0 { break }
             let gamma = stepSize.value(t)
-            // The gradient of the penalty, l2 w, changes every weight. A change that a float cannot represent to within 1 percent accumulates until
-            // it is large enough.
+            // The penalty shrinks every weight by a tiny factor. Accumulate that shrinkage until a float can represent
+            // it to within 1 percent, and only then apply it.
             worker.owedShrinkage += Double(gamma) * Double(step.l2) * Double(count) / Double(worker.fullBatch)
             if worker.owedShrinkage >= 0x1p-17 {
                 step.shrink(by: Float(worker.owedShrinkage))

@@ -3,7 +3,7 @@
 public import Messaging
 public import Platform
 
-/// x_(t+1) = x_t - gamma (1/m) sum g_n(x_t) over the m of N workers whose gradients arrive first.
+/// Synchronous SGD that waits only for the first m of N gradients: x_(t+1) = x_t - gamma (1/m) sum g_n(x_t).
 ///
 /// The other gradients are dropped, and their workers continue with x_(t+1). An iteration takes the m-th shortest of N
 /// computations, then the exchange. If a worker is always slow, its rows are never used.

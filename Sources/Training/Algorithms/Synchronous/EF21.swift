@@ -21,7 +21,8 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
         ], options: Set<AlgorithmOption>.steps.union([.codec, .clock])
     ).with(rule: "m_n = beta m_n + (1 - beta) g_n(x); e_n += Q(m_n - e_n); x -= gamma (1/N) sum_n e_n")
 
-    /// An estimate keeps a large coordinate until the codec sends that coordinate again.
+    /// The automatic step size is reduced, because a large coordinate of an estimate is applied in every step until the
+    /// codec sends that coordinate again.
     func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 8) }
 
     private let beta: Float
@@ -35,7 +36,8 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
                 at: .codec, found: "\(codec) for ef21",
                 expected: "a codec whose messages go to all workers, such as top-k or threshold")
         }
-        // Other collectives compress the sum again. `--collective` is meant for the other algorithms of a comparison.
+        // Ignore `--collective`, which is meant for the other algorithms of a comparison. Any other collective would
+        // compress the sum a second time.
         compressed = try CompressedMean(codec, by: .natural, hasFeedback: false, for: run)
     }
 
@@ -43,7 +45,7 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
 
     public struct State {
         let average: CompressedAverage
-        /// m_n, e_n and the mean of all e_n.
+        /// This worker's moving average m_n of its gradients, its estimate e_n, and the mean of all workers' estimates.
         let momentum, own, mean: Vector
     }
 

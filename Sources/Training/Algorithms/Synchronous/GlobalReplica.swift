@@ -5,8 +5,8 @@ public import Messaging
 public import Platform
 internal import SwitchModel
 
-/// x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t), computed on servers that each have a chunk of the model, or on a single
-/// one. Then the workers pull the model.
+/// Synchronous SGD with parameter servers. One server holds the model, or several hold a chunk each, and they compute
+/// x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t). Then the workers pull the model.
 ///
 /// Workers send gradients and receive the model, so sparse gradients make only the first half cheaper.
 @_documentation(visibility: internal)
@@ -39,7 +39,8 @@ public struct GlobalReplica: StatefulAlgorithm {
             chunks: VectorChunks(elements: plan.problem.parameterCount, count: hasOneServer ? 1 : plan.workers)
         ).pull
         var shape = IterationStages.addTimes(of: plan, to: reducer.exchange(toServersThen: pull), share: serverShare)
-        // The prediction charges the update to the workers. That is wrong if they are slower than their server.
+        // The predicted time assumes that the workers make the update. That is wrong if they are slower than their
+        // server, so give no prediction then.
         if hasOneServer && shape.stageSeconds > 0 && plan.hasStragglers { shape.programs = nil }
         return shape
     }

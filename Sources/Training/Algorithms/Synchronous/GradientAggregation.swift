@@ -4,7 +4,8 @@ internal import Collectives
 public import Messaging
 public import Platform
 
-/// x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t) on every worker, with the sum by any collective. Replicas stay equal, bit for bit.
+/// Synchronous data-parallel SGD: every worker computes x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t). Any collective can
+/// make the sum. The workers' models stay equal, bit for bit.
 @_documentation(visibility: internal)
 public struct GradientAggregation: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(

@@ -62,7 +62,8 @@ public struct LARS: StatefulAlgorithm, AdjustsAutomaticStep {
             try state.mean.computeAndReduce(worker, step, stages, over: communicator)
             try stages.update {
                 state.velocity.scale(by: Float(rule.momentum))
-                // The gradient is `terms` times the mean, so the weight decay counts as often.
+                // The gradient is a sum of `terms` gradients, not their mean, so scale the weight decay by the same
+                // factor.
                 addSteps(of: worker, size: step.size, decay: rule.weightDecay * Double(terms), to: state.velocity)
                 worker.x.add(-1, times: state.velocity)
             }

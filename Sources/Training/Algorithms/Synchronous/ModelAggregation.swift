@@ -5,8 +5,8 @@ internal import Compression
 public import Messaging
 public import Platform
 
-/// x_(t+1/2) = x_t - gamma g_n(x_t) on worker n, then x_(t+1) = (1/N) sum_n x_(t+1/2) on every worker, with the sum by
-/// any collective.
+/// Synchronous SGD that averages models instead of gradients: x_(t+1/2) = x_t - gamma g_n(x_t) on worker n, then
+/// x_(t+1) = (1/N) sum_n x_(t+1/2) on every worker, with the sum by any collective.
 ///
 /// With momentum, each worker keeps the velocity of its own gradients. The mean of these velocities equals the velocity
 /// of the mean gradient. A rule of `--aggregate` is applied to the workers' steps, so it sees these velocities.

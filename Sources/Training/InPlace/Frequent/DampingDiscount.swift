@@ -1,17 +1,20 @@
-// Decides how much less a merge of frequent features is damped at long steps. Any thread may use these plain values.
+// Reduces the damping of merges of frequent features if the step size is large. Any thread may use these plain values.
 
-/// A divisor for the features' curvatures. These are bounds, and their full damping would undo the gain of a step above `auto`.
+/// A divisor for the curvatures by which merges are damped. These curvatures are upper bounds, and damping by their
+/// full values would cancel the gain of a step size above `auto`.
 ///
-/// Too little damping makes merges overshoot. So the discount is small if the bounds are tight, and ends as the step size decays.
+/// Too little damping makes merges overshoot. So the divisor is small if the bounds are tight, and falls to 1 as the
+/// step size decays.
 struct DampingDiscount {
-    /// The sum of the bounds, divided by the sum of the true curvatures along single features.
+    /// How loose the bounds are: their sum, divided by the sum of the true curvatures along single features.
     let looseness: Double
     /// How many features usually occur together. Along their sum, the curvature is that many times as high.
     let groupSize: Double
-    /// Steps along a row get no discount up to this size.
+    /// The step size `auto` per row. Up to this step size, the divisor is 1.
     var automaticStep: Double = .infinity
 
-    /// Leaves enough damping for a group, and at least for a pair.
+    /// The divisor for a step size. It is limited so that enough damping remains for `groupSize` features that occur
+    /// together, and for at least two.
     func divisor(atStep step: Double) -> Float {
         Float(max(1, min(step / automaticStep, looseness / max(2, groupSize))))
     }

@@ -5,15 +5,17 @@ internal import Kernels
 /// The features that each worker keeps a copy of.
 struct FrequentFeatures {
     let source: any SparseFeatures
-    /// Ascending.
+    /// The frequent features, in ascending order.
     let features: [UInt32]
-    /// For each of them, the curvature of the mean loss if that of a row's loss is 1.
+    /// For each frequent feature: the curvature of the mean loss along it, assuming that a row's loss has curvature 1.
     let weights: [Float]
-    /// The mean of the rows in these features, scaled to length 1, and the same weight along it.
+    /// The direction of the mean row, restricted to these features and scaled to length 1, and the curvature along it
+    /// in the units of `weights`.
     let meanRow: (direction: [Float], weight: Float)
     var discount: DampingDiscount
 
-    /// The curvature of the mean loss along a parameter of a feature. Together they bound the curvature in any direction of these features.
+    /// For each frequent feature: the curvature of the mean loss along its parameters in `table`. Together these values
+    /// bound the curvature in any direction within the frequent features.
     func curvatures(in table: Int) -> [Float] { weights.map(curvature(in: table)) }
 
     /// Turns a weight into a curvature.
@@ -23,7 +25,8 @@ struct FrequentFeatures {
     }
 }
 
-/// Rows that are spread evenly over the data, and how many of them have each feature. Its cost does not grow with the rows or the model.
+/// A sample of rows, spread evenly over the data, that counts how often each feature occurs. Its cost does not grow
+/// with the data or the model.
 struct FeatureSample {
     static let usualRows = 4_096
     private static let mostEntries = 1 << 17
@@ -32,7 +35,8 @@ struct FeatureSample {
     private let entries: [FeatureEntry]
     /// Where the entries of each row end.
     private let ends: [Int]
-    /// The feature of each entry, ascending. So the entries of a feature, and those of a cache line, are neighbours.
+    /// All entries, sorted by feature. The entries of one feature are therefore adjacent, and so are those of one cache
+    /// line.
     private let sorted: [Occurrence]
     /// Entry k is the number of features that occur in exactly k rows of the sample. The last entry is not 0.
     private let histogram: [Int]
@@ -46,7 +50,8 @@ struct FeatureSample {
         var (entries, ends) = ([FeatureEntry](), [Int]())
         entries.reserveCapacity(Int(Double(seen) * (entriesPerRow + 2)))
         for i in 0..<seen {
-            // At equal distances, the sample would have the same few rows of a file that repeats itself.
+            // Jitter the positions. With equal distances, a file that repeats itself would yield the same few rows
+            // again and again.
             source.append(row: i * rows / seen + i * i % (rows / seen), to: &entries)
             ends.append(entries.count)
         }
@@ -90,7 +95,8 @@ struct FeatureSample {
         }
     }
 
-    /// Calls `body` with the places in `range` of each group that occurs. A group has `width` neighbouring features.
+    /// Divides the features into groups of `width` neighbours, and calls `body` with the positions in `range` of each
+    /// group that occurs.
     @inline(__always)
     private static func forEachGroup(
         of sorted: [Occurrence], in range: Range<Int>, width: UInt32,
@@ -117,9 +123,11 @@ struct FeatureSample {
     /// The share of the rows that have the most frequent feature.
     var largestShare: Double { Double(histogram.count - 1) / Double(max(1, ends.count)) }
 
-    /// The fewest rows of the sample that have a frequent feature, if copies are merged every `period` rows.
+    /// The number of sampled rows in which a feature must occur to count as frequent, if copies are merged every
+    /// `period` rows.
     ///
-    /// A merge moves each cache line of the copy once. A feature is frequent if the steps of a period would move its lines twice as often.
+    /// A merge transfers each cache line of the copy once. A feature is worth copying if, without a copy, the steps
+    /// between two merges would cause at least twice as many transfers.
     private func leastCount(period: Int) -> Int {
         let tables = source.tables
         let share = 2 * Double(tables.width) / Double(lineFloats * tables.lines * period)
@@ -133,10 +141,11 @@ struct FeatureSample {
         return (histogram[least...].reduce(0, +), Double(rare) / Double(max(1, ends.count)))
     }
 
-    /// The places in `sorted` of each feature that has `least` rows, or is on a crowded cache line.
+    /// The features to copy, as ranges in `sorted`: those that occur in at least `least` rows, and those on a crowded
+    /// cache line.
     ///
-    /// Several rare features share one cache line. Together they may occur often enough that the workers would queue
-    /// for the line, which is then crowded. This happens if features are numbered by frequency, or by their first row.
+    /// A cache line is crowded if its rare features together occur so often that the workers would queue for it. This
+    /// happens if features are numbered by frequency, or in the order of their first occurrence.
     private func copied(least: Int, workers: Int) -> [Range<Int>] {
         let perLine = UInt32(max(1, lineFloats / (source.tables.widths.min() ?? 1)))
         let most = max(16, Int(0.7 * Double(ends.count) / Double(workers)))
@@ -183,9 +192,11 @@ struct FeatureSample {
             discount: DampingDiscount(looseness: Double(looseness), groupSize: groupSize(placed, squares: squares)))
     }
 
-    /// The mean size of a frequent feature's group, weighted by `squares`. Features with the same first eight rows are a group.
+    /// Estimates how many frequent features usually occur together, as a mean weighted by `squares`. Features count as
+    /// a group if they first occur in the same eight rows.
     ///
-    /// Features with fewer rows are left out. So are those in most rows, because the damping along the mean row covers them.
+    /// Features in fewer than eight rows are left out. So are features in more than half of the rows, because the
+    /// damping along the mean row covers them.
     private func groupSize(_ placed: [Int], squares: [Float]) -> Double {
         var firstRows = [SIMD8<UInt16>](repeating: .zero, count: squares.count)
         var seen = [Int](repeating: 0, count: squares.count)
@@ -201,8 +212,8 @@ struct FeatureSample {
         return sum / max(1e-30, judged.reduce(0) { $0 + Double(squares[$1]) })
     }
 
-    /// The unit vector u along the mean of the rows in `count` frequent features, and the mean of (u x)^2. Both are 0
-    /// if the mean is.
+    /// The unit vector u in the direction of the mean row, restricted to the `count` frequent features, and the mean of
+    /// (u x)^2. Both are 0 if the mean row is 0.
     private func meanRow(_ placed: [Int], count: Int) -> (direction: [Float], weight: Float) {
         var sums = [Double](repeating: 0, count: count)
         for (entry, place) in zip(entries, placed) where place >= 0 { sums[place] += Double(entry.value) }

@@ -1,24 +1,28 @@
-// Holds the parameters of hogwild's layout `frequent`: each worker has a copy of the frequent features, and all share the rest.
+// Holds the parameters of hogwild's layout `frequent`: each worker has a copy of the frequent features, and all share
+// the rest.
 //
-// The workers train a wider model. After the features of the problem it has the copies, as further features, and each worker's rows name
-// that worker's copies. So the steps are those of the shared layout, and test no feature.
+// The copies are appended to the model as additional features, which gives the "wide model". Each worker's rows are
+// renumbered to refer to its own copy. So the steps are the same as on a shared model, and need no test for whether a
+// feature is frequent.
 //
-// Memory model, while workers train: rare features and the common copy of the frequent ones are relaxed atomics, so a step or a merge can
-// overwrite another. Each worker alone uses its own copy. Between segments each rank has its own part of all vectors.
+// Memory model: while workers train, the rare features and the common copy of the frequent ones are relaxed atomics, so
+// a step or a merge can overwrite another. Only its worker uses a private copy. Between segments, each rank works on
+// its own part of every vector.
 
 internal import Datasets
 internal import Kernels
 internal import Measurement
 internal import Platform
 
-/// The wide model of a run, and the common copy that its workers merge into.
+/// The model extended by every worker's copy of the frequent features, and the common copy into which the workers
+/// merge.
 @safe final class FrequentCopies: ModelCopies, @unchecked Sendable {
     // Sendable: constants, and buffers that follow the memory model above.
 
     /// Copies have a multiple of this many features, so that two workers never share a pair of cache lines.
     private static let alignment = 2 * lineFloats
 
-    /// A table of the problem: where it is in the model, and how much further on it is in the wide model.
+    /// One table of parameters: its position in the model, and the offset from there to its position in the wide model.
     private struct Span {
         let start: Int
         let count: Int
@@ -42,9 +46,9 @@ internal import Platform
     let curvatures: PageBuffer<UInt16>
     /// For each parameter of a copy, its feature's entry in the direction of the mean row.
     let direction: PageBuffer<Float>
-    /// For each worker, an equal part for its `RacingMerge`.
+    /// Scratch memory for `RacingMerge`, divided equally among the workers.
     let scratch: PageBuffer<Float>
-    /// The memory of the `MergeTurns`; empty if merges take none.
+    /// The memory of `MergeTurns`; empty if workers do not take turns to merge.
     let turns: PageBuffer<UInt32>
     /// For each worker, its copy after its last merge.
     let bases: PageBuffer<Float>
@@ -134,7 +138,7 @@ internal import Platform
     }
 
     func settle(team: WorkerTeam) -> Double {
-        // The ranks get only pointers, because all of them would count references to the same objects.
+        // Pass raw pointers to the ranks. With objects, all ranks would contend for the same reference counts.
         nonisolated(unsafe) let total = unsafe common.floats
         nonisolated(unsafe) let wide = unsafe wide.floats
         nonisolated(unsafe) let whole = unsafe model.floats
@@ -158,7 +162,8 @@ internal import Platform
         return seconds + Double(monotonicNanoseconds() - start) / 1e9
     }
 
-    /// Adds `count` cache lines that are `stride` floats apart. Each comes from another core, and in so short a loop their moves overlap.
+    /// Sums `count` cache lines that are `stride` floats apart. Each line comes from another core, and the loop is
+    /// short enough for these transfers to overlap.
     private static func addLines(
         into total: UnsafeMutablePointer<Float>, from first: UnsafePointer<Float>, stride: Int, count: Int
     ) {

@@ -1,15 +1,16 @@
 // Decides how often workers merge their copies of the frequent features. Any thread may use these plain values.
 
-/// The rows that a worker trains on between two merges.
+/// The merge period: the number of rows that a worker trains on between two merges.
 ///
-/// A round is the time in which each of the N workers merges once. Merges are damped, so a round moves the most frequent features only part of
-/// the way. The loss therefore depends on the number of rounds while steps are long, and the period shrinks with N.
+/// A round is the time in which each of the N workers merges once. Merges are damped, so one round moves the most
+/// frequent features only part of the way. The final loss therefore depends on the number of rounds while the step size
+/// is large. To keep that number, the period shrinks as N grows.
 struct FrequentPeriod: Equatable {
-    /// The rounds in the first epoch. With fewer, the damping raises the final loss noticeably.
+    /// The desired number of rounds in the first epoch. With fewer, the damping raises the final loss noticeably.
     private static let wantedRounds = 32
-    /// The rounds in the first epoch, even if workers then queue for the common copy.
+    /// The minimum number of rounds in the first epoch, even if workers then have to queue for the common copy.
     private static let fewestRounds = 8
-    /// Longer periods save no more time.
+    /// The longest initial period, in rows. Longer periods save no more time.
     private static let mostRows = 1_024
     /// The factor by which the period may grow as the step size falls.
     private static let mostGrowth = 4.0
@@ -21,22 +22,25 @@ struct FrequentPeriod: Equatable {
     private let isFixed: Bool
     private let startsShort: Bool
 
-    /// The period of N `workers` with M `rows` in all. `given` replaces it.
+    /// Chooses the period for N `workers` and M `rows` in all, unless the user has `given` one.
     ///
-    /// With `startsShort`, the first periods are short. That is for data with a dominant class: until its first merges,
-    /// each worker learns the share of that class by itself, and the rare features would get the errors of all workers.
+    /// With `startsShort`, the first periods are short. This is for data with a dominant class. Until the first merges,
+    /// each worker learns the share of that class by itself, and the errors of all workers would add up in the rare
+    /// features.
     init(rows: Int, workers: Int, given: Int? = nil, startsShort: Bool = false) {
         self.startsShort = startsShort && given == nil
-        // A cache line passes through about 3 million merges a second. Below N / 2 rows, that limits the speed.
+        // A cache line can take about 3 million merges a second. With a period below N / 2 rows, workers would queue
+        // for it.
         let unqueued = min(workers / 2, rows / (Self.fewestRounds * workers))
         let usual = max(MergePeriod.fewestRows, unqueued, min(Self.mostRows, rows / (Self.wantedRounds * workers)))
         firstRows = given ?? usual
-        // With a shorter one, N workers queue for the cache lines of rare features. With a longer one, more features are damped.
+        // A shorter period would leave more features shared, and workers would queue for their cache lines. A longer
+        // one would copy more features, whose merges are damped.
         typicalRows = max(64, 3 * workers / 4, usual)
         isFixed = given != nil
     }
 
-    /// The most workers that have the wanted rounds on M `rows` without queueing.
+    /// The largest number of workers that can make `wantedRounds` rounds on M `rows` without queueing.
     static func mostWorkers(rows: Int) -> Int { Int((2 * Double(rows) / Double(wantedRounds)).squareRoot()) }
 
     /// The period when the step size has fallen to `share` of the first one.

@@ -6,9 +6,11 @@ internal import Measurement
 internal import Platform
 internal import Synchronization
 
-/// Merges without a lock, in time that does not grow with N while the common copy is not saturated.
+/// Merges one worker's copy into the common copy, without a lock. The time of a merge does not grow with N, until
+/// workers have to queue for the common copy.
 ///
-/// It holds pointers into `FrequentCopies`, which must stay alive. A reference would be counted by all workers at once.
+/// It holds raw pointers into `FrequentCopies`, which must stay alive. With a strong reference, all workers would
+/// contend for one reference count.
 @safe final class FrequentWorker: WorkerCopy {
     /// One table of the worker's copy.
     private struct Table {
@@ -17,7 +19,7 @@ internal import Synchronization
         /// Where the table begins in the common copy.
         let start: Int
         let count: Int
-        /// Makes the merge, with this factor on the weight of the mean row.
+        /// Creates the merge of this table. `factor` scales the curvature along the mean row.
         let merge: (_ factor: Float) -> RacingMerge
     }
 
@@ -90,7 +92,7 @@ internal import Synchronization
         }
         seen = unsafe counter?._withUnsafeGuaranteedRef { $0.merged.value.load(ordering: .relaxed) } ?? 0
         plan(stepSize)
-        // Workers merge at different times.
+        // Stagger the first merges, so that workers do not all merge at once.
         updatesUntilMerge = max(1, updatesUntilMerge * (rank + 1) / workers)
     }
 
@@ -119,7 +121,8 @@ internal import Synchronization
         plan(stepSize)
     }
 
-    /// All workers end at about the same time, and their merges would overwrite each other. So `settle` adds the last changes.
+    /// Ends a segment without merging. All workers finish at about the same time, so their merges would overwrite each
+    /// other. `settle` adds their last changes instead.
     func finish(updates: UInt64) {
         for table in tables { unsafe (remainder + table.start).update(repeating: 0, count: table.count) }
         unsafe mergeChanges(into: atomics(remainder), nil)

@@ -3,7 +3,8 @@
 internal import Kernels
 internal import Platform
 
-/// The features of a problem's rows. The intercept is a feature of all rows. Users and items are the features of ratings.
+/// Describes the features of sparse rows. The intercept counts as a feature of every row. For ratings, the features are
+/// the users and the items.
 protocol SparseFeatures: Sendable {
     var tables: FeatureTables { get }
     /// For each table, the second derivative of a row's loss along one parameter, for features of size 1.
@@ -15,9 +16,11 @@ protocol SparseFeatures: Sendable {
     func append(row: Int, to entries: inout [FeatureEntry])
     /// The feature that is the intercept; nil if there is none.
     var intercept: UInt32? { get }
-    /// What a user calls some neighbouring features, such as `features 1-16` or `item 7`. None of them is the intercept.
+    /// A name for a range of features in messages, such as `features 1-16` or `item 7`. The range must not include the
+    /// intercept.
     func name(of features: ClosedRange<UInt32>) -> String
-    /// Lays out a copy of the rows for a model with the tables `wide`, which have more features.
+    /// Allocates a copy of the rows for the wide model, whose tables `wide` include the workers' copies of the frequent
+    /// features.
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows
 }
 
@@ -29,7 +32,7 @@ struct FeatureEntry {
     var size: Float { abs(value) }
 }
 
-/// Where a model has the parameters of its features: in one table after the other, each with an entry for every feature.
+/// The layout of a model's parameters: a sequence of tables, each with one entry for every feature.
 struct FeatureTables: Equatable {
     var features: Int
     /// The number of floats in an entry of each table.
@@ -46,7 +49,8 @@ struct FeatureTables: Equatable {
     }
 }
 
-/// The features under which one worker finds its parameters: frequent features have new numbers, the others keep theirs.
+/// Maps features to their numbers for one worker. Frequent features map to the worker's own copy, and the others keep
+/// their numbers.
 @unsafe struct FeatureNames {
     let frequent: [UInt32]
     /// For each feature, its position in `frequent` plus 1; 0 for the others.

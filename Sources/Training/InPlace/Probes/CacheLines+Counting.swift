@@ -37,7 +37,7 @@ extension RunRecord.CacheLines {
             }
         }
 
-        // Pairs of different rows give an estimate without bias, however small the sample is.
+        // Count pairs of different rows. This gives an unbiased estimate, however small the sample is.
         let pairs = lines.values.reduce(0) { $0 + $1.rows * ($1.rows - 1) }
         // Among equally hot lines, the intercept's comes first.
         let ranked = lines.filter { $0.value.rows > 1 }.sorted {
@@ -47,7 +47,8 @@ extension RunRecord.CacheLines {
         }
         var hottest: [Line] = []
         for (_, use) in ranked where hottest.count < Self.hottestKept {
-            // Rare neighbours of the intercept do not make its line hot.
+            // Every row writes the intercept's cache line. Name the other features on that line only if they would make
+            // it hot by themselves.
             let namesFeatures = !use.hasIntercept || Double(use.rowsOfFeatures) >= Self.hotShare * Double(sampled)
             let line = Line(
                 features: namesFeatures ? use.features.map(features.name) : nil, hasIntercept: use.hasIntercept,
@@ -63,7 +64,8 @@ extension RunRecord.CacheLines {
     /// The rows of the sample that write one cache line.
     private struct Use {
         private(set) var rows = 0
-        /// The rows that write it for a feature other than the intercept, and the range of these features.
+        /// The number of rows that write this line for a feature other than the intercept, and the range of these
+        /// features.
         private(set) var rowsOfFeatures = 0
         private(set) var features: ClosedRange<UInt32>?
         private(set) var hasIntercept = false

@@ -6,30 +6,32 @@ internal import Measurement
 internal import Platform
 internal import Synchronization
 
-/// The workers' probes, and the results of their logs.
+/// Measures staleness in Hogwild. It gives each worker a log (`UpdateProbe`), chooses the time windows in which updates
+/// get time stamps, and computes tau from the logs.
 final class StalenessSampler {
-    /// The most memory for all workers' logs together, in bytes.
+    /// The memory limit for all workers' logs together, in bytes.
     static let maxLogBytes = 64 << 20
-    /// All updates are stamped by default if an update takes longer than `maxSampledUpdateSeconds` seconds, or if a worker makes
-    /// fewer than `minSampledUpdates` updates. In the first case stamping costs little, and in the second a sample would be
-    /// too small.
+    /// By default, every update gets time stamps if updates are slower than the first limit, or if a worker makes fewer
+    /// updates than the second. Stamping slow updates costs little, and a sample of few updates would be too small.
     private static let maxSampledUpdateSeconds = 1e-6
     private static let minSampledUpdates = 100_000
     /// The length of a window in which updates are stamped, in seconds.
     private static let windowSeconds = 40e-6
     /// If all updates are stamped, one in this many is also checked for updates that it overwrites.
     private static let lostWriteCheckPeriod = 32
-    /// Spare log entries: stretches end between blocks and batches, so the longest is slightly longer than the mean.
+    /// Extra room in a log. A segment can only be divided between blocks of rows, so the longest stretch is slightly
+    /// longer than the mean.
     private static let spareEntries = 256
 
     /// One update in this many is stamped.
     let period: Int
     /// The estimates for the whole run, if only a sample of its updates is stamped.
     private(set) var estimate = StalenessEstimate()
-    /// Whether only updates count that are made while all workers train.
+    /// Whether to count only the updates that are made while all workers are training.
     private(set) var countsOnlyOverlap: Bool
     let thresholds: UpdateProbe.Thresholds
-    /// What the default method reports for the same updates, if all are stamped and the comparison is requested.
+    /// Computes what sampling would have reported, for comparison with the exact result. Nil unless that was requested
+    /// and all updates are stamped.
     let comparison: MethodComparison?
     private let workers: Int
     /// The approximate number of updates by one worker in an epoch.
@@ -123,7 +125,8 @@ final class StalenessSampler {
             shortest: UInt64(Self.windowSeconds * ticksPerSecond))
     }
 
-    /// Evaluates the logs of a stretch of `updates` updates, each worker's on its own thread.
+    /// Evaluates the logs after a stretch of training with `updates` updates. Each worker's log is evaluated on its own
+    /// thread.
     func mergeLogs(_ workers: [SharedWorker], team: WorkerTeam, updates: UInt64, seconds: Double) {
         let probes = workers.compactMap(\.probe)
         if !countsOnlyOverlap {
@@ -140,7 +143,8 @@ final class StalenessSampler {
         }
     }
 
-    /// Call this after the last stretch. If no update was stamped while all workers trained, all updates of that stretch count.
+    /// Call this after the last stretch. If no update was stamped while all workers were training, it falls back to
+    /// counting all updates of that stretch.
     func finish(_ workers: [SharedWorker], team: WorkerTeam) {
         guard countsOnlyOverlap, workers.allSatisfy({ $0.staleness.count == 0 }) else { return }
         countsOnlyOverlap = false

@@ -7,8 +7,8 @@ internal import Kernels
 internal import Objectives
 internal import Platform
 
-/// The penalty (l2 / 2) norm(w)^2, of which each row's step includes a share. These steps are implicit, which limits
-/// the penalty's effective curvature.
+/// The penalty (l2 / 2) norm(w)^2, spread over the rows so that each row's step applies a share of it. These are
+/// implicit steps, which limits the penalty's effective curvature.
 struct SpreadPenalty {
     let l2: Float
     let shares: SparsePenalty
@@ -21,29 +21,31 @@ struct SpreadPenalty {
     func curvature(weight: Float) -> Float { l2 / (1 + stepSize * l2 * weight) }
 }
 
-/// The longest periods between merges of replicas.
+/// Computes how many rows a replica may train on between two merges.
 ///
-/// `MergeShares` keeps N replicas from going N times too far, whatever the period, but it treats each coordinate separately. The period has to limit
-/// the rest:
+/// `MergeShares` damps each coordinate separately, so that N replicas do not move it N times too far. The period must
+/// limit two effects that this damping misses:
 ///
-/// - Drift along directions that combine many coordinates. Two replicas at most oscillate, until steps get smaller.
-///   With up to eight, the number of sparse rows between two merges stays below 2,500 / (N^2 s), where s is the step
-///   size times the mean curvature of a row's loss. Dense rows have directions in common: see their initialiser.
-/// - Coordinates that nearly all rows have, above all an intercept. They adapt to the other replicas' changes within 1 / (gamma h) rows, where h is
-///   their curvature. So they are also merged separately, about that often, which costs little.
+/// - Drift along directions that combine many coordinates. Two replicas only oscillate until the steps get smaller. For
+///   up to eight replicas on sparse rows, the period stays below 2,500 / (N^2 s) rows, where s is the step size times
+///   the mean curvature of a row's loss. For dense rows, see the initialiser.
+/// - Coordinates that nearly all rows have, above all an intercept. They adapt to the other replicas' changes within 1
+///   / (gamma h) rows, where h is their curvature. So they get extra merges about that often, which cost little.
 ///
-/// More replicas could not afford such periods. On sparse rows they use curvatures that bound all directions instead: see `isStableAtAnyPeriod`.
+/// With more than eight replicas, such periods would be too short. On sparse rows, merges are then damped by curvatures
+/// that bound all directions: see `isStableAtAnyPeriod`.
 final class MergePeriod: Sendable {
     /// The fewest rows between merges, unless drift requires fewer. With fewer rows, a merge always costs more than the training before it.
     static let fewestRows = 8
-    /// Merges per epoch, so that replicas learn from each other, if merging is cheap.
+    /// The number of merges per epoch if merging is cheap. Frequent merges let the replicas learn from each other.
     private static let mergesPerEpoch = 16
     /// Merges per epoch if merging is expensive. All replicas are merged at the end of an epoch in any case.
     private static let fewestMergesPerEpoch = 2
-    /// Merges in a whole run if they are stable at any period. Each damps the changes strongly, so with fewer the model falls behind.
+    /// The minimum number of merges in a run whose merges are stable at any period. Such merges are strongly damped, so
+    /// fewer would slow convergence.
     private static let dampedMergesPerRun = 80
     private static let sparseDrift = 2_500.0
-    /// The most replicas on sparse rows whose drift the period limits.
+    /// Up to this many replicas on sparse rows, drift is controlled by a short period instead of by stronger damping.
     static let fewReplicas = 8
     /// The approximate number of nonzeros in the sample of rows: a sixteenth of all, within these limits.
     private static let nonzerosSeen = (1 << 18)...(1 << 21)
@@ -125,7 +127,8 @@ final class MergePeriod: Sendable {
                 add(1, to: data.featureCount, length: lengths[i])
             }
         }
-        // The sums of a wide model miss the caches and touch new pages, so threads divide its features.
+        // For a wide model, computing these sums is slow because of cache misses and page faults. So threads divide the
+        // features among them.
         let width =
             data.featureCount <= Blocks.usualLength
             ? Blocks.usualLength : data.featureCount / min(32, Blocks.threadCount) + 1
@@ -180,14 +183,14 @@ final class MergePeriod: Sendable {
     /// with more. At weight 1, the sum bounds the curvature in any direction.
     private static func together(replicas: Int) -> Float { replicas > fewReplicas ? 1 : Float(replicas - 2) / 60 }
 
-    /// The most rows between two merges of a replica, with steps of `stepSize` per row. After fewer than `costlyRows`, a merge costs more than it
-    /// gains.
+    /// The longest period in rows, for a step size of `stepSize` per row. `costlyRows` is the period below which
+    /// merging costs more than it gains.
     func rows(stepSize: Double, costlyRows: Double = 0) -> Int {
         let most = max(Double(mostRows), min(costlyRows, Double(mostCostlyRows)))
         return max(leastRows, Int(min(mostSteps / max(1e-30, stepSize), most)))
     }
 
-    /// The rows after which a replica must be merged in a run of `epochs` epochs, whatever that costs.
+    /// The number of rows after which a replica must be merged regardless of the cost, in a run of `epochs` epochs.
     func latestRows(epochs: Int) -> Int {
         guard isStableAtAnyPeriod else { return .max }
         let spread = mostRows.multiplied(by: Self.mergesPerEpoch).multiplied(by: epochs) / Self.dampedMergesPerRun
@@ -221,13 +224,14 @@ extension MergePeriod {
 
     /// The period for a model whose `outputs` predictions are linear in dense rows. The mean curvature of the loss
     /// along each prediction is `curvature`. The parameters are the weights of each output, one output after the other,
-    /// then all intercepts. `l2` is the penalty on the weights, and `largestEigenvalue` that of the mean of x x^T.
+    /// then all intercepts. `l2` is the penalty on the weights, and `largestEigenvalue` is the largest eigenvalue of
+    /// the mean of x x^T.
     ///
-    /// All rows have a few directions in common, above all that of their mean. Along these directions, each replica may
-    /// go all the way to the optimum, although the curvature of no single coordinate shows this. Let h be the largest
-    /// curvature in any direction, and R the rows between two merges. The sum of N replicas' changes grows from merge
-    /// to merge unless N gamma h R < 2. Two replicas only oscillate. Up to R = 7.5 / (gamma h), this oscillation is no
-    /// larger than the noise.
+    /// All rows have a few directions in common, above all the direction of the mean row. Along these directions, each
+    /// replica may go all the way to the optimum, although the curvature of no single coordinate shows this. Let h be
+    /// the largest curvature in any direction, and R the rows between two merges. The sum of N replicas' changes grows
+    /// from merge to merge unless N gamma h R < 2. Two replicas only oscillate. Up to R = 7.5 / (gamma h), this
+    /// oscillation is no larger than the noise.
     convenience init(
         _ data: DenseDataset, outputs: Int, curvature: Float, l2: Float, largestEigenvalue: Double, replicas: Int,
         rows: Int

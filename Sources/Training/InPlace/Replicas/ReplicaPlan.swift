@@ -19,12 +19,12 @@ enum HogwildLayout: String, CaseIterable, Sendable {
     case perNode = "per-node"
 }
 
-/// The copies of a model and how they are merged. They form a tree: replicas are merged into a copy for their last-level
-/// cache, these into a copy on their node, and these into the model. A cache or a node has no copy if it would hold
-/// only one other, or all of them.
+/// The copies of a model, and the tree along which they are merged. Replicas merge into a copy for their last-level
+/// cache, these merge into a copy for their NUMA node, and these merge into the model. A level is skipped if its copy
+/// would have only one child, or would cover all replicas.
 struct ReplicaPlan: Equatable, Sendable {
     struct Copy: Equatable, Sendable {
-        /// The index of the copy that it is merged into, which is smaller than its own.
+        /// The index of the copy into which this one is merged. A parent comes before its children.
         let parent: Int
         /// The workers that update it, ascending; empty if other copies are merged into it.
         let members: [Int]

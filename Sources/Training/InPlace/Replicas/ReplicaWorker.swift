@@ -14,9 +14,9 @@ final class ReplicaWorker: WorkerCopy {
     /// The share of a worker's time allowed for the separate merges of the common coordinates.
     private static let mostTimeForCommon = 0.04
 
-    /// The share of the time for which the workers together may keep the copy busy that they merge into.
+    /// The largest share of the time for which a parent copy may be busy with merges.
     private static let mostBusy = 0.5
-    /// The rows after which a worker tries again if that copy was busy.
+    /// The number of rows after which a worker tries to merge again if the parent copy was busy.
     private static let rowsUntilRetry = 32
 
     let replicas: Replicas
@@ -30,7 +30,8 @@ final class ReplicaWorker: WorkerCopy {
     private let period: MergePeriod
     /// The chunk with which a merge begins, different for each replica.
     private let firstChunk: Int
-    /// The shortest period, in merge times, if all workers that merge into the same copy get an equal share of it. 0 if merges cannot wait.
+    /// The shortest period, as a multiple of the time of one merge, at which all workers of a parent copy get their
+    /// turn. 0 if merges must not be postponed.
     private let mergesPerTurn: Double
     private let clock = StampClock.best
     /// Updates until the next merge of the whole replica or of the common coordinates.
@@ -41,14 +42,14 @@ final class ReplicaWorker: WorkerCopy {
     /// Updates since the last merge of the whole replica.
     private var updatesUnmerged = 0
     private let meter: CurvatureMeter?
-    /// The mean curvature of these updates.
+    /// The mean curvature over the updates since that merge.
     private var unmerged = MeasuredCurvature()
     private let common: [(chunk: Int, places: [Int])]
     /// When the current measurement of `rowTicks` began, and the updates since then.
     private var begin: UInt64 = 0
     private var updatesTimed = 0
-    /// The shortest recent times of a row, of a merge, and of a merge of the common coordinates, in ticks. Longer ones
-    /// include the time of other threads on this core.
+    /// The shortest recent durations of a row, of a merge, and of a merge of the common coordinates, in ticks. The
+    /// minimum is used because longer samples include time in which other threads had this core.
     private var rowTicks = Double.infinity
     private var mergeTicks = Double.infinity
     private var commonTicks = Double.infinity
@@ -135,7 +136,8 @@ final class ReplicaWorker: WorkerCopy {
     @inline(never) func merge(updates: UInt64, stepSize: Double) {
         let start = clock.now()
         let latest = measureCurvature()
-        // The common coordinates are merged first, even if the whole replica follows, because they were last merged at another time than the rest.
+        // Merge the common coordinates first, even if a full merge follows. They need their own damping, because they
+        // were last merged at a different time.
         if !common.isEmpty {
             replicas.merge(rank: rank, coordinates: common, steps: steps(updatesTimed), measured: latest)
         }

@@ -49,13 +49,16 @@ final class ReplicaCopy: @unchecked Sendable {
     /// The merges into this copy since its own last merge. Relaxed: it only decides when to merge.
     fileprivate let pending = Atomic(0)
     private let steps = Atomic<Float>(0)
-    /// The sum of the step sizes of the rows that this copy has not passed on. The first member of a replica sets it at the
-    /// end of a segment. For other copies it changes under the first chunk's lock. Relaxed: it only weights a merge.
+    /// The sum of the step sizes of the rows whose changes this copy has not merged into its parent yet. Relaxed: it
+    /// only weights a merge.
+    ///
+    /// For a replica, its first worker sets it at the end of a segment. For other copies, it changes under the first
+    /// chunk's lock.
     var stepsUnmerged: Float {
         get { steps.load(ordering: .relaxed) }
         set { steps.store(newValue, ordering: .relaxed) }
     }
-    /// The curvature of those rows at the end of a segment. Only the first member of a replica sets it.
+    /// The curvature measured on the unmerged rows at the end of a segment. Only the first worker of a replica sets it.
     var lastCurvature = MeasuredCurvature(ratio: 0)
 
     private struct Shape {
@@ -129,10 +132,12 @@ final class ReplicaCopy: @unchecked Sendable {
     let plan: ReplicaPlan
     let period: MergePeriod
     let copies: [ReplicaCopy]
-    /// The same copies, for use without counting references. Between segments, all ranks visit each copy at the same time.
+    /// The same copies as unmanaged references. Between segments all ranks visit each copy at once, and would contend
+    /// for its reference count.
     private let uncounted: [Unmanaged<ReplicaCopy>]
     let chunks: Int
-    /// The most workers that may merge into one copy at a time. With few of them for the chunks, none waits for a lock.
+    /// The largest number of workers that may merge into one copy at a time. It is small compared to the number of
+    /// chunks, so that workers rarely wait for a lock.
     let mostMergers: Int
     /// The rows after which a worker merges even if it has to wait.
     let latestRows: Int
@@ -203,12 +208,12 @@ final class ReplicaCopy: @unchecked Sendable {
             steps: steps, measured: measured)
     }
 
-    /// Merges the replica of `rank`, beginning with chunk `first`. The copy that it is merged into is then merged itself,
-    /// but only after as many merges as it has children, and so on up the tree. Returns false at once if too many other
-    /// workers are merging into that copy, unless the merge `isUrgent`.
+    /// Merges the replica of `rank` into its parent, beginning with chunk `first`. Once a parent has received as many
+    /// merges as it has children, it is merged into its own parent, and so on up the tree. If too many workers are
+    /// merging into the parent, it returns false at once, unless the merge `isUrgent`.
     ///
-    /// `updates` is the rank's total, and `steps` the sum of the step sizes of its rows since the last merge. Must run
-    /// on the rank's thread.
+    /// `updates` is the rank's total count, and `steps` is the sum of its rows' step sizes since the last merge. Must
+    /// run on the rank's thread.
     func merge(rank: Int, updates: UInt64, from first: Int, steps: Float, measured: MeasuredCurvature, isUrgent: Bool)
         -> Bool
     {
@@ -238,7 +243,7 @@ final class ReplicaCopy: @unchecked Sendable {
         guard above != 0, parent.pending.add(1, ordering: .relaxed).newValue >= parent.plan.children else {
             return true
         }
-        // If the next copy is busy, the next worker that merges here tries again.
+        // Merge the parent upwards. If its own parent is busy, restore the count, so that the next worker tries again.
         let pending = parent.pending.exchange(0, ordering: .relaxed)
         if pending >= parent.plan.children,
             merge(above, from: first, steps: parent.stepsUnmerged, measured, isUrgent: isUrgent)
@@ -249,7 +254,8 @@ final class ReplicaCopy: @unchecked Sendable {
         return true
     }
 
-    /// Counts the calling worker among those that merge into `copy`, unless there are enough. Relaxed: the locks protect the data.
+    /// Registers the calling worker as merging into `copy`. Returns false if too many already do. Relaxed: the locks
+    /// protect the data.
     private func enter(_ copy: ReplicaCopy) -> Bool {
         if mostMergers == .max { return true }
         if copy.mergers.value.load(ordering: .relaxed) >= mostMergers { return false }
@@ -288,7 +294,8 @@ final class ReplicaCopy: @unchecked Sendable {
         }
     }
 
-    /// Marks the lines of these coordinates as changed in `copy`, for the copies that are merged into it, and for its own next merge.
+    /// Marks the cache lines of these coordinates as changed in `copy`, so that both its children and its parent get
+    /// them in their next merge.
     private func noteChanged(_ places: [Int], of copy: ReplicaCopy, _ chunk: Int) {
         let (version, stamps) = unsafe (copy.versions.pointer + chunk, copy.stamps.pointer)
         unsafe version.pointee += 1
@@ -303,10 +310,10 @@ final class ReplicaCopy: @unchecked Sendable {
 
     /// Makes all copies equal while no worker trains. Returns the seconds that this took.
     func settle(team: WorkerTeam) -> Double {
-        // A copy also passes on what the copies below it have not merged yet.
+        // A parent also passes on the changes that its children had not merged yet, so it gets their step sizes.
         var steps = copies.map(\.stepsUnmerged)
         for index in plan.upwards.reversed() { steps[copies[index].plan.parent] += steps[index] }
-        // Its curvature is the largest of theirs.
+        // Likewise, a parent gets the largest curvature of its children.
         var measured = copies.map(\.lastCurvature)
         for index in plan.upwards.reversed() where measured[index].ratio >= measured[copies[index].plan.parent].ratio {
             measured[copies[index].plan.parent] = measured[index]
@@ -344,7 +351,7 @@ final class ReplicaCopy: @unchecked Sendable {
         }
     }
 
-    /// Starts the versions of a chunk again at 0, once all copies are equal. They cannot overflow before that.
+    /// Resets the version numbers of a chunk to 0 once all copies are equal. They cannot overflow between two resets.
     private func forgetVersions(of chunk: Int) {
         let perChunk = ReplicaCopy.chunkFloats / lineFloats
         for copy in copies {
@@ -396,7 +403,7 @@ final class ReplicaCopy: @unchecked Sendable {
         let version = unsafe versions.pointee + 1
         let seen = unsafe copy.seen.pointer + chunk
         if copy.plan.children > 0 {
-            // Lines that are new from the parent are new to this copy's children, too.
+            // Cache lines that this copy has just received from its parent must also reach its own children.
             let (ownVersions, ownStamps) = unsafe (copy.versions.pointer + chunk, copy.stamps.pointer)
             unsafe ownVersions.pointee += 1
             for line in lines where unsafe stamps[line] > seen.pointee {
@@ -408,7 +415,7 @@ final class ReplicaCopy: @unchecked Sendable {
             stamps: stamps, isShared: isShared, shares: shares)
         _ = unsafe merge.merge(lines, seen: seen.pointee, version: version)
         if let parentMarks = unsafe parent.lineMarks {
-            // Lines that are new to an inner copy must also be merged into its own parent.
+            // Cache lines that an intermediate copy has just received from a child must also reach its own parent.
             for line in lines where unsafe stamps[line] == version {
                 unsafe parentMarks[line].store(1, ordering: .relaxed)
             }
@@ -417,9 +424,10 @@ final class ReplicaCopy: @unchecked Sendable {
         unsafe seen.pointee = version
     }
 
-    /// Records how many updates of each rank the two copies now contain. This happens when their first chunk is merged.
-    /// Also records staleness: how many updates of other replicas a member's updates had missed when they left its
-    /// replica.
+    /// Updates how many of each rank's updates the two copies contain. Called when their first chunk is merged.
+    ///
+    /// It also records the merge delay: the number of other replicas' updates that a worker's updates had missed when
+    /// they were merged.
     private func count(_ copy: ReplicaCopy, into parent: ReplicaCopy) {
         let ranks = plan.copyOfRank.count
         let (known, above) = unsafe (copy.counts.pointer, parent.counts.pointer)

@@ -5,7 +5,7 @@ public import Measurement
 extension RunRecord {
     /// The copies of the model that the workers of `hogwild` updated.
     public struct Layout: Codable, Sendable, Equatable {
-        /// The speed of one layout in the trial of an earlier version.
+        /// The speed of one layout in a trial. Only earlier versions of the program recorded it.
         public struct Trial: Codable, Sendable, Equatable {
             public var layout: String
             public var rowsPerSecond: Double

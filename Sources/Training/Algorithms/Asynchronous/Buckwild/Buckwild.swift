@@ -52,9 +52,9 @@ extension RunRecord {
         public var bits: Int
         /// The rounding of updates, `drawn` or `carried`.
         public var rounding: String
-        /// At the end of the run, every parameter is a whole multiple of this.
+        /// The quantisation step at the end of the run. Every parameter is a whole multiple of it.
         public var unit: Float
-        /// How often the unit was chosen.
+        /// How many times the quantisation step was chosen.
         public var unitChanges: Int
         /// The number of parameters that were at the end of their range when the unit was checked, summed over all
         /// checks.

@@ -9,23 +9,24 @@ internal import Platform
 
 /// How to round updates to whole units of a parameter.
 enum LowPrecisionRounding: String, CaseIterable {
-    /// With a random number for each update.
+    /// Stochastic rounding, with a random number for each update.
     case drawn
-    /// Each worker adds the remainder to its next update.
+    /// Each worker carries the rounding error over to its next update.
     case carried
 }
 
-/// The workers of hogwild on a linear model with 8-bit or 16-bit parameters. The run's own model gets a copy after each
-/// segment.
+/// Runs Hogwild on a linear model with 8-bit or 16-bit parameters. After each segment, it copies them to the run's
+/// float model.
 ///
-/// The range of the parameters is not known in advance. The initial unit (the quantization step) is large enough for
-/// the updates from a small first part of the rows, whatever their signs. Each further part of the first segment is as
-/// long as everything before it, and after each the unit is chosen anew, with room for the parameters to grow in
-/// proportion to the rows. Later the unit is adjusted after each segment.
+/// The range of the parameters is not known in advance, so the unit (the quantisation step) has to adapt. The first
+/// segment is trained in parts that double in length. The initial unit is large enough for any updates from the first
+/// small part. After each part the unit is chosen again, with room for the parameters to grow in proportion to the
+/// rows. Later, the unit is adjusted after each segment.
 final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
-    // Sendable: only the coordinator changes what this class adds, while no worker runs. Each worker has its own state.
+    // Sendable: only the coordinator changes the properties of this subclass, while no worker runs. Each worker has its
+    // own state.
 
-    /// The parameters in either width.
+    /// The quantised parameters, with 8 or with 16 bits.
     fileprivate enum Codes {
         case bits8(LowPrecisionParameters<Int8>)
         case bits16(LowPrecisionParameters<Int16>)
@@ -197,7 +198,7 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
     }
 }
 
-/// As for `LinearStep`. No coordinate can be checked for lost updates.
+/// The same steps as in `LinearStep`, except that no coordinate can be checked for lost updates.
 extension LowPrecisionStep: @unsafe RowStep {
     @inline(__always) static var isSingleRowOnly: Bool { true }
     @inline(__always) var outputCount: Int { 1 }

@@ -74,7 +74,7 @@ internal import Platform
         if let error = refusal.withLock({ $0 }) { throw error }
     }
 
-    /// Distributes the rows of a batch, at `places` of the order, among the workers.
+    /// Distributes the rows of one batch among the workers. `places` are their positions in the serial order.
     private func lay(
         _ batch: Int, _ places: Range<Int>, order: UnsafePointer<UInt32>, of rows: CSRRows, _ graph: inout ConflictGraph
     ) {
@@ -115,7 +115,7 @@ struct BatchLength {
     let rows: Int
     /// The expected speedup over a single worker, estimated from counts of nonzeros; 1 if a single worker is as fast.
     let speedup: Double
-    /// The heaviest component's share of the work in a batch.
+    /// The share of a batch's work that is in its largest connected component.
     let heaviestShare: Double
 
     /// The result if all rows are in one component.
@@ -144,7 +144,7 @@ struct BatchLength {
             } else if best.speedup == 1 {
                 best = BatchLength(rows: rows, speedup: 1, heaviestShare: share)
             }
-            // The share only grows from here on.
+            // Larger batches would only increase the share of the largest component.
             if share > 0.9 { break }
         }
         self = best

@@ -36,13 +36,13 @@ public struct Cyclades: SharedAlgorithm {
 private final class CycladesTrainer: SharedTrainer {
     private let run: InPlaceSetup
     private let problem: LinearProblem
-    /// Made by `fill`.
+    /// The assignment of rows to workers. `fill` creates it.
     private var schedule: ConflictFreeSchedule!
     private let penalty: SparsePenalty?
     /// One word per worker for random rounding, 128 bytes apart.
     private let dithers: PageBuffer<UInt64>
     private static let ditherStride = 16
-    /// Updates before the current epoch. Each uses one row.
+    /// The number of updates before the current epoch. Each update uses one row.
     private var updatesBefore: UInt64 = 0
     private var rendezvous: Rendezvous?
     /// The time that assigning rows to workers took, which counts as part of the first epoch.

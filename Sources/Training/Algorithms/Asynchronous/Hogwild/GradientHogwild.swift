@@ -1,4 +1,5 @@
-// hogwild on a model that has only whole gradients: a network, or a user's own model. The coordinator's thread uses it.
+// hogwild for models that only provide dense gradients: neural networks and users' own models. The coordinator's thread
+// uses it.
 
 internal import Platform
 
@@ -7,7 +8,8 @@ internal import Platform
 struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
     static var facts: AlgorithmFacts { Hogwild.facts }
 
-    /// A trial would ask a host program for gradients that belong to no run.
+    /// Whether a speed trial may choose the number of workers. False for a model in C or Python, because the trial
+    /// would call the user's code outside of any run.
     let triesWorkerCounts: Bool
 
     init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
@@ -30,7 +32,7 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
 }
 
 extension GradientHogwild: GradientComparing, SharingOneModel {
-    /// Only linear models and ratings have copies.
+    /// There are no remedies, because only linear models and matrix factorisations can be replicated.
     func remedies(for run: RunPlan) -> [Algorithm] { [] }
 }
 

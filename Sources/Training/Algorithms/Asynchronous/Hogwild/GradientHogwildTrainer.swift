@@ -1,4 +1,4 @@
-// Trains with hogwild along whole gradients. The coordinator calls the trainer, and each worker's thread runs its own loop.
+// Runs Hogwild with dense gradients. The coordinator calls the trainer, and each worker's thread runs its own loop.
 
 internal import Datasets
 internal import Kernels
@@ -76,7 +76,7 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
 
 /// One worker's copy of the model, its gradient, and its place in the order of the rows.
 private final class GradientLoop {
-    /// What the measurement needs to know about an update. The times are ticks of the stamp clock.
+    /// The facts about one update that the measurement of staleness needs. Times are in ticks of `StampClock`.
     struct Update {
         let rows: Int
         let (readEnd, write): (UInt64, UInt64)
@@ -93,7 +93,7 @@ private final class GradientLoop {
     private let gradientProbe: GradientProbe?
     /// The model right before the write of a sampled update; empty without `gradientProbe`.
     private let xAtWrite: PageBuffer<Float>
-    /// The blocks of the worker's order that it has not begun, and the remaining rows of the current block.
+    /// The blocks of rows that the worker has not started yet, and the remaining rows of the current block.
     private var (blocks, rows) = (0..<0, 0..<0)
 
     init(_ worker: SharedWorker, _ run: InPlaceSetup) throws(InputError) {
@@ -109,7 +109,7 @@ private final class GradientLoop {
 
     func begin(_ range: Range<Int>) { (blocks, rows) = (range, 0..<0) }
 
-    /// Makes the next update; nil if the blocks have no more minibatch.
+    /// Makes the next update. Returns nil if the remaining blocks do not fill a minibatch.
     func update(_ stepSize: EpochStepSize, _ clock: StampClock, _ interruption: InterruptionMark?) -> Update? {
         let count = fillBatch()
         if count == 0 { return nil }
@@ -119,7 +119,8 @@ private final class GradientLoop {
         let isFinite = computeGradient(rows: count)
         worker.slowdown?.stall(step: worker.updates)
         let (wasInterrupted, write) = (interruption.map { $0.bits == 0 }, clock.now())
-        // t would need a shared counter. The worker's own count times the number of workers approximates it.
+        // The step size depends on the global update count t. To avoid a shared counter, approximate t by this worker's
+        // count times the number of workers.
         let gamma = stepSize.value(worker.updates &* UInt64(worker.workers))
         let isSampled = gradientProbe?.updatesUntilSample(after: worker.updates, rank: worker.rank) == 0
         if isSampled {
@@ -156,7 +157,8 @@ private final class GradientLoop {
     }
 
     private func computeGradient(rows count: Int) -> Bool {
-        // Batch normalisation refuses a single row, which may be left at the end of an epoch. Twice that row has the same mean.
+        // Batch normalisation fails on a single row, which may be left over at the end of an epoch. So pass that row
+        // twice, which gives the same mean gradient.
         let isRepeated = count == 1 && worker.batchSize > 1
         if isRepeated { unsafe worker.batchRows.pointer[1] = worker.batchRows.pointer[0] }
         hosted?.announce(MinibatchName(seed: worker.seed, worker: worker.rank, step: Int(worker.updates)))

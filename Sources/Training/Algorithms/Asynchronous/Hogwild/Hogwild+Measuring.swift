@@ -6,7 +6,8 @@ internal import Platform
 
 // MARK: Staleness
 
-/// Trains, and observes updates when the worker's probe says so.
+/// Trains while measuring staleness. The probe's mode selects one of three loops: plain updates, updates with time
+/// stamps, or updates that check for lost writes.
 func runMeasuringStaleness(
     _ worker: SharedWorker, _ step: some RowStep, _ cursor: inout RowCursor, _ stepSize: EpochStepSize,
     _ probe: UpdateProbe
@@ -32,7 +33,7 @@ func runMeasuringStaleness(
     }
 }
 
-/// As `runUpdates`, but also checks each update for other workers' updates that it overwrites.
+/// Like `runUpdates`, but also checks whether each update overwrites an update by another worker.
 @inline(never) private func updateCheckingLostWrites(
     _ worker: SharedWorker, _ step: some RowStep, _ rows: inout RowCursor, _ stepSize: EpochStepSize,
     atMost limit: Int, _ interruption: InterruptionMark?
@@ -49,7 +50,8 @@ func runMeasuringStaleness(
     return true
 }
 
-/// Makes updates and records their times while the stamping window is open; returns false when no row is left.
+/// Makes updates and records when each read and wrote the model, until the sampling window closes. `UpdateMerge` later
+/// computes tau from these times. Returns false when no row is left.
 @inline(never) private func updateWithTimestamps(
     _ worker: SharedWorker, _ step: some RowStep, _ rows: inout RowCursor, _ stepSize: EpochStepSize,
     _ probe: UpdateProbe, _ clock: StampClock, _ interruption: InterruptionMark?
@@ -63,8 +65,8 @@ func runMeasuringStaleness(
     var hasRows = true
     var areAllFinite = true
     let absenceTicks = probe.absenceTicks
-    // Marks are set and read before the clock is read, so that the marks and the times agree. An interrupt that arrives
-    // while the processor waits for the clock is only taken after the clock has been read.
+    // Always set or read the interruption mark before reading the clock, so that both attribute an interruption to the
+    // same interval. An interrupt that arrives during a clock read is only handled after it.
     interruption?.set()
     var begin = clock.now()
     while window.isOpen(at: begin) {
@@ -117,7 +119,8 @@ func runMeasuringStaleness(
     return hasRows
 }
 
-/// As `applyBatch`, but also checks one random coordinate of one random row for other workers' updates that it overwrites.
+/// Like `applyBatch`, but also checks whether the write to one random coordinate overwrites an update by another
+/// worker.
 private func applyBatchCheckingLostWrites(_ worker: SharedWorker, _ step: some RowStep, count: Int, stepSize: Float) {
     var random = RandomStream(
         seed: worker.seed, for: .stalenessSample, rank: UInt32(worker.rank), step: worker.checkedCoordinates)
@@ -144,8 +147,8 @@ private func applyBatchCheckingLostWrites(_ worker: SharedWorker, _ step: some R
 
 // MARK: The gradient error
 
-/// Trains, and reads the model a second time in sampled updates. That read takes place when the write otherwise would,
-/// so it sees what the write would have seen.
+/// Trains while measuring the gradient error. For a sample of the updates, it reads the model a second time just before
+/// the write, and compares the gradients of the two reads.
 @inline(never) func runComparingGradients(
     _ worker: SharedWorker, _ step: some RowStep, _ cursor: inout RowCursor, _ stepSize: EpochStepSize,
     _ probe: GradientProbe
@@ -162,7 +165,8 @@ private func applyBatchCheckingLostWrites(_ worker: SharedWorker, _ step: some R
     }
 }
 
-/// Gives the probe both gradients of the worker's minibatch. A step of size -1 on zeros turns derivatives into a gradient.
+/// Passes the minibatch's gradients at the read and at the write to the probe. Each is built from its derivatives, by a
+/// step of size -1 on a zero vector.
 private func compareDerivatives(of worker: SharedWorker, count: Int, _ probe: GradientProbe) {
     let rows = unsafe UnsafeBufferPointer(start: worker.batchRows.pointer, count: count)
     func add(_ derivatives: UnsafePointer<Float>, to gradient: SharedParameters) {

@@ -4,7 +4,8 @@ internal import Kernels
 internal import Objectives
 
 extension Hogwild: LoggedAlgorithm {
-    /// Like `run(_:blocks:stepSize:on:)`. The usual loops are compiled once more for this, so that they need no branch.
+    /// Like `run(_:blocks:stepSize:on:)`, but slowed down. The loops are compiled separately for stragglers, so that
+    /// the normal loops need no extra branch.
     func run(
         _ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, slowedBy slowdown: Slowdown
     ) {

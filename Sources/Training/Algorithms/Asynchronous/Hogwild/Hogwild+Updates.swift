@@ -1,10 +1,14 @@
-// Makes hogwild's updates on minibatches, on copies of the model, and between measurements. Every worker runs it.
+// Holds the general form of Hogwild's loop, for minibatches, copies of the model and measurements. Every worker runs
+// it.
 
 internal import Kernels
 internal import Platform
 
-/// Makes up to `limit` updates; returns false when no row is left. `marks`, if given, are set for the cache lines that change. `interruption`, if
-/// given, detects whether the operating system took the worker off its core between a read and a write.
+/// Makes up to `limit` updates. Returns false when no row is left.
+///
+/// - `marks`: if given, records which cache lines change.
+/// - `interruption`: if given, detects whether the operating system took the worker off its core between a read and a
+///   write.
 @inline(never) func runUpdates(
     _ worker: SharedWorker, _ step: some RowStep, _ rows: inout RowCursor, _ stepSize: EpochStepSize,
     atMost limit: Int, marks: LineMarks? = nil, interruption: InterruptionMark? = nil
@@ -25,7 +29,8 @@ internal import Platform
     var areAllFinite = true
     defer { if !areAllFinite { worker.sawNonFinite = true } }
     for _ in 0..<limit {
-        // t would need a shared counter. The worker's own count times the number of workers approximates it.
+        // The step size depends on the global update count t. To avoid a shared counter, approximate t by this worker's
+        // count times the number of workers.
         let gamma = stepSize.value(updates &* workers)
         interruption?.set()
         if isSingleRow {
@@ -51,7 +56,7 @@ internal import Platform
     return true
 }
 
-/// Trains on a copy, and merges it from time to time.
+/// Trains on the worker's copy of the parameters, and periodically merges the copy into the shared model.
 func runOnCopy(
     _ worker: SharedWorker, _ copy: any WorkerCopy, _ step: some RowStep, _ cursor: inout RowCursor,
     _ stepSize: EpochStepSize

@@ -6,20 +6,22 @@ internal import Kernels
 internal import Measurement
 public import Platform
 
-/// The loop of the paper. Every worker runs it on the same model, and none takes a lock.
+/// The Hogwild loop: read the model, compute one row's gradient, and write the update. All workers run it on the same
+/// model, and none takes a lock.
 @inline(never) private func hogwildLoop(
     _ worker: SharedWorker, _ step: some RowStep, _ rows: RowCursor, _ stepSize: EpochStepSize
 ) {
     var rows = rows
     let derivatives = unsafe worker.batchDerivatives.pointer
-    // t would need a shared counter. The worker's own count times the number of workers approximates it.
+    // The step size depends on the global update count t. To avoid a shared counter, approximate t by this worker's
+    // count times the number of workers.
     let workers = UInt64(worker.workers)
     var updates = worker.updates
     var areAllFinite = true
     while let row = rows.next(step) {
-        // g(x_read). Other workers change x meanwhile.
+        // Read x and compute the gradient g. Other workers may change x meanwhile, which makes g stale.
         let isRowFinite = unsafe step.read(row, into: derivatives)
-        // x -= gamma g, coordinate by coordinate.
+        // Write x -= gamma g, coordinate by coordinate.
         unsafe step.apply(row, derivatives, stepSize: stepSize.value(updates &* workers))
         areAllFinite = areAllFinite && isRowFinite
         updates &+= 1
@@ -70,8 +72,9 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
     var triesWorkerCounts: Bool { true }
     var choosesLayout: Bool { layout == .auto }
 
-    /// A worker spends about 0.6 of its time between a read and the write. Even if it were all of its time, the
-    /// writes that others overwrite would keep the step stable.
+    /// The staleness for which the automatic step size is chosen: 0.6 (N - 1), because a worker spends about 60 percent
+    /// of its time between a read and the write. If that share is higher, steps stay stable, because workers overwrite
+    /// some of each other's writes.
     func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: 0.6 * Double(workers - 1)) }
 
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try HogwildTrainer(self, run) }
@@ -94,7 +97,8 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
 }
 
 extension Hogwild: GradientComparing, SharingOneModel {
-    /// Copies of the frequent features cost least. Whole replicas also help if no feature is frequent.
+    /// Layouts to suggest if sharing one model is slow. Copies of the frequent features are cheapest. Replicas of the
+    /// whole model also help if no feature is frequent.
     func remedies(for run: RunPlan) -> [Algorithm] {
         guard let problem = run.capabilities.inPlace else { return [] }
         var layouts: [HogwildLayout] = problem.sparseFeatures == nil ? [] : [.frequent]

@@ -7,14 +7,15 @@ internal import Platform
 
 /// The workers of hogwild, on one model or on copies.
 final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
-    // Sendable: only the coordinator uses what this class adds.
+    // Sendable: only the coordinator uses the properties of this subclass.
 
-    /// The merges of this many workers within one cache are too quick to collide.
+    /// Up to this many workers that share a cache merge their copies without taking turns, because their merges are too
+    /// short to collide.
     private static let maxWorkersWithoutTurns = 8
 
     private let hogwild: Hogwild
     var choice: LayoutChoice
-    /// The copies of the frequent features, which are laid out with the other buffers of the run.
+    /// The workers' copies of the frequent features; nil in other layouts.
     private var frequent: FrequentCopies?
     /// The layout of the run; nil before the first epoch is prepared.
     private(set) var layoutRecord: RunRecord.Layout?
@@ -33,7 +34,7 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
                 period: FrequentPeriod(
                     rows: run.problem.rowCount, workers: run.team.count, given: algorithm.mergeRows,
                     startsShort: isSkewed),
-                // A lost merge can hold several of the few clicks.
+                // With a rare class, one overwritten merge can lose several of its few examples. So workers take turns.
                 takesTurns: isSkewed && mayCollide,
                 recordsDelay: run.plan.options.staleness != .off)
         case nil: break
@@ -57,7 +58,8 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
         case .frequent(let features):
             (layout.name, layout.replicas) = (HogwildLayout.frequent.rawValue, workers.count)
             layout.frequentFeatures = features.features.count
-            // Only rare features are stale, and their curvature is small.
+            // In this layout only the rare features are stale, and their curvature is small. So choose the step size
+            // for a staleness of 0.
             ownStep = try run.plan.resolvedStepSize(staleness: 0)
             return try seconds + use(frequent!)
         case nil: return seconds
@@ -69,7 +71,8 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
         hogwild.run(worker, blocks: blocks, stepSize: stepSize, slowedBy: slowdown)
     }
 
-    /// Makes the replicas, and sets the step size for them. Nil if `auto` should rather share the model.
+    /// Creates the replicas and sets the step size for them. Returns nil if the layout is `auto` and replicas would
+    /// have to merge too often.
     private func replicas(_ plan: ReplicaPlan) throws(InputError) -> Replicas? {
         let minRows = workers.map(\.schedule.partition.rowCount).min()!
         let members = plan.copies.map(\.members.count).filter { $0 > 0 }

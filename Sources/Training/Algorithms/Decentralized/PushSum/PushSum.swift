@@ -45,11 +45,11 @@ public struct PushSum: StatefulAlgorithm {
     }
 
     public struct State {
-        /// u followed by w, and the same while they are mixed.
+        /// The vector u followed by its weight w, and a buffer of the same size for mixing them.
         let sum, mixed: Vector
-        /// Those of `RunningSums`; empty without faults.
+        /// The message buffers of `RunningSums`; empty without faults.
         let messages: [Vector]
-        /// With faults: w plus the weight on the links from this worker.
+        /// With faults: this worker's weight w, plus the weight that it has sent and that has not arrived yet.
         var mass: Double?
     }
 
@@ -92,7 +92,8 @@ public struct PushSum: StatefulAlgorithm {
                 graph, rank: communicator.rank, count: d + 1, under: faults, state.messages)
         while let step = try worker.nextStep() {
             try worker.computeGradient()
-            // u + (z - gamma g) - z, where z = u / w. In this form the step may have momentum and weight decay.
+            // Set u to u + (z - gamma g) - z, where z = u / w. Written this way, the step can include momentum and
+            // weight decay.
             let weight = sum[d]
             worker.descend(step.size)
             sum.scale(by: 1 - 1 / weight)

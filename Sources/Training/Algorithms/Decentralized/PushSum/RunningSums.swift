@@ -9,9 +9,9 @@ internal import Platform
 /// Dominguez-Garcia 2011). A message contains the sum of all shares so far, so it makes up for the messages that were
 /// lost before it.
 ///
-/// The sum of what workers have and of what is still on the links does not change, except for rounding. A worker sends
-/// no share to a target that it knows to be unreachable; it does not know which messages are lost. The sums grow with
-/// the steps, so they are doubles, each sent as two floats.
+/// The total of the workers' values and of the shares in flight does not change, except for rounding. A worker sends no
+/// share to a target that it knows to be unreachable; it does not know which messages are lost. The sums grow with the
+/// steps, so they are doubles, each sent as two floats.
 struct RunningSums {
     /// The state for one round of the graph's period. All targets of a round get the same share.
     private struct Round {
@@ -99,7 +99,8 @@ struct RunningSums {
                 for i in 0..<count {
                     let total = Double(theirs[i]) + Double(theirs[count + i])
                     let next = sum[i] + Float(total - heard[i])
-                    // The next message makes up for rounding.
+                    // Record only the amount that was really added to the float sum. The next message then makes up for
+                    // the rounding error.
                     heard[i] += Double(next) - Double(sum[i])
                     sum[i] = next
                 }
@@ -111,7 +112,8 @@ struct RunningSums {
         rounds[index] = round
     }
 
-    /// For element `i`: what this rank has sent, minus what it has received. The sum over all ranks is what is on the links.
+    /// The amount of element `i` that this rank has sent, minus the amount that it has received. Summed over all ranks,
+    /// this is the amount in flight.
     func underWay(_ i: Int) -> Double {
         rounds.reduce(0) { sum, round in
             sum + round.given.reduce(0) { $0 + $1[i] } - round.heard.reduce(0) { $0 + $1[i] }

@@ -51,7 +51,8 @@ public struct RelaySum: StatefulAlgorithm {
     }
 
     public struct State {
-        /// m_(n->j), and m_(j->n) of the previous step, each with its count. Before the first step they are 0.
+        /// The outgoing message for each neighbour, and the message received from it in the previous step. Each
+        /// includes its count of models, and starts as 0.
         let outgoing, incoming: [Vector]
     }
 

@@ -3,12 +3,12 @@
 public import Messaging
 public import Platform
 
-/// After every H-th step, Delta = x_0 - x_H, v = mu v + Delta, and x = x_0 - eta (Delta + mu v) on every worker, which
-/// is a step with Nesterov momentum (DiLoCo, Douillard et al. 2023, Algorithm 1). x_0 is the model after the previous
-/// outer step, and x_H is the mean of the workers' models now.
+/// Local SGD with an outer optimizer. After every H-th step, Delta = x_0 - x_H, v = mu v + Delta, and x = x_0 - eta
+/// (Delta + mu v) on every worker, which is a step with Nesterov momentum (DiLoCo, Douillard et al. 2023, Algorithm 1).
+/// x_0 is the model after the previous outer step, and x_H is the mean of the workers' models now.
 ///
-/// The inner optimizer is the run's; the paper uses `adamw`. With eta = 1 and mu = 0 this is
-/// local-sgd, bit for bit. With `fragments` or `delay`, parts of the model are averaged in turn: see `Fragments`.
+/// The inner optimizer is the run's; the paper uses `adamw`. With eta = 1 and mu = 0 this is local-sgd, bit for bit.
+/// With `fragments` or `delay`, parts of the model are averaged in turn: see `Fragments`.
 @_documentation(visibility: internal)
 public struct DiLoCo: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
@@ -45,7 +45,7 @@ public struct DiLoCo: StatefulAlgorithm {
     }
 
     public struct State {
-        /// Nil with fragments.
+        /// Averages the whole model at once; nil if it is averaged in fragments.
         var whole: (any ModelAverage)?
         var parts: [Fragments.Part] = []
     }

@@ -4,11 +4,14 @@ internal import Collectives
 internal import Messaging
 internal import Platform
 
-/// Streaming DiLoCo. The parameters are cut into F equal ranges. Each is averaged once in H steps, at evenly spaced
-/// times. `delay` steps later its outer step is made, and x = alpha x + (1 - alpha) (its result) in this range.
+/// Streaming DiLoCo, which averages the model in parts while training continues.
 ///
-/// The overlap is in the modelled time. The processor completes an exchange at once, and the clock lets the next steps
-/// begin when the exchange did. Exchanges follow each other on the network.
+/// The parameters are cut into F equal ranges. Each range is averaged once in H steps, at evenly spaced times. Its
+/// outer step follows `delay` steps later, and x in this range becomes alpha x + (1 - alpha) times the result of that
+/// step.
+///
+/// Communication overlaps with computation only in modelled time: an exchange really completes at once, and the clock
+/// then lets the next steps start when the exchange started. Exchanges do not overlap each other.
 struct Fragments: Sendable {
     static let settings = [
         SettingFacts("fragments", default: nil, "F, parts of the model that are averaged in turn. Default: 1"),
@@ -52,17 +55,17 @@ struct Fragments: Sendable {
         isStreaming = parts > 1 || delay > 0
     }
 
-    /// One rank's state of a range.
+    /// One rank's state for one range of the parameters.
     final class Part {
         fileprivate let range: Range<Int>
         fileprivate let reducer: any Reducer
         fileprivate let reduction: any Reduction
         fileprivate let optimizer: any OuterOptimizer
-        /// x_0, and the mean that travels.
+        /// The range's value x_0 after the last outer step, and the workers' mean that is in flight.
         fileprivate let start, mean: Vector
-        /// While the mean travels: the number of steps that it contains, and when it arrives.
+        /// While a mean is in flight: the number of steps that it includes, and its arrival time.
         fileprivate var travelling: (steps: UInt64, arrival: Double)?
-        /// The number of steps in the latest mean that x contains.
+        /// The number of steps that the most recently merged mean included.
         fileprivate var mergedSteps: UInt64 = 0
 
         fileprivate init(_ range: Range<Int>, _ reducer: any Reducer, _ outer: OuterStep, for worker: RankWorker)
@@ -77,7 +80,8 @@ struct Fragments: Sendable {
     }
 
     func makeParts(_ outer: OuterStep, for worker: RankWorker) throws(InputError) -> [Part] {
-        // As with `MeanOfChanges`, the run evaluates only what a codec has compressed and a rule has checked.
+        // With a codec or a robust rule, evaluate a separate model that contains only changes which went through them,
+        // as `MeanOfChanges` does.
         if !reducers[0].isExact { worker.pauses.model = try worker.makeVector() }
         return try zip(ranges, reducers).map { range, reducer throws(InputError) in
             try Part(range, reducer, outer, for: worker)
@@ -112,7 +116,7 @@ struct Fragments: Sendable {
             let isLast = step.t == last
             for (index, part) in parts.enumerated() {
                 if isLast || step.t % period + 1 == period * UInt64(index + 1) / UInt64(parts.count) {
-                    // At the end, and with a delay of a whole period, the previous mean is still due.
+                    // The previous mean may still be in flight: in the last step, or if the delay is a whole period.
                     merge(part)
                     try send(part, step)
                 }

@@ -2,16 +2,16 @@
 
 internal import Messaging
 
-/// H = ceil(H_0 G / G_0), but never longer than before. G is the norm of the mean gradient over the latest H_0 or more
-/// steps, and G_0 is its first value.
+/// Adapts H, the number of local steps between two averages: H = ceil(H_0 G / G_0), but never longer than before. G is
+/// the norm of the mean gradient over the latest H_0 or more steps, and G_0 is its first value.
 ///
-/// This is the rule of AdaComm (Wang and Joshi 2019), H = ceil(H_0 sqrt(f / f_0)), with the gradient's norm for sqrt(f):
-/// near a minimum of 0 the two are proportional. G follows from the distance between two averages, so all ranks
-/// choose the same H without any message.
+/// This is the rule of AdaComm (Wang and Joshi 2019), H = ceil(H_0 sqrt(f / f_0)), with the gradient's norm for
+/// sqrt(f): near a minimum of 0 the two are proportional. G follows from the distance between two averages, so all
+/// ranks choose the same H without any message.
 struct AdaptivePeriod: Sendable {
-    /// H_0.
+    /// The initial period H_0.
     let first: Int
-    /// H.
+    /// The current period H.
     private(set) var steps: Int
     /// The number of averages so far.
     private(set) var averages = 0

@@ -5,10 +5,10 @@ public import Measurement
 public import Messaging
 public import Platform
 
-/// x_n = x_n - gamma g_n(x_n) on worker n. After every H-th step, each x_n becomes (1/N) sum_n x_n (local SGD, Stich
-/// 2019): see `PeriodicAverage`.
+/// Local SGD: each worker n makes steps x_n = x_n - gamma g_n(x_n) on its own model. After every H-th step, each x_n
+/// becomes (1/N) sum_n x_n (Stich 2019): see `PeriodicAverage`.
 ///
-/// H = 1 is model aggregation. If H is larger than the number of steps, only the result is an average.
+/// H = 1 is model aggregation. If H is larger than the number of steps, the models are averaged only once, at the end.
 ///
 /// With `period=adaptive`, H falls in proportion to the norm of the gradient. With `participants`, only a random share
 /// of the workers computes in each period, and a server averages their models. That server also tolerates faults.
@@ -28,14 +28,15 @@ public struct LocalSGD: StatefulAlgorithm {
         underFaults: "a server averages the models that arrive, and a worker that misses the mean keeps its own model"
     ).averagingModels().with(rule: "x_n -= gamma g_n(x_n); every H steps: x_n = mean of all x_n")
 
-    /// With an adaptive period, it has the first and longest one.
+    /// Averages the models. If the period is adaptive, this holds the initial period, which is the longest.
     private let average: PeriodicAverage
     private let isAdaptive: Bool
     private let sampled: SampledAverage?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         isAdaptive = settings.word("period", "adaptive")
-        // Workers that miss a mean would choose different periods.
+        // An adaptive period cannot tolerate faults: a worker that misses an average would choose a different period
+        // than the others.
         if isAdaptive && !run.options.faults.isNone {
             throw InputError(at: .faults, "cannot be combined with local-sgd:period=adaptive")
         }
@@ -52,7 +53,8 @@ public struct LocalSGD: StatefulAlgorithm {
 
     public func ranks(workers: Int) -> Int { average.ranks(workers: workers) }
     public var stopLatency: UInt64? { average.stopLatency }
-    /// The server does not hear from workers that were not drawn.
+    /// If workers are sampled, the server ends the run, because it gets no messages from the workers outside the
+    /// sample.
     public var serverEnds: Bool { sampled != nil }
     public var stepsUntilMixed: Int? { average.period }
     public var gradientsTaken: Int? { sampled?.draw.count }
@@ -66,7 +68,7 @@ public struct LocalSGD: StatefulAlgorithm {
     public struct State {
         let mean: any ModelAverage
         var period: AdaptivePeriod
-        /// The average at which an adaptive period was chosen; empty for a fixed period.
+        /// The averaged model from when the adaptive period was last chosen; empty for a fixed period.
         let anchor: Vector
     }
 

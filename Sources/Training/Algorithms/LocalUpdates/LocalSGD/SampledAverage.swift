@@ -15,7 +15,7 @@ struct SampledAverage: Sendable {
     private let plan: RunPlan
     private let latest = LatestDraw()
 
-    /// Shares a round's draw among all ranks. To repeat it on each would take time in proportion to N^2.
+    /// Caches the sample of a round for all ranks. If every rank drew it again, the total time would grow with N^2.
     private final class LatestDraw: Sendable {
         let drawn = Locked<(round: UInt64, ranks: [Int], members: Set<Int>)>((.max, [], []))
     }
@@ -107,14 +107,15 @@ struct SampledAverage: Sendable {
         if worker.isServer { try exchange(to: Array(0..<plan.workers), from: []) { _, _ in } }
     }
 
-    /// The workers that miss the mean of step `t` because they are stopped. A worker only looks at itself.
+    /// The workers that miss the average of step `t` because a fault has stopped them. The server checks all workers,
+    /// and a worker checks only itself.
     private func stoppedWorkers(for worker: RankWorker, step t: UInt64) -> [Int] {
         let ranks = worker.isServer ? 0..<plan.workers : worker.rank..<worker.rank + 1
         return ranks.filter { plan.options.faults.isStopped($0, round: t) }
     }
 
-    /// Sends the server's model to the workers of `stopped` that return at step `t`, and removes them from it. This
-    /// message is never lost: a worker cannot rejoin without it.
+    /// Sends the server's model to each worker in `stopped` that returns at step `t`, and removes that worker from the
+    /// list. Faults never drop this message, because a worker cannot rejoin without it.
     private func readmit(_ stopped: inout [Int], _ worker: RankWorker, step t: UInt64, over communicator: Communicator)
         throws
     {

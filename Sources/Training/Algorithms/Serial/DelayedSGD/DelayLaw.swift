@@ -1,4 +1,4 @@
-// Prescribed delays: how stale each gradient of a run is. Plain values; any thread.
+// Defines prescribed delays, which say how stale each gradient of a run is. Any thread may use these plain values.
 
 internal import Glibc
 internal import Kernels
@@ -20,11 +20,11 @@ struct DelayLaw: Sendable {
     static let forms =
         "constant:TAU, uniform:LEAST-MOST, geometric:RATIO, poisson:MEAN, binomial:MEAN:TRIALS, "
         + "negative-binomial:MEAN:SHAPE, cyclic:PERIOD or trace:FILE"
-    /// The largest delay that any law may have.
+    /// The largest delay that any distribution may produce.
     static let longest = DelayDistribution.longest
 
     private let kind: Kind
-    /// The recorded run whose delays these are, if a file names it.
+    /// The name of the recorded run from which these delays come, if the file gives one.
     private(set) var recordedRun: String?
 
     /// Reads one of `forms`.
@@ -96,12 +96,12 @@ struct DelayLaw: Sendable {
         }
     }
 
-    /// The largest delay that can be drawn: draws have 53 bits.
+    /// The largest geometric delay that can be drawn from a random number with 53 bits.
     private static func longestGeometric(_ ratio: Double) -> Int {
         ratio == 0 ? 0 : Int(min(1e9, 53 * M_LN2 / -log(ratio)))
     }
 
-    /// The largest delay of this law.
+    /// The largest delay of this distribution.
     var largest: Int {
         switch kind {
         case .constant(let tau): tau
@@ -113,7 +113,7 @@ struct DelayLaw: Sendable {
         }
     }
 
-    /// The mean delay of this law.
+    /// The mean delay of this distribution.
     var mean: Double {
         switch kind {
         case .constant(let tau): Double(tau)
@@ -125,7 +125,7 @@ struct DelayLaw: Sendable {
         }
     }
 
-    /// tau_t, which may be larger than t. The same arguments always give the same delay.
+    /// The delay tau_t of step `t`, which may be larger than t. The same arguments always give the same delay.
     func delay(_ t: UInt64, seed: UInt64) -> Int {
         switch kind {
         case .constant(let tau): return tau

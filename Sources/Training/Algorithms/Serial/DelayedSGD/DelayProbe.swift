@@ -28,7 +28,7 @@ final class DelayProbe: @unchecked Sendable {
     private var stepSizes: [UInt64: Double] = [:]
     private var steps: UInt64 = 0
 
-    /// Prepares `count` probes in a run of `steps`. `read` is D.
+    /// Prepares to measure at `count` of the run's `steps`. `read` returns D(t), the version that step t reads.
     init(count: Int, steps: Int, read: @escaping (UInt64) -> UInt64, _ plan: RunPlan) throws(InputError) {
         let (d, count) = (plan.problem.parameterCount, min(count, steps))
         probed = (0..<count).map { UInt64(steps - 1 - $0 * (steps / count)) }
@@ -50,7 +50,7 @@ final class DelayProbe: @unchecked Sendable {
             }
         }
         for s in needed { models[s] = try Vector(count: d) }
-        // Full gradients in double precision.
+        // Count the memory for the full gradients, which are in double precision.
         try MemoryCount.add(32, times: d)
     }
 
@@ -120,7 +120,7 @@ final class DelayProbe: @unchecked Sendable {
         var direction = base.map { _ in stream.nextNormal() }
         var norm = direction.reduce(0) { $0 + $1 * $1 }.squareRoot()
         var (iterations, previous) = (0, 0.0)
-        // The estimate grows towards the eigenvalue, so this ends.
+        // The estimate grows towards the eigenvalue and never exceeds it, so this loop ends.
         while norm > 0 && (iterations < 30 || norm > 1.001 * previous) {
             (iterations, previous) = (iterations + 1, norm)
             for j in direction.indices { point[j] = x[j] + Float(length * direction[j] / norm) }
@@ -138,7 +138,8 @@ final class DelayProbe: @unchecked Sendable {
     }
 }
 
-/// Pending gradients that show each step to a probe. Loops without a probe are compiled without it.
+/// Wraps `PendingGradients`, and passes each step to a probe. Loops without a probe use the unwrapped type and pay
+/// nothing for it.
 struct ProbedGradients: PendingGradients {
     let rows: any PendingGradients
     let probe: DelayProbe

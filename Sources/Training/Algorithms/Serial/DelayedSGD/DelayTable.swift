@@ -1,4 +1,4 @@
-// Draws delays from a table of their weights. Plain values; any thread.
+// Draws delays from a table of their weights. Any thread may use these plain values.
 
 internal import Measurement
 

@@ -5,10 +5,11 @@ public import Measurement
 public import Messaging
 public import Platform
 
-/// x_(t+1) = x_t - gamma g(x_(t - tau_t)), exactly: what asgd does with these delays, computed by one worker that keeps
-/// its past models.
+/// SGD with prescribed delays: x_(t+1) = x_t - gamma g(x_(t - tau_t)). One worker keeps its past models, and so
+/// reproduces exactly what asgd would do with these delays.
 ///
-/// If step t has no model that is tau_t steps old, its delay is t. The penalty's gradient is computed at the past model, too.
+/// If step t has no model that is tau_t steps old, its delay is t. The penalty's gradient is computed at the past
+/// model, too.
 @_documentation(visibility: internal)
 public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComparing {
     public static let facts = AlgorithmFacts(
@@ -73,7 +74,7 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
 
     public struct State {
         var probe: DelayProbe?
-        /// The gradients that wait or, if they are whole vectors, the past models.
+        /// The delayed state: sparse gradients that are not applied yet or, if gradients are dense, the past models.
         var rows: SparseGradients?
         var models: [Vector] = []
     }

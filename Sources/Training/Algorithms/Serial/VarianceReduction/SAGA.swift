@@ -5,8 +5,9 @@ internal import Datasets
 public import Messaging
 public import Platform
 
-/// x -= gamma (g_i(x) - t_i + mean of all t), then t_i = g_i(x). The table t has the latest gradient of each row's loss,
-/// zero at first. The noise vanishes near the optimum, so a constant step size converges.
+/// SAGA reduces the variance of SGD with a table of past gradients: x -= gamma (g_i(x) - t_i + mean of all t), then t_i
+/// = g_i(x). The table t has the latest gradient of each row's loss, zero at first. The noise vanishes near the
+/// optimum, so a constant step size converges.
 ///
 /// The model must be linear, because the table then needs only K numbers for each row. Workers share memory without a
 /// lock. With minibatches, `--partition`, `--collective` or a modelled clock, each has the table of its own rows, and
@@ -44,7 +45,7 @@ public struct SAGA: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
 
     public struct State {
         let mean: any Reduction
-        /// Nil on a server.
+        /// This worker's table of past derivatives; nil on a server.
         fileprivate let table: GradientTable?
     }
 

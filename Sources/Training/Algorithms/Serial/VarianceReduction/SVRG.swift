@@ -5,8 +5,8 @@ internal import Datasets
 public import Messaging
 public import Platform
 
-/// x -= gamma (g(x) - g(s) + f'(s)), where both g are of the same rows, and the snapshot s is x at the start of the
-/// epoch. The noise vanishes near the optimum, so a constant step size converges.
+/// SVRG reduces the variance of SGD with a snapshot s, the model at the start of the epoch: x -= gamma (g(x) - g(s) +
+/// f'(s)). Both gradients g use the same rows. The noise vanishes near the optimum, so a constant step size converges.
 ///
 /// An epoch makes an extra pass over the rows for f'(s). On a linear model, workers share memory without a lock. With
 /// minibatches, `--partition`, `--collective`, a modelled clock or another model, they sum their gradients by messages.
@@ -18,7 +18,8 @@ public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
     ).needingAllRows().averaging(.terms).with(
         rule: "x -= gamma (g(x) - g(s) + f'(s)), with s = x at the start of the epoch")
 
-    /// A step computes two minibatch gradients. A modelled clock charges a third for its share of f'(s).
+    /// The minibatch gradients that a modelled clock charges for a step: two that the step computes, and one for its
+    /// share of the full gradient f'(s).
     private static let minibatches = 3.0
 
     private let common: VarianceReduction
@@ -51,7 +52,7 @@ public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
 
     public struct State {
         let mean: any Reduction
-        /// Nil on a server.
+        /// This worker's snapshot of the model; nil on a server.
         fileprivate let snapshot: Snapshot?
     }
 

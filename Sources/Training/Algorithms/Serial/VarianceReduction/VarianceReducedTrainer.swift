@@ -17,15 +17,16 @@ internal import Platform
 final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
     // Sendable: atomics, one reader per worker, and a plan that only the coordinator writes, between stretches.
 
-    /// When the table takes new derivatives.
+    /// When the table of derivatives is updated.
     enum Refresh {
-        /// Those of all rows, in an extra pass before each epoch.
+        /// All rows are updated in an extra pass before each epoch (SVRG).
         case beforeEpoch
-        /// That of the row of each step.
+        /// Each step updates the entry of its own row (SAGA).
         case inStep
     }
 
-    /// Step t of a stretch, and the factors of x_t. The intercept has no penalty: it is base + interceptDrift mean.
+    /// A planned step t, with the factors `scale` and `drift` that give x_t. The intercept has no penalty, so it is
+    /// base + interceptDrift * mean.
     private struct Planned: BitwiseCopyable {
         var row = 0
         var stepSize = 0.0
@@ -40,16 +41,16 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
     private let workers: LockFreeWorkers
     private let sampler: RowSampler
     private let readers: [RowReader]
-    /// K numbers for each column.
+    /// The two vectors from which the model is computed, each with K numbers for each column.
     private let base: AtomicDoubles
     private let mean: AtomicDoubles
     /// K derivatives for each row.
     private let table: AtomicDoubles
     private let plan: PageBuffer<Planned>
-    /// The label of the first step of the current stretch.
+    /// The global number of the first step in the current stretch of planned steps.
     private var first: UInt64 = 0
-    /// A worker that has missed more updates than this reads again. Otherwise it would apply the drift of all these
-    /// updates without the corrections that belong to them.
+    /// A worker that has missed more updates than this reads the model again. Otherwise it would apply the drift of all
+    /// these updates without their corrections.
     private let stalenessBound: UInt64
     private var refreshes = 0
 
@@ -137,7 +138,7 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
         return count
     }
 
-    /// Makes `base` the model with these factors.
+    /// Applies these factors to `base`, so that `base` alone is the model.
     private func fold(_ factors: Planned) {
         let weights = rows.weightCount
         for place in 0..<weights { base[place] = factors.scale * base[place] + factors.drift * mean[place] }
@@ -174,7 +175,8 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
         for k in 0..<outputs {
             let (slot, derivative) = (index * outputs + k, reader.outputs[k])
             let change = refresh == .inStep ? table.replace(at: slot, by: derivative) : derivative - table[slot]
-            // A change of `mean` must only affect later steps, so `base` cancels its drift so far.
+            // A change of `mean` must affect only later steps. So adjust `base` to cancel the effect that it would have
+            // on earlier ones.
             let share = refresh == .inStep ? change / Double(rows.count) : 0
             let move = -(gamma * change + next.drift * share) / next.scale
             for n in 0..<row.featureCount {
@@ -207,7 +209,8 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
                 reader.scratch[2 * k + 1] = alongMean
                 reader.outputs[k] = rows.hasIntercept ? base[weights + k] + interceptDrift * mean[weights + k] : 0
             }
-            // A worker that reads again keeps its label, like one that is paused between its label and its write.
+            // A worker takes its update number only once, and keeps it if it has to read again. To the others, it then
+            // looks like a worker that was paused before its write.
             let end = own == nil ? workers.label() : workers.updates
             let label = own ?? end
             own = label

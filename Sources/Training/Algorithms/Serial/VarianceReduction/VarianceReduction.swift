@@ -5,12 +5,12 @@ internal import Datasets
 internal import Messaging
 internal import Platform
 
-/// What the algorithms with variance reduction have in common. In shared memory they use `VarianceReducedTrainer`.
+/// The state that SVRG and SAGA have in common. In shared memory, both use `VarianceReducedTrainer`.
 struct VarianceReduction: Sendable {
     static let options: Set<AlgorithmOption> = [.batchSize, .partition, .collective, .clock]
 
     let plan: RunPlan
-    /// Nil if the model is not linear.
+    /// The training rows of a linear model; nil for other models.
     let rows: LinearRows?
     let reducer: any Reducer
 
@@ -28,7 +28,8 @@ struct VarianceReduction: Sendable {
         StepFacts(ownSize: try automaticStepSize(), staleness: sharesMemory ? Double(workers - 1) : 0)
     }
 
-    /// 1 / (3 L), with the L of the longest row (Defazio et al. 2014); nil if the model is not linear.
+    /// The step size `auto`: 1 / (3 L), where L is the curvature of the row with the largest norm (Defazio et al.
+    /// 2014). Nil if the model is not linear.
     private func automaticStepSize() throws(InputError) -> Double? {
         guard let rows else { return nil }
         var longest = 1e-30

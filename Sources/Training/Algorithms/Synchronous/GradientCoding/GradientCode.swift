@@ -15,9 +15,9 @@ internal import Platform
 final class GradientCode: @unchecked Sendable {
     // Sendable: only the server's thread changes it, or the coordinator while that thread is idle.
 
-    /// N.
+    /// The number of workers, N.
     let workers: Int
-    /// k.
+    /// The number of workers that may be missing, k.
     let tolerated: Int
     /// c, the number of workers with the cyclic code; 0 if there is none.
     let cyclic: Int
@@ -31,7 +31,7 @@ final class GradientCode: @unchecked Sendable {
     /// can grow in the sum, if the g_j are alike. 1 without the cyclic code.
     private(set) var largestCondition = 1.0
 
-    /// With `hasOnlyGroups` there is no cyclic code, so that every answer is useful by itself.
+    /// With `hasOnlyGroups`, no cyclic code is used, so that the server can use each worker's sum without decoding.
     ///
     /// - Precondition: k is in 0..<N.
     init(workers: Int, tolerated: Int, hasOnlyGroups: Bool = false) {
@@ -93,16 +93,17 @@ final class GradientCode: @unchecked Sendable {
         return worst
     }
 
-    /// The rows of B for `count` workers, of which any k can be missing.
+    /// The rows of the code matrix B for `count` workers, of which any k can be missing.
     ///
-    /// The rows are orthogonal to k vectors whose elements sum to 0 and of which any k columns are independent. The
-    /// vector of ones is also orthogonal to these vectors, and any N - k rows span everything that is (section 4 of the
-    /// paper).
+    /// Following section 4 of the paper, choose k vectors whose elements sum to 0, such that any k of their columns are
+    /// independent. The rows of B are orthogonal to these vectors. Any N - k rows then span the whole orthogonal space,
+    /// which contains the vector of ones.
     ///
-    /// The k vectors are the lowest waves on a circle of points, periodic for odd k and antiperiodic for even k. No sum
-    /// of these waves has more than k - 1 zeros (the cyclic codes of Raviv et al. 2018, for any N and k). They are
-    /// weighted by numbers w of alternating signs, so that each sums to 0. The vector on k + 1 points that is
-    /// orthogonal to the unweighted waves is their divided difference, 1 / prod_j sin((p_i - p_j) / 2).
+    /// Here the k vectors are the lowest sine and cosine waves on a circle of points, periodic for odd k and
+    /// antiperiodic for even k. No sum of these waves has more than k - 1 zeros (the cyclic codes of Raviv et al. 2018,
+    /// for any N and k). Weights w of alternating signs make each wave sum to 0. A row has k + 1 nonzeros. It comes
+    /// from the divided difference on its points, 1 / prod_j sin((p_i - p_j) / 2), which is orthogonal to the
+    /// unweighted waves.
     private static func waveCode(_ count: Int, _ tolerated: Int) -> [[Double]] {
         let points = (0..<count).map { 2 * Double.pi * Double($0) / Double(count) }
         var waves: [[Double]] = tolerated.isMultiple(of: 2) ? [] : [points.map { _ in 1 }]
@@ -111,8 +112,8 @@ final class GradientCode: @unchecked Sendable {
             waves += [points.map { cos(frequency * $0) }, points.map { sin(frequency * $0) }]
             frequency += 1
         }
-        // Alternating signs, minus their components along the waves, which are orthogonal to each other. There are such
-        // components if the signs do not alternate all round the circle.
+        // The weights w: alternating signs, minus their projections onto the waves. The projections are nonzero if the
+        // signs do not alternate all the way round the circle.
         let signs = (0..<count).map { $0.isMultiple(of: 2) ? 1.0 : -1 }
         var weights = signs
         for wave in waves {
@@ -149,7 +150,8 @@ final class GradientCode: @unchecked Sendable {
     }
 
     private static func decoded(_ received: [Int], _ rows: [[Double]]) -> (numbers: [Double], condition: Double)? {
-        // a^T B = 1. Of these c equations, c - k are enough: the elimination takes the largest pivots of all.
+        // Solve a^T B = 1. Only c - k of these c equations are needed, and the elimination picks those with the largest
+        // pivots.
         var columns = [[Double]](repeating: [Double](repeating: 0, count: received.count), count: rows.count)
         for (i, n) in received.enumerated() {
             for (j, value) in rows[n].enumerated() { columns[(n + j) % rows.count][i] = value }
