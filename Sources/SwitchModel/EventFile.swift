@@ -1,14 +1,15 @@
 public import Platform
 
-/// Parser for `[{"at": 5, "from": 1, "to": 2, "megabytes": 1}, …]`, with times in seconds and sizes in 10^6 bytes. Other keys are ignored.
+/// Parses a file of messages, such as `[{"at": 5, "from": 1, "to": 2, "megabytes": 1}, …]`. Times are in seconds and
+/// sizes in 10^6 bytes. Other keys are ignored.
 ///
-/// It does not use a JSON library, so that every error has its line and column, and a million messages take half a second.
+/// It uses no JSON library, so that every error has a line and a column, and a million messages take half a second.
 @_documentation(visibility: internal)
 public struct EventFile {
     /// Ranks must be below this, because the model keeps ports for every rank up to the largest.
     public static let maximumRanks = 1_000_000
-    /// The latest time of a message, in seconds. Doubles of this size are 1/8 apart. With larger ones, latencies would
-    /// vanish in rounding.
+    /// The latest allowed time of a message, in seconds. Doubles of this size are 1/8 apart, so with larger times the
+    /// latencies would vanish in rounding.
     public static let maximumSeconds = 1e15
     /// The largest size of a text in bytes. The limit is lower if free memory could not hold the messages.
     public static let maximumBytes = 1 << 30
@@ -22,8 +23,8 @@ public struct EventFile {
     /// Throws `InputError` for invalid text, with its line and column. Also throws if the text is longer than
     /// `maximumBytes`, or too long for the free memory.
     public static func read(_ path: String, maximumBytes: Int = maximumBytes) throws(InputError) -> [Posting] {
-        // The shortest events take eight times as much memory as their text. This includes the postings, their order
-        // and the passages, with room for sorting and for arrays that grow.
+        // In the worst case, the events take eight times as much memory as their text. That covers the postings, their
+        // order and the passages, with room for sorting and for growing arrays.
         let available = availableMemoryBytes() ?? .max
         let fits = available / 8 < maximumBytes ? " that fits into \(available >> 20) MiB of free memory" : ""
         let (name, bytes) = try TextLines.contents(
@@ -146,8 +147,8 @@ public struct EventFile {
             if current == UInt8(ascii: "+") || current == UInt8(ascii: "-") { position += 1 }
             try digits(&self, scale: 0)
         }
-        // Double holds both numbers exactly, so only their quotient is rounded. It is therefore the Double nearest to
-        // the text.
+        // Fast path: the mantissa and the power of ten are both exact as Doubles, so one division gives the correctly
+        // rounded result.
         if isShort, exponent >= -22 {
             let value = Double(mantissa) / Self.powersOfTen[-exponent]
             return (first == UInt8(ascii: "-") ? -value : value, start)
@@ -181,7 +182,7 @@ public struct EventFile {
             UInt8(ascii: "f"): 0xC, UInt8(ascii: "n"): 0xA, UInt8(ascii: "r"): 0xD, UInt8(ascii: "t"): 9,
         ]
         var text = String(decoding: bytes[start..<position], as: UTF8.self)
-        // Collects adjacent escapes, because a character beyond 16 bits takes two.
+        // Collects adjacent escapes, because a character beyond U+FFFF is written as two of them (a surrogate pair).
         var units: [UInt16] = []
         while let byte = current, byte != UInt8(ascii: "\"") {
             if byte < 0x20 { throw unexpected("a string without control characters") }

@@ -1,10 +1,12 @@
 public import Platform
 
-/// The hierarchical AllReduce (section 6.5): groups first, then between groups.
+/// The schedule of the hierarchical AllReduce (section 6.5), for G groups of K workers. It has three phases:
 ///
-/// There are G groups of K workers. Each group reduces and scatters the vector on a ring, so that each worker has its
-/// group's sum of one K-th. The G workers with the same K-th sum it on a ring of their own. Then each group gathers the
-/// result on its ring. A worker sends 2 (G - 1) / N of the vector to other groups.
+/// 1. Each group runs a reduce-scatter on a ring. Each worker then has its group's sum of one K-th of the vector.
+/// 2. The G workers that have the same K-th sum it on a ring of their own.
+/// 3. Each group runs an all-gather on its ring.
+///
+/// A worker sends only 2 (G - 1) / N of the vector to other groups.
 @_documentation(visibility: internal)
 public struct Hierarchy: Sendable {
     /// The name on the command line.
@@ -49,7 +51,7 @@ public struct Hierarchy: Sendable {
         }
     }
 
-    /// N.
+    /// The number of workers, N.
     public var workers: Int { places.count }
     /// The number of rounds. In each of them, every worker sends one message and receives one.
     public var rounds: Int { 2 * (groups[0].count - 1) + 2 * (groups.count - 1) }
@@ -64,7 +66,7 @@ public struct Hierarchy: Sendable {
         public let adds: Bool
     }
 
-    /// Round `index` of `rank`.
+    /// What `rank` sends and receives in round `index`.
     public func round(_ index: Int, of rank: Int) -> Round {
         let (g, k) = (groups.count, groups[0].count)
         let (group, member) = places[rank]
@@ -90,8 +92,8 @@ public struct Hierarchy: Sendable {
         return HierarchyPrograms(hierarchy: self, chunks: chunks)
     }
 
-    /// The makespan for equal chunks of a vector of `megabytes`. Nil unless the rings within groups all use one kind of
-    /// link, and so do the rings between groups. Also nil with `access` or `site` lines.
+    /// The total time for a vector of `megabytes` in equal chunks, by a formula. Returns nil if the links within groups
+    /// differ from each other, if the links between groups do, or if the network file has `access` or `site` lines.
     public func closedForm(megabytes: Double, over cost: NetworkCost) -> ClosedForm? {
         if cost.hasCapacities { return nil }
         let (g, k) = (groups.count, groups[0].count)

@@ -1,6 +1,7 @@
-/// The three implementations of data-parallel SGD, for a model and a gradient of different size (section 2.1.2).
+/// Three ways to implement data-parallel SGD, for comparing their cost when the model and the gradient differ in size
+/// (section 2.1.2).
 ///
-/// Messages keep their size: sums of sparse gradients do not grow denser here.
+/// Messages keep their size in this model: a sum of sparse gradients does not become denser.
 @_documentation(visibility: internal)
 public enum Implementation: String, Sendable, CaseIterable, Encodable {
     /// Ring AllReduce of the gradients.
@@ -53,7 +54,7 @@ public enum Implementation: String, Sendable, CaseIterable, Encodable {
     }
 }
 
-/// The first half of one multi-server exchange, then the second half of another.
+/// The first half of a multi-server exchange of gradients, followed by the second half of one of models.
 private struct PushAndPull: RankPrograms {
     let push: PatternPrograms
     let pull: PatternPrograms

@@ -1,7 +1,7 @@
 /// Iterations of data-parallel SGD: the computation, then the exchanges. Each rank begins its next iteration as soon as
 /// its own part of the last exchange is over.
 package struct IterationPrograms: RankPrograms {
-    /// N; a dedicated server computes nothing.
+    /// The number of workers, N. It excludes a dedicated server, which computes nothing.
     private let workers: Int
     private let computeSeconds: @Sendable (_ rank: Int, _ iteration: Int) -> Double
     private let exchanges: [any RankPrograms]
@@ -10,8 +10,8 @@ package struct IterationPrograms: RankPrograms {
     private let lengths: [[Int]]
     package var iterations = 1
 
-    /// Exchange k begins when `shares[0] + ... + shares[k]` of the computation is done, and the rest continues in the
-    /// background. Exchanges beyond `shares` wait for nothing more.
+    /// Exchange k begins when `shares[0] + ... + shares[k]` of the computation is done. The rest of the computation
+    /// continues in the background. An exchange without an entry in `shares` follows the previous one directly.
     package init(
         _ exchanges: [any RankPrograms], workers: Int, shares: [Double] = [1],
         computeSeconds: @escaping @Sendable (_ rank: Int, _ iteration: Int) -> Double

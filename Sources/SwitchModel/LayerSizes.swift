@@ -1,10 +1,11 @@
 public import Platform
 
-/// The layers of a perceptron: their parameters, and when backpropagation has finished each of their gradients
+/// The layer sizes of a multilayer perceptron. They determine when backpropagation finishes each layer's gradient
 /// (section 2.3).
 ///
-/// For one row, a layer with p parameters takes 2 p floating-point operations on the way forward, 2 p for its gradient,
-/// and 2 p to pass the derivative to the layer below, if there is one. Time is proportional to these operations.
+/// For one row, a layer with p parameters takes 2 p floating-point operations in the forward pass. It takes 2 p more
+/// for its gradient, and 2 p to pass the derivative to the layer below, if there is one. Time is proportional to these
+/// operations.
 @_documentation(visibility: internal)
 public struct LayerSizes: Sendable, Equatable {
     /// The number of weights and biases of each layer, starting after the input.
@@ -35,7 +36,8 @@ public struct LayerSizes: Sendable, Equatable {
     /// The floating-point operations of one row's gradient.
     public var operationsPerRow: Double { 6 * Double(parameterCount) - 2 * Double(parameters[0]) }
 
-    /// The places of the layers in the gradient, in the order in which they are finished: the last layer first.
+    /// The index range of each layer in the gradient. They are in the order in which backpropagation finishes them: the
+    /// last layer first.
     public var ranges: [Range<Int>] {
         var end = parameterCount
         return parameters.reversed().map { count in
@@ -44,8 +46,8 @@ public struct LayerSizes: Sendable, Equatable {
         }
     }
 
-    /// For each of `ranges`, the share of the computation that its exchange waits for, in addition to the shares before
-    /// it. The shares add up to 1. Without overlap the first exchange waits for all of the computation.
+    /// For each of `ranges`, the share of the computation between the previous layer's gradient and this one's. The
+    /// shares add up to 1. Without overlap, the first share is the whole computation.
     public func shares(overlaps: Bool) -> [Double] {
         guard overlaps else { return parameters.indices.map { $0 == 0 ? 1 : 0 } }
         return parameters.indices.reversed().map { layer in
@@ -54,11 +56,12 @@ public struct LayerSizes: Sendable, Equatable {
         }
     }
 
-    /// The seconds of an iteration that exchanges the layers one by one, for workers that begin and end each exchange
-    /// together. `exchangeSeconds` returns the time of an exchange of that many megabytes.
+    /// The seconds of an iteration that exchanges the layers one by one. It assumes that all workers begin and end each
+    /// exchange together. `exchangeSeconds` returns the time of one exchange.
     ///
-    /// The exchange of a layer begins when its gradient is ready and the previous exchange has ended. So from some
-    /// layer k on the network is never idle, and the iteration ends at max_k (t_ready(k) + the exchanges from k on).
+    /// A layer's exchange begins when its gradient is ready and the previous exchange has ended. So from some layer k
+    /// on, the network is never idle. The iteration ends at the maximum over k of t_ready(k) plus the exchanges from k
+    /// on.
     public func closedForm(
         computeSeconds: Double, overlaps: Bool, exchangeSeconds: (_ megabytes: Double) -> Double
     ) -> ClosedForm {

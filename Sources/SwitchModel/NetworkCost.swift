@@ -8,9 +8,11 @@ public enum PortSemantics: String, Sendable, CaseIterable, Encodable {
     case pipelined
 }
 
-/// The two constants of the switch model and the behaviour of its ports (section 1.3.1 and the page Errata).
+/// The cost of messages in the switch model: a latency, a transfer time, and the behaviour of the ports (section 1.3.1
+/// and the page Errata).
 ///
-/// With `links`, some pairs of ranks have constants of their own: see `between(_:_:)`. Closed forms ignore them.
+/// With `links`, some pairs of ranks have their own latency and transfer time: see `between(_:_:)`. Closed forms ignore
+/// them.
 public struct NetworkCost: Sendable, Hashable {
     /// t_latency: seconds between sending the first bit and receiving it.
     public let latencySeconds: Double
@@ -21,7 +23,7 @@ public struct NetworkCost: Sendable, Hashable {
     public var links: NetworkLinks? { box?.links }
     private let box: Box?
 
-    /// A single reference keeps copies of a uniform network cheap.
+    /// The links are boxed, so that copying a uniform network only copies one nil reference.
     private final class Box: Sendable, Hashable {
         let links: NetworkLinks
 
@@ -61,8 +63,8 @@ public struct NetworkCost: Sendable, Hashable {
         self.init(links.between, ports: ports, links: links)
     }
 
-    /// The constants of a message from one rank to another, as a uniform network. With `access` or `site` lines, the
-    /// rate is that of the slowest port or link on the way.
+    /// The latency and transfer time from one rank to another, as a uniform network. If the network file has `access`
+    /// or `site` lines, the rate is that of the slowest port or link on the route.
     public func between(_ from: Int, _ to: Int) -> NetworkCost {
         guard let box else { return self }
         var link = box.links.link(from: from, to: to)
@@ -70,7 +72,8 @@ public struct NetworkCost: Sendable, Hashable {
         return NetworkCost(link, ports: ports)
     }
 
-    /// Whether ports have rates of their own or groups share links. A message can then overtake one of another pair.
+    /// Whether ports have their own rates, or groups share links. A message can then overtake a message between two
+    /// other ranks.
     package var hasCapacities: Bool { box?.links.hasCapacities ?? false }
 
     /// Seconds for which a message from one rank to another occupies the send port.
@@ -79,7 +82,8 @@ public struct NetworkCost: Sendable, Hashable {
         return box.links.route(from: from, to: to).holds(megabytes: megabytes, ports).send.seconds
     }
 
-    /// The network of a run with N `workers`, in which servers that `links` does not name are linked like the workers.
+    /// This network for a run with N `workers` and some servers. A server that the network file does not mention gets
+    /// the same link as the workers.
     package func placingServers(after workers: Int) -> NetworkCost {
         links.map { NetworkCost($0.placingServers(after: workers), ports: ports) } ?? self
     }
@@ -100,10 +104,10 @@ public struct NetworkCost: Sendable, Hashable {
     /// Seconds from the start of a message of `megabytes` until all of it has arrived.
     public func messageSeconds(megabytes: Double) -> Double { latencySeconds + transferSeconds(megabytes: megabytes) }
 
-    /// Seconds from the start of a message until the next one may start at either of its ports.
+    /// Seconds from the start of a message until the next message may start at either of its ports.
     ///
-    /// With `.pipelined`, the receive port is busy t_latency later than the send port. This holds for every message, so
-    /// at both ports the next message may start one transfer time after this one.
+    /// With `.pipelined` this is the transfer time. The receive port is busy one latency later than the send port, but
+    /// that shift is the same for every message.
     public func holdSeconds(megabytes: Double) -> Double {
         switch ports {
         case .occupied: messageSeconds(megabytes: megabytes)
@@ -115,7 +119,7 @@ public struct NetworkCost: Sendable, Hashable {
 /// The amount of data that a port transfers per second.
 @_documentation(visibility: internal)
 public struct Bandwidth: Sendable, Hashable {
-    /// Positive and finite.
+    /// The rate, which is positive and finite.
     public let bytesPerSecond: Double
 
     /// t_transfer1MB: seconds per megabyte of 10^6 bytes.
@@ -150,22 +154,22 @@ public struct Bandwidth: Sendable, Hashable {
     }
 }
 
-/// The logical switch: every rank has one send port and one receive port, and messages occupy them in the order in which they are reserved
-/// (section 1.3.1).
+/// The switch model of a network (section 1.3.1). Every rank has one send port and one receive port. Messages occupy
+/// them in the order in which they are reserved.
 ///
-/// If two messages need the same port, the one that was reserved later never starts first. This holds even while the
-/// port is idle because the other port of the earlier message is busy. If pairs of ranks have different latencies and
-/// ports are `.pipelined`, the order at a receive port is that of the arrivals. With `access` or `site` lines, a
-/// message can overtake one of another pair.
+/// A later message never starts before an earlier one that needs the same port, even if the port is idle while the
+/// earlier message waits for its other port. There are two exceptions. With `.pipelined` ports and differing latencies,
+/// a receive port orders the arrivals instead of the starts. With `access` or `site` lines, a message can overtake one
+/// between other ranks.
 @_documentation(visibility: internal)
 public struct Switch: Sendable {
     public let cost: NetworkCost
-    /// The earliest start of the next message at each rank's port. With `cost.links`, a receive port has the time at
-    /// which its last message has arrived.
+    /// For each rank's port, the earliest time at which the next message can start. With `cost.links`, `receivePorts`
+    /// holds the arrival time of the last message instead.
     private var sendPorts: [Double]
     private var receivePorts: [Double]
     private let hasLinks: Bool
-    /// Reserves the ports if the network has `access` or `site` lines.
+    /// Used instead of the arrays above if the network file has `access` or `site` lines.
     private var shared: SharedSwitch?
 
     /// The times when a message starts and when all of it has arrived.

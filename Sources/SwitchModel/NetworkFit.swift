@@ -1,7 +1,7 @@
-/// The latency and the transfer time, fitted to times that were measured for several sizes.
+/// A least-squares fit of the latency and the transfer time to times that were measured for several message sizes.
 @_documentation(visibility: internal)
 public struct NetworkFit: Sendable, Equatable, Encodable {
-    /// A measured time, with the coefficients of the two network constants in its model.
+    /// One measurement, which is modelled as `latencies` * t_latency + `megabytes` * t_transfer1MB.
     public struct Sample: Sendable {
         public let seconds: Double
         /// The coefficient of t_latency in the modelled time.
@@ -40,7 +40,7 @@ public struct NetworkFit: Sendable, Equatable, Encodable {
 
     public let latencySeconds: Double
     public let secondsPerMegabyte: Double
-    /// Root of the mean squared relative error; 0.03 is 3 percent.
+    /// The root mean square of the relative errors; 0.03 means 3 percent.
     public let relativeResidual: Double
 
     /// Minimises the squared relative errors, so that small sizes count as much as large ones.

@@ -17,7 +17,7 @@ public import Platform
 /// earlier ones. Each rank has one send port and one receive port. They have the rate of a message's link, unless
 /// `access` gives them their own. The links of `site` are the only other capacity that pairs share.
 public struct NetworkLinks: Sendable, Hashable {
-    /// The constants of one direction of one pair.
+    /// The latency and transfer time from one rank to another.
     public struct Link: Sendable, Hashable {
         public var latencySeconds = 50e-6
         /// Seconds per megabyte of 10^6 bytes.
@@ -31,7 +31,7 @@ public struct NetworkLinks: Sendable, Hashable {
 
     /// Ranks must be below this.
     public static let maximumRanks = 1 << 17
-    /// The number of ordered pairs that the lines `link` and `one-way` may name in all.
+    /// The maximum number of ordered pairs that all `link` and `one-way` lines together may name.
     public static let maximumPairs = 1 << 21
 
     /// The path of the file.
@@ -44,7 +44,7 @@ public struct NetworkLinks: Sendable, Hashable {
     public private(set) var groups: [[Int]] = []
     /// By rank: the index of its group, or -1.
     private var groupOfRank: [Int] = []
-    /// Links by `from * maximumRanks + to`.
+    /// The links that `link` and `one-way` lines define, keyed by `from * maximumRanks + to`.
     private var pairs: [Int: Link] = [:]
     /// The ranks that the lines `group`, `link` and `one-way` name.
     package private(set) var linkedRanks: Set<Int> = []
@@ -54,7 +54,7 @@ public struct NetworkLinks: Sendable, Hashable {
     package private(set) var site: Double?
     /// Whether the file has `access` or `site` lines.
     package private(set) var hasCapacities = false
-    /// The link of servers that the file does not name; nil if that is `between`.
+    /// The link to servers that the file does not mention; nil if they use `between`.
     package private(set) var serverLink: Link?
     private var firstServer = Int.max
 
@@ -149,8 +149,10 @@ public struct NetworkLinks: Sendable, Hashable {
 
     private func isUnnamedServer(_ rank: Int) -> Bool { rank >= firstServer && !linkedRanks.contains(rank) }
 
-    /// The links of a run whose servers follow N `workers`. Unless the file has a line `between`, servers that it does
-    /// not name get the link that most pairs of workers have, or the slowest of several such links.
+    /// Returns these links for a run whose servers are the ranks after N `workers`.
+    ///
+    /// A server that the file does not mention gets the most common link between workers; on a tie, the slowest. If the
+    /// file has a `between` line, that link is used instead.
     func placingServers(after workers: Int) -> NetworkLinks {
         guard workers > 1, !lines.contains(where: { $0.hasPrefix("between ") }) else { return self }
         var copy = self

@@ -1,22 +1,23 @@
-/// A makespan, and its formula in the constants of the model.
+/// The total time (makespan) of a communication pattern, as a number and as a formula.
 @_documentation(visibility: internal)
 public struct ClosedForm: Sendable, Equatable {
     public let seconds: Double
-    /// The formula as text: t_latency, t_transfer (of the whole vector), N workers, and for `asgd` T updates of t_compute each.
+    /// The formula as text. It uses t_latency, t_transfer for the whole vector, and N workers. For `asgd` it also uses
+    /// T updates of t_compute each.
     public let formula: String
 
     package init(seconds: Double, formula: String) { (self.seconds, self.formula) = (seconds, formula) }
 }
 
 extension Pattern {
-    /// The makespan of the pattern for `workers` >= 1 and equal chunks of a vector of `megabytes` (of 10^6 bytes, as sent).
+    /// The total time of the pattern for at least one worker and a vector of `megabytes` (10^6 bytes, as sent) in equal
+    /// chunks. The result is exact up to rounding. For unequal chunks, simulate the pattern with `PatternPrograms`.
     ///
-    /// The result is exact up to rounding, for every cost. `updates` (at least 1; default: N) and `computeSeconds`
-    /// apply only to `asgd` and `parameterServer`. For `parameterServer`, `updates` must be a multiple of N. If chunks
-    /// are not equal, for example because N does not divide the vector, ranks wait for each other in ways that no
-    /// formula here covers; use `PatternPrograms` to simulate them.
+    /// `updates` (at least 1; default: N) and `computeSeconds` apply only to `asgd` and `parameterServer`. For
+    /// `parameterServer`, `updates` must be a multiple of N.
     ///
-    /// The result differs from the book as the page Errata explains: ring and multi-server take 2(N-1) steps with N workers.
+    /// The ring and the multi-server pattern take 2(N-1) steps with N workers. This differs from the book; see the page
+    /// Errata.
     public func closedForm(
         workers: Int, megabytes: Double, over cost: NetworkCost, updates: Int? = nil, computeSeconds: Double = 0
     ) -> ClosedForm {
@@ -41,7 +42,8 @@ extension Pattern {
     }
 }
 
-/// The formulas for N workers, t_latency, t_transfer of the whole vector, and the time of one message, D = t_latency + t_transfer.
+/// The formulas of all patterns. `transfer` is t_transfer for the whole vector. The comments write D for the time of
+/// one message, t_latency + t_transfer.
 private struct ClosedForms {
     let workers: Int
     let latency: Double
@@ -65,11 +67,12 @@ private struct ClosedForms {
             formula: "\(name) (t_latency + t_transfer / N)")
     }
 
-    /// In each of the two halves, a rank sends its N - 1 messages one after the other, `hold` apart, and no two messages need the same receive port
-    /// at the same time. The last message starts (N - 2) `hold` after the first, and arrives one message time later.
+    /// In each of the two halves, a rank sends its N - 1 messages back to back, and no two messages compete for a
+    /// receive port.
     ///
-    /// With `.occupied` ports that is (N - 1) (t_latency + t_transfer / N), as in a ring. With `.pipelined` ports the latencies overlap, which leaves
-    /// t_latency + (N - 1) t_transfer / N. In a ring they cannot overlap, because each step needs the result of the one before.
+    /// With `.occupied` ports, a half takes (N - 1) (t_latency + t_transfer / N), as in a ring. With `.pipelined` ports
+    /// the latencies overlap, so it takes t_latency + (N - 1) t_transfer / N. In a ring they cannot overlap, because
+    /// each step needs the result of the previous one.
     var multiServer: ClosedForm {
         guard isPipelined, workers > 1 else { return chunked(steps: 2 * (workers - 1), "2 (N-1)") }
         return ClosedForm(
@@ -79,9 +82,9 @@ private struct ClosedForms {
 
     /// In the first iteration, N messages pass through the server's receive port, and then N through its send port.
     ///
-    /// In later iterations, the workers that the server answers first compute and send while it still answers the
-    /// others. When the gradient of the last worker arrives, all others have already arrived. So an iteration takes the
-    /// time of one message to the server and N from it.
+    /// Later iterations overlap: the workers that get the model first already send their next gradients while the
+    /// server still serves the others. So only the last worker's gradient adds time, and an iteration takes N + 1
+    /// message times.
     func parameterServer(updates: Int, computeSeconds: Double) -> ClosedForm {
         let first =
             isPipelined
@@ -107,10 +110,11 @@ private struct ClosedForms {
             : ClosedForm(seconds: 2 * message, formula: "2 t_latency + 2 t_transfer")
     }
 
-    /// With `.pipelined` ports, the root starts a message every t_transfer. Write the number of a rank with
-    /// ceil(log2 N) binary digits. The path to the rank has a message for each 1, and waits for one transfer for each 0
-    /// before the last 1. If N is not a power of two, no number below N has ceil(log2 N) ones, so no path has that many
-    /// messages.
+    /// With `.pipelined` ports, the root starts a message every t_transfer.
+    ///
+    /// Write a rank's number with ceil(log2 N) binary digits. The path to that rank takes one message for each 1, plus
+    /// one t_transfer for each 0 before the last 1. If N is not a power of two, no rank has only ones, so the longest
+    /// path saves one latency.
     var broadcast: ClosedForm {
         guard isPipelined, !isPowerOfTwo else { return whole(messages: ceilingLog2, "ceil(log2 N)") }
         return ClosedForm(
@@ -118,12 +122,12 @@ private struct ClosedForms {
             formula: "floor(log2 N) t_latency + ceil(log2 N) t_transfer")
     }
 
-    /// With `.pipelined` ports, the reduction for N = 2^m ranks takes m D.
+    /// With `.pipelined` ports, the reduction for N = 2^m ranks takes m message times.
     ///
-    /// For other N, the root's last child has a smaller subtree than the other children, so its message comes early and
-    /// may delay one of theirs by up to a transfer. The delay is t_transfer, minus t_latency for each 0 in the binary
-    /// form of N - 1 that the chain of delayed children skips. The chain ends at the second 1 of this form, or at its
-    /// end, whichever gives the longer delay.
+    /// For other N, the root's last child has a smaller subtree. Its message comes early, and may delay the other
+    /// children's messages by up to one t_transfer. Each 0 that this chain of delays skips in the binary form of N - 1
+    /// shortens the delay by one t_latency. The chain ends at the second 1 of that form or at its end, whichever gives
+    /// the longer delay.
     var tree: ClosedForm {
         guard isPipelined, !isPowerOfTwo else { return whole(messages: 2 * ceilingLog2, "2 ceil(log2 N)") }
         let digits = workers - 1
@@ -140,11 +144,11 @@ private struct ClosedForms {
                 """)
     }
 
-    /// For N = 2^p + r with 0 < r < 2^p: one message to fold the extra ranks, p rounds, and one message back. Ranks
-    /// that take no part in the folding are a round ahead, and wait.
+    /// Let N = 2^p + r with 0 < r < 2^p. The r extra ranks first send their vectors to a neighbour. Then come p rounds,
+    /// and one message back to the extra ranks.
     ///
-    /// With `.pipelined` ports, the other ranks catch up in part. The last message arrives at (p + 1) D +
-    /// max(0, t_transfer - j t_latency), where j = p - 1 - ceil(log2 r). The second term was found by simulation in
+    /// With `.pipelined` ports these steps partly overlap. The last message arrives at (p + 1) (t_latency + t_transfer)
+    /// + max(0, t_transfer - j t_latency), where j = p - 1 - ceil(log2 r). The second term was found by simulation in
     /// exact arithmetic for N < 300, and is not proved.
     var recursiveDoubling: ClosedForm {
         guard !isPowerOfTwo else { return whole(messages: floorLog2, "log2 N") }

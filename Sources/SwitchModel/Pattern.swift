@@ -1,4 +1,5 @@
-/// A communication pattern: which rank sends what to which. N is the number of workers, ranks 0..<N; a dedicated server is rank N.
+/// A communication pattern: which ranks send which data to each other. The N workers are the ranks 0..<N, and a
+/// dedicated server is rank N.
 public enum Pattern: String, Sendable, CaseIterable, Encodable {
     /// A dedicated server gathers the vectors of N workers and sends the sum to each (1.3.2).
     case parameterServer = "parameter-server"
@@ -14,10 +15,11 @@ public enum Pattern: String, Sendable, CaseIterable, Encodable {
     case multiServer = "multi-server"
     /// Binomial reduction to rank 0, then binomial broadcast: the textbook reduction tree of section 5.
     case treeAllReduce = "tree-allreduce"
-    /// In round k, ranks whose numbers differ in bit k exchange whole vectors. If N is not a power of two, some ranks first add theirs to a neighbour's.
+    /// In round k, ranks whose numbers differ in bit k exchange whole vectors. If N is not a power of two, some ranks
+    /// first hand their vectors to a neighbour.
     case recursiveDoubling = "recursive-doubling"
-    /// Reduce-scatter in ceil(log2 N) rounds, in each of which a rank passes on half of the chunks that it still has. Then all-gather by the same
-    /// rounds in reverse.
+    /// A reduce-scatter in ceil(log2 N) rounds. In each round, a rank passes on half of its remaining chunks. An
+    /// all-gather follows, with the same rounds in reverse.
     case halvingDoubling = "halving-doubling"
     /// Each worker sends its model to its right and then to its left neighbour (5.1). With N = 2 both are the same worker, which receives two
     /// messages, as in the book's "mod N".
@@ -58,7 +60,7 @@ public enum Pattern: String, Sendable, CaseIterable, Encodable {
         }
     }
 
-    /// Number of whole vectors sent in one run of the pattern, in chunks or not; for `asgd`, in one update.
+    /// The total traffic of one run of the pattern, measured in whole vectors. For `asgd`, the traffic of one update.
     public func vectorCount(workers: Int) -> Double {
         self == .halvingDoubling
             ? Double(2 * (workers - 1))
@@ -99,8 +101,8 @@ extension Pattern {
         }
     }
 
-    /// The largest number of messages in flight at once if all ranks keep pace, and about how many whole vectors these
-    /// messages hold together.
+    /// The largest number of messages in flight at once if all ranks run in lockstep, and their approximate total size
+    /// in whole vectors.
     public func mostUnderWay(workers: Int) -> (messages: Int, vectors: Int) {
         switch self {
         case .parameterServer, .recursiveDoubling, .broadcast, .asgd: (workers, workers)

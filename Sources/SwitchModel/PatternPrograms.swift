@@ -3,10 +3,10 @@
 @_documentation(visibility: internal)
 public struct PatternPrograms: RankPrograms {
     public let pattern: Pattern
-    /// N, at least 1.
+    /// The number of workers, N. It is at least 1.
     public let workers: Int
     public let chunks: VectorChunks
-    /// T, the number of updates that all `asgd` workers apply together, in turns.
+    /// For `asgd`: the total number of updates, T. The workers take turns making them.
     public let updates: Int
     /// Seconds of a gradient computation of `asgd`, by rank and by the number of updates that the rank has made.
     private let computeSeconds: @Sendable (_ rank: Int, _ update: Int) -> Double
@@ -50,7 +50,7 @@ public struct PatternPrograms: RankPrograms {
         Timeline(running: self, cost: cost, keepingPassages: keepingPassages, progress: progress)
     }
 
-    /// Only the second half of `multiServer` or `parameterServer`, in which the servers send what they hold to all workers.
+    /// The second half of `multiServer` or `parameterServer`, in which the servers send their results to all workers.
     public var pull: PatternPull { PatternPull(self) }
 
     public func operation(of rank: Int, at step: Int) -> RankOperation? {
@@ -98,7 +98,8 @@ public struct PatternPrograms: RankPrograms {
         let last = workers - 1
         let send = RankOperation.send(to: right(of: rank, by: 1), megabytes: whole)
         let receive = RankOperation.receive(from: left(of: rank, by: 1))
-        // Rank 0 begins. The last rank is the first to have the sum and passes it on once. The rank before the last receives it last.
+        // Rank 0 sends first. Rank N - 1 completes the sum and forwards it. The sum then travels around the ring until
+        // it reaches rank N - 2.
         let index = rank == 0 ? step : step - 1
         if index == -1 { return receive }
         return switch index {
@@ -220,7 +221,7 @@ public struct PatternPrograms: RankPrograms {
     }
 }
 
-/// The second half of a pattern, in which servers send what they hold to the workers.
+/// The second half of a pattern, in which the servers send their results to the workers.
 @_documentation(visibility: internal)
 public struct PatternPull: RankPrograms {
     private let whole: PatternPrograms
@@ -283,7 +284,8 @@ public struct VectorChunks: Sendable {
         return Double(byteOffsets[range.upperBound] - byteOffsets[range.lowerBound]) / 1e6
     }
 
-    /// The size of `length` chunks from chunk `start` on that are sent as one message. After the last chunk comes the first.
+    /// The size of one message with `length` chunks, starting at chunk `start` and wrapping around after the last
+    /// chunk.
     public func megabytes(from start: Int, length: Int) -> Double {
         let end = start + length
         if byteOffsets == nil || end <= count { return megabytes(of: start..<end) }

@@ -1,6 +1,7 @@
-/// When a port or a link is idle: after its last message, and in the gaps between earlier ones.
+/// Tracks when a port or a link is idle: after its last message, and in the gaps between earlier messages.
 struct PortCalendar: Sendable {
-    /// Beyond this many gaps, the shortest is forgotten and stays unused. This bounds the cost of a message.
+    /// The maximum number of gaps. Beyond it, the shortest gap is dropped and stays unused. This bounds the work per
+    /// message.
     private static let mostGaps = 64
 
     /// When the last message ends.
@@ -8,14 +9,14 @@ struct PortCalendar: Sendable {
     /// The idle times before `free`, in order.
     private var gaps: [(begin: Double, end: Double)] = []
 
-    /// The earliest time from `time` on at which the port is idle for `seconds`.
+    /// The start of the first idle interval of `seconds` that begins at `time` or later.
     func firstIdleTime(from time: Double, lasting seconds: Double) -> Double {
         if time >= free || seconds == 0 { return time }
         for gap in gaps where Self.fits(max(time, gap.begin) + seconds, before: gap.end) { return max(time, gap.begin) }
         return free
     }
 
-    /// Marks the port as busy during a time in which it is idle. No later message is posted before `now`.
+    /// Marks an idle interval as busy. Gaps before `now` are dropped, because no later message can use them.
     mutating func book(from begin: Double, lasting seconds: Double, now: Double) {
         forgetGaps(before: now)
         let (middle, end) = (begin + seconds / 2, begin + seconds)
@@ -30,8 +31,9 @@ struct PortCalendar: Sendable {
         limitGaps()
     }
 
-    /// Marks the first `seconds` of idle time from `time` on as busy, in as many pieces as it takes. Returns when a single
-    /// piece with the same end would begin. No later message is posted before `now`.
+    /// Books `seconds` of idle time from `time` on, split over as many gaps as necessary. Returns the end of the last
+    /// piece minus `seconds`, which is the start of an unsplit transfer with the same end. Gaps before `now` are
+    /// dropped.
     mutating func fill(from time: Double, lasting seconds: Double, now: Double) -> Double {
         forgetGaps(before: now)
         defer { limitGaps() }

@@ -11,9 +11,9 @@ public enum RankOperation: Sendable, Equatable {
     case letPass(megabytes: Double)
     /// Computes for `seconds`.
     case compute(seconds: Double)
-    /// Fetches data from a passive rank: posts a message from it to this rank and waits until it has arrived.
+    /// Fetches data from a passive rank, such as a server that runs no program. Waits until the data has arrived.
     case pull(from: Int, megabytes: Double)
-    /// Sends data to a passive rank: posts a message that the rank need not receive, and waits until it has arrived.
+    /// Sends data to a passive rank, which needs no `receive` for it. Waits until the data has arrived.
     case push(to: Int, megabytes: Double)
     /// Like `pull`, but waits only until this rank's receive port is free.
     case beginPull(from: Int, megabytes: Double)
@@ -34,7 +34,7 @@ public protocol RankPrograms: Sendable {
     func operation(of rank: Int, at step: Int) -> RankOperation?
 
     /// Whether the `compute` at this step has been running in the background since the rank's previous computation
-    /// ended. The rank then waits only for what is left of it. Default: false.
+    /// ended. The rank then waits only for its remaining time. Default: false.
     func continuesComputation(of rank: Int, at step: Int) -> Bool
 }
 
@@ -53,7 +53,8 @@ public struct NeighbourPrograms: RankPrograms {
     private let sources: [[Int]]
     private let megabytes: Double
 
-    /// `targets` and `sources` have the lists of each rank, in order. A rank listed twice stands for two messages.
+    /// `targets[rank]` and `sources[rank]` list each rank's peers in order. A peer that is listed twice stands for two
+    /// messages.
     public init(targets: [[Int?]], sources: [[Int]], megabytes: Double) {
         precondition(sources.count == targets.count, "\(sources.count) ranks that receive, \(targets.count) that send")
         self.targets = targets

@@ -14,7 +14,7 @@ package struct ReadyQueue {
 
     private var entries: [Entry] = []
 
-    /// Contains all of `0..<ranks`, at time 0.
+    /// A queue with all of the ranks `0..<ranks`, at time 0.
     package init(ranks: Int) {
         entries = (0..<ranks).map { Entry(time: 0, rank: $0) }
     }
@@ -27,7 +27,7 @@ package struct ReadyQueue {
         rise(entry, from: entries.count - 1)
     }
 
-    /// Moves a rank in the queue to an earlier time. Searches all ranks.
+    /// Moves a rank in the queue to an earlier time. This takes a linear search.
     package mutating func decreaseKey(_ rank: Int, to time: Double) {
         guard let place = entries.firstIndex(where: { $0.rank == rank }) else { return }
         rise(Entry(time: time, rank: rank), from: place)
@@ -53,7 +53,7 @@ package struct ReadyQueue {
         return first
     }
 
-    /// Inserts `entry` after the first one has been removed.
+    /// Puts `entry` into the vacant root, and moves it down until the heap is ordered.
     private mutating func sink(_ entry: Entry) {
         var hole = 0
         while true {

@@ -1,16 +1,18 @@
-/// What a message between two ranks occupies on a network with `access` or `site` lines, and at which rates.
+/// The ports and links that a message between two ranks uses, with their rates. It is for networks with `access` or
+/// `site` lines.
 package struct Route {
     let latencySeconds: Double
     /// Seconds per megabyte at the send port, at the receive port, and on the link of a site. The last is zero if the
     /// message uses no such link.
     let send, receive, site: Double
-    /// The groups whose links the message leaves and enters by.
+    /// The group that the message leaves, and the group that it enters. Each is nil if the message uses no site link
+    /// there.
     let exit, entry: Int?
 
     /// Seconds per megabyte of the slowest part, which decides when the message arrives.
     var slowest: Double { max(send, receive, site) }
 
-    /// When a message occupies a port or a link, relative to the message's start.
+    /// The interval in which a message occupies a port or a link, relative to the message's start.
     package struct Hold {
         /// Seconds until the hold begins.
         package let lead: Double
@@ -21,8 +23,8 @@ package struct Route {
         package var seconds: Double { latency + transfer }
     }
 
-    /// The holds of the two ports. With `.occupied`, the latency holds the slower port, or both if they are equally
-    /// fast. A faster port serves other messages meanwhile.
+    /// The intervals in which a message occupies its two ports. With `.occupied`, only the slower port is also held for
+    /// the latency, or both if they are equally fast. The faster port can serve other messages meanwhile.
     package func holds(megabytes: Double, _ ports: PortSemantics) -> (send: Hold, receive: Hold) {
         let (lead, held) = ports == .pipelined ? (latencySeconds, 0) : (0, latencySeconds)
         return (

@@ -15,22 +15,22 @@ public struct ServerLoads: Sendable, Equatable {
     /// Whether all servers hold the same amount.
     public var isEven: Bool { megabytes.allSatisfy { $0 == megabytes[0] } }
 
-    /// The programs of N workers, ranks 0..<N, that make T updates in turns. Servers are the ranks from N on.
+    /// The programs of N workers that take turns making T updates. The workers are the ranks 0..<N, and the servers
+    /// follow them.
     public func programs(
         workers: Int, updates: Int, computeSeconds: @escaping @Sendable (_ rank: Int, _ update: Int) -> Double
     ) -> ServerPrograms {
         ServerPrograms(loads: self, workers: workers, updates: updates, computeSeconds: computeSeconds)
     }
 
-    /// The makespan of T updates of N equal workers; nil if the servers' chunks are not equal.
+    /// The total time for T updates by N equally fast workers; nil if the servers' chunks are not equal.
     ///
-    /// A worker transfers a model or a gradient in M = (K - 1) h + m: each of the K chunks occupies its port for h, and
-    /// the last one arrives after a message time m. Its cycle takes M + t_compute + M. With several gradients in flight
-    /// it takes M + t_compute, because the worker continues while its pushes are sent.
+    /// Let each of the K chunks occupy a port for h seconds, and arrive m seconds after its start. Moving a whole model
+    /// or gradient then takes M = (K - 1) h + m. A worker's cycle takes M + t_compute + M. With several gradients in
+    /// flight it takes M + t_compute, because the worker does not wait for its pushes.
     ///
-    /// A server's two ports are independent. The workers occupy each port one after the other, each of them for h,
-    /// which takes N h. Workers reach a server h apart and keep that order. So N updates take N h or a worker's cycle,
-    /// whichever is longer.
+    /// Each port of a server needs N h to serve all workers once. The workers reach a server h apart and keep that
+    /// order. So N updates take N h or one worker's cycle, whichever is longer.
     public func closedForm(
         workers: Int, over cost: NetworkCost, updates: Int, computeSeconds: Double
     ) -> ClosedForm? {
@@ -89,8 +89,9 @@ public struct ServerPrograms: RankPrograms {
     }
 }
 
-/// Iterations of N workers and a server that wait for each other (Figure 4.1): all workers compute, the server collects all gradients and then sends
-/// the model to each worker. One iteration without computation is the pattern `parameterServer`.
+/// Synchronous iterations of N workers and a server (Figure 4.1). All workers compute, the server collects all
+/// gradients, and then it sends the model to each worker. One iteration without computation is the pattern
+/// `parameterServer`.
 @_documentation(visibility: internal)
 public struct ServerIterations: RankPrograms {
     /// N, the number of workers.

@@ -1,6 +1,7 @@
-/// The switch for networks with `access` or `site` lines: ports have rates of their own, and groups share links.
+/// The switch for networks with `access` or `site` lines, in which ports have their own rates and groups share links.
 ///
-/// The messages of a pair of ranks arrive in order. The cost of a message is bounded, because `PortCalendar` is.
+/// Messages between the same two ranks arrive in order. The work per message is bounded, because a `PortCalendar` has a
+/// bounded size.
 struct SharedSwitch: Sendable {
     private let links: NetworkLinks
     private let ports: PortSemantics
@@ -15,7 +16,8 @@ struct SharedSwitch: Sendable {
         calendars = Array(repeating: PortCalendar(), count: 2 * ranks + 2 * links.groups.count)
     }
 
-    /// Returns the times of the message, and when it has left its send port.
+    /// Reserves the ports and links for a message. Returns its start and end, and the time at which it has left its
+    /// send port.
     mutating func reserve(at: Double, from: Int, to: Int, megabytes: Double) -> (Switch.Reservation, sent: Double) {
         let route = links.route(from: from, to: to)
         let (send, receive) = route.holds(megabytes: megabytes, ports)
@@ -32,11 +34,13 @@ struct SharedSwitch: Sendable {
         let hold: Route.Hold
     }
 
-    /// Without sites, a message needs both ports at its start. It queues at the slower one, behind all earlier messages.
-    /// At the other it takes the first idle time that is long enough. If it queued there too, a message that waits for
-    /// one slow client would hold up the messages of all others.
+    /// Reserves a message on a network without sites. The message needs both ports from its start.
     ///
-    /// A pair always queues at the same port, which keeps its order. With equal rates both ports are queues, as in `Switch`.
+    /// At the slower port it queues behind all earlier messages. At the faster port it takes the first gap that is long
+    /// enough. If it queued there too, a message to one slow client would hold up the messages to all others.
+    ///
+    /// Messages between the same two ranks always queue at the same port, so they keep their order. With equal rates
+    /// they queue at both ports, as in `Switch`.
     private mutating func reserveTogether(
         _ sender: Claim, _ receiver: Claim, on route: Route, at: Double, megabytes: Double
     ) -> Switch.Reservation {
@@ -49,7 +53,7 @@ struct SharedSwitch: Sendable {
             return found > begin ? max(start, found - claim.hold.lead) : start
         }
         var (start, tried) = (at, -Double.infinity)
-        // Each round that moves the start passes an idle time of a port, and their number is bounded.
+        // The loop ends, because each pass that moves the start skips one of a bounded number of gaps.
         while start > tried {
             tried = start
             start = earliest(sender, from: start, queues: route.send == route.slowest)
@@ -60,11 +64,11 @@ struct SharedSwitch: Sendable {
         return Switch.Reservation(start: start, end: start + (route.latencySeconds + megabytes * route.slowest))
     }
 
-    /// With sites, a message passes its ports and links in turn, and waits in a buffer before each. It fills their idle
-    /// times, however short. If it needed all four at once, they would idle while messages wait, and one more byte could
-    /// change the time of a collective by half.
+    /// Reserves a message on a network with sites. The message passes its ports and links one after the other, and
+    /// waits in a buffer before each. It may be split over many short gaps. If it needed all four at once, they would
+    /// idle while messages wait, and one more byte could change the time of a collective by half.
     ///
-    /// A message leaves no idle time behind it at any part, so a later one of its pair finishes later at each of them.
+    /// A message uses up every gap before its end. So a later message between the same two ranks cannot overtake it.
     private mutating func reserveInTurn(
         _ sender: Claim, _ receiver: Claim, on route: Route, at: Double, megabytes: Double
     ) -> Switch.Reservation {
@@ -77,7 +81,8 @@ struct SharedSwitch: Sendable {
         }
         func link(lead: Double) -> Route.Hold { Route.Hold(lead: lead, latency: 0, transfer: megabytes * route.site) }
         if let exit = route.exit {
-            // The message waits at its sender, so a rank that waits for its send port cannot flood the link.
+            // The message waits until its send port is free. So a sender cannot flood the site's link faster than its
+            // own port allows.
             time = max(time, calendars[sender.calendar].free)
             pass(2 * (ranks + exit), link(lead: 0))
         }

@@ -1,11 +1,11 @@
 extension Timeline {
-    /// Runs one program per rank, from time 0, until all have ended.
+    /// Simulates one program per rank, from time 0 until all have ended.
     ///
-    /// The rank with the smallest (time, rank) runs until it ends, waits or lets time pass. The messages that it posts reserve their ports in that
-    /// order. With `keepingPassages: false`, memory is needed only for the ranks and the messages in flight. `progress` is called from time to time
-    /// with the number of messages posted so far.
+    /// The rank with the smallest (time, rank) runs until it ends, waits or lets time pass. Messages reserve their
+    /// ports in that order. With `keepingPassages: false`, only the ranks and the messages in flight take memory.
+    /// `progress` is called occasionally with the number of messages posted so far.
     ///
-    /// A rank that waits for a message that no rank sends is a programming error and stops the process.
+    /// It is a programming error, which stops the process, if a rank waits for a message that is never sent.
     public init(
         running programs: some RankPrograms, cost: NetworkCost, keepingPassages: Bool = true,
         progress: (_ messages: Int) -> Void = { _ in }
@@ -19,7 +19,8 @@ extension Timeline {
         var awaited = [Int](repeating: -1, count: ranks)
         var since = [Double](repeating: 0, count: ranks)
 
-        /// By rank: when everything that it pulls has arrived, and the arrival times of the messages that it posted, in order.
+        /// For each rank: the time at which its pending pulls will have arrived, and the arrival times of its posted
+        /// pushes.
         var pulled = [Double](repeating: 0, count: ranks)
         var posted = [[Double]](repeating: [], count: ranks)
         /// By rank: when its latest computation ends.

@@ -79,7 +79,8 @@ public struct RankStage: Sendable, Equatable {
     }
 }
 
-/// The messages of a run in the order in which they start (ties in the order of reservation), and how long they took.
+/// The messages of a run with their times, sorted by their starts. Messages with the same start are in the order of
+/// reservation.
 public struct Timeline: Sendable {
     public let cost: NetworkCost
     public let ranks: Int
@@ -91,29 +92,31 @@ public struct Timeline: Sendable {
     public package(set) var stages: [RankStage] = []
     /// What each rank did at each moment, if it has kept a log.
     package var activities: RunActivities?
-    /// Number of messages, kept or not.
+    /// The number of messages, including those that were not kept.
     public private(set) var messageCount = 0
     /// Size of all messages together, in megabytes of 10^6 bytes.
     public private(set) var megabytes = 0.0
-    /// The beginning of the run in seconds: the time of the first message if messages were known in advance, 0 if programs ran.
+    /// The beginning of the run in seconds. For a list of messages it is the time of the first one; for simulated
+    /// programs it is 0.
     public private(set) var begin = 0.0
     private let runsPrograms: Bool
     /// The time in seconds when the last message had arrived; zero without messages.
     public private(set) var lastEnd = 0.0
 
-    /// The time in seconds when the last rank had ended its program; zero if the messages were known in advance.
+    /// The time in seconds when the last rank ended its program; zero for a list of messages.
     public private(set) var programsEnd = 0.0
 
     /// The time in seconds when the first rank had ended its program; infinite if `programsEnd` is zero.
     public private(set) var firstProgramEnd = Double.infinity
 
-    /// Seconds from the beginning to the last arrival. In Example 1.3.1, events at 5, 6 and 6 run from 5 to 19: 14 units.
+    /// Seconds from the beginning to the last arrival. In Example 1.3.1 the first message is posted at 5 and the last
+    /// arrives at 19, so the makespan is 14.
     public var makespan: Double { messageCount > 0 ? lastEnd - begin : 0 }
 
-    /// Sends messages that are known in advance. They reserve their ports in the order of `at`. If these times are
-    /// equal, `from` decides, and then the place in the array.
+    /// Simulates a given list of messages. They reserve their ports in the order of `at`, then of `from`, and then of
+    /// their position in the array.
     ///
-    /// Every rank must be in `0..<ranks`, and every time finite.
+    /// Every rank must be in `0..<ranks`, and every time must be finite.
     public init(of postings: [Posting], ranks: Int, cost: NetworkCost) {
         self.init(ranks: ranks, cost: cost)
         passages.reserveCapacity(postings.count)
@@ -131,7 +134,8 @@ public struct Timeline: Sendable {
         sortByStart()
     }
 
-    /// Takes the messages of a run that reserved its ports itself, in the order of their reservations.
+    /// Builds a timeline from the messages that a run has recorded. `passages` must be in the order of their
+    /// reservations.
     public init(recorded passages: [Passage], work: [RankWork] = [], ranks: Int, cost: NetworkCost) {
         self.init(ranks: ranks, cost: cost, runsPrograms: true)
         self.work = work
@@ -180,7 +184,7 @@ public struct Timeline: Sendable {
 }
 
 extension Timeline: Equatable {
-    /// Whether both have the same messages at the same times. How they were obtained does not matter.
+    /// Whether both timelines have the same messages at the same times, whether simulated or recorded.
     public static func == (a: Timeline, b: Timeline) -> Bool {
         a.cost == b.cost && a.ranks == b.ranks && a.passages == b.passages && a.messageCount == b.messageCount
             && a.lastEnd == b.lastEnd

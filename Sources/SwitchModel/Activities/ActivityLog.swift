@@ -2,11 +2,11 @@
 
 /// What a worker does. At each moment of a run it does exactly one of these.
 package enum Activity: Int, CaseIterable, Sendable {
-    /// It computes a gradient or a step.
+    /// The worker computes a gradient or a step.
     case computing
-    /// It waits for another worker or for a lock.
+    /// The worker waits for another worker or for a lock.
     case waiting
-    /// It sends, receives or merges vectors.
+    /// The worker sends, receives or merges vectors.
     case transfer
 
     package var name: String {
@@ -25,11 +25,11 @@ package struct ActivityLog: Sendable {
         package let activity: Activity
     }
 
-    /// The changes before `keptUntil`, in order of time. Neighbours differ in both time and activity.
+    /// The changes before `keptUntil`, in order of time. Consecutive entries differ in both time and activity.
     package private(set) var changes: [Change] = []
-    /// The time from which changes only count towards the totals.
+    /// From this time on, changes are no longer stored. They still count towards the totals.
     package var keptUntil = Double.infinity
-    /// Nil until the log has begun.
+    /// The current activity; nil until the log has begun.
     package private(set) var current: Activity?
     /// When the current activity began.
     package private(set) var since = 0.0
@@ -45,14 +45,15 @@ package struct ActivityLog: Sendable {
         changes.removeAll(keepingCapacity: true)
     }
 
-    /// Begins the log with a computation. It ignores all earlier calls.
+    /// Begins the log, with the activity `computing`. Calls of `enter` before this have no effect.
     package mutating func begin(at seconds: Double) {
         current = .computing
         since = seconds
         keep(.computing)
     }
 
-    /// Ends the current activity at `seconds`, or at its beginning if that is later.
+    /// Ends the current activity and begins `activity` at `seconds`. A time before the last change counts as the time
+    /// of that change.
     package mutating func enter(_ activity: Activity, at seconds: Double) {
         guard let ended = current, ended != activity else { return }
         let now = max(seconds, since)
@@ -62,7 +63,7 @@ package struct ActivityLog: Sendable {
         if now < keptUntil { keep(activity) }
     }
 
-    /// Records that a transfer, which is requested at `seconds`, waits for a port until `start`.
+    /// Records a transfer that is requested at `seconds` and must wait for a port until `start`.
     package mutating func queue(at seconds: Double, until start: Double) {
         if start > seconds { enter(.waiting, at: seconds) }
         enter(.transfer, at: max(seconds, start))

@@ -2,7 +2,7 @@
 
 /// What each rank did during the first part of a run, and the shares of its activities in the whole run.
 package struct RunActivities: Sendable {
-    /// A time in which a rank had one activity, in seconds since the run began.
+    /// An interval in which a rank had one activity. Times are seconds since the run began.
     package struct Span: Sendable, Equatable {
         package let rank: Int
         package let activity: Activity
@@ -10,13 +10,13 @@ package struct RunActivities: Sendable {
         package var end: Double
     }
 
-    /// By rank, and then in order of time. All lie within `coveredSeconds`.
+    /// The intervals, sorted by rank and then by time. All lie within `coveredSeconds`.
     package var spans: [Span] = []
-    /// The time until the first log was full; `seconds` if none was.
+    /// The length of the part of the run that `spans` covers. It ends when the first log became full.
     package private(set) var coveredSeconds: Double
     /// The length of the whole run.
     package private(set) var seconds: Double
-    /// By rank.
+    /// Each rank's shares of time in the whole run.
     package let shares: [TimeShares]
 
     /// Joins the `logs`, one for each rank. Nil if none has begun.
@@ -41,7 +41,7 @@ package struct RunActivities: Sendable {
 
     package var coversWholeRun: Bool { coveredSeconds >= seconds }
 
-    /// Records that the run has lasted until `end`, longer than the logs. The shares stay those of the logs.
+    /// Extends the run's length to `end`, if the run lasted longer than its logs. The shares do not change.
     package mutating func extend(to end: Double) { seconds = max(seconds, end) }
 
     /// Drops everything after `end` from the spans.

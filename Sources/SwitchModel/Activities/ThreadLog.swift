@@ -1,4 +1,4 @@
-// Records what a thread does in real time. That thread writes its log, and the coordinator reads it while the thread
+// Records what a thread does in real time. Only that thread writes the log. The coordinator reads it while the thread
 // pauses or after it has ended.
 
 internal import Platform
@@ -15,7 +15,7 @@ package import Synchronization
         private let origin: UInt64
         private let paused: UnsafePointer<Atomic<UInt64>>
 
-        /// `paused` counts the nanoseconds of all pauses. It must outlive every reading.
+        /// `paused` points to the total nanoseconds of all pauses. It must stay valid while the clock is used.
         package init(paused: UnsafePointer<Atomic<UInt64>>) {
             unsafe self.paused = paused
             secondsPerTick = 1 / stamps.ticksPerSecond
@@ -30,13 +30,13 @@ package import Synchronization
         }
     }
 
-    /// The check for exclusive access would take as long as the rest of a change.
+    /// Unchecked, because Swift's check for exclusive access would double the cost of recording a change.
     @exclusivity(unchecked) private var own: ActivityLog
     private let clock: Clock
     /// Keeps the logs of different threads on different cache lines.
     private let padding = InlineArray<16, UInt64>(repeating: 0)
 
-    /// The log of one of `threads` threads, which together keep about `keptEvents` changes of activity.
+    /// Creates the log for one of `threads` threads. All of them together store about `keptEvents` changes of activity.
     package init(keptEvents: Int, threads: Int, _ clock: Clock) {
         unsafe own = ActivityLog(capacity: keptEvents == 0 ? 0 : max(16, keptEvents / threads))
         self.clock = clock
@@ -50,7 +50,8 @@ package import Synchronization
         if unsafe own.current != activity { unsafe own.enter(activity, at: clock.seconds) }
     }
 
-    /// Records that a transfer begins after a wait of `seconds` from now, or at once if that is not positive.
+    /// Records a wait of `seconds` from now, followed by a transfer. If `seconds` is not positive, the transfer begins
+    /// at once.
     package func queue(seconds: Double) {
         let now = clock.seconds
         unsafe own.queue(at: now, until: now + seconds)

@@ -1,4 +1,4 @@
-// Makes the timelines of real threads, and the excerpts that fit into a drawing. Any thread may use it.
+// Builds timelines from the logs of real threads, and shortens timelines for drawing. Any thread may use it.
 
 extension Timeline {
     /// The timeline of threads that have ended or paused, with a log for each rank. It has no messages.
@@ -7,9 +7,10 @@ extension Timeline {
         activities = RunActivities(logs.map(\.log))
     }
 
-    /// The first `count` messages and computations, with the stages and activities of that time.
+    /// Returns the start of this timeline: the first `count` messages and computations, with the stages and activities
+    /// of that period.
     ///
-    /// A timeline of activities alone ends when one of its ranks has had a third as many.
+    /// If the timeline has only activities, it is cut as soon as one rank has had `count / 3` of them.
     package func first(events count: Int) -> Timeline {
         var part = self
         if passages.isEmpty && work.isEmpty {
@@ -26,7 +27,7 @@ extension Timeline {
         part = Timeline(
             recorded: kept.filter { $0 >= work.count }.map { passages[$0 - work.count] },
             work: kept.filter { $0 < work.count }.map { work[$0] }, ranks: ranks, cost: cost)
-        // With thousands of ranks, most have none of these events.
+        // Keeps only the ranks that appear in these events. With thousands of ranks, most do not.
         let shown = Set(part.work.map(\.rank) + part.passages.flatMap { [$0.from, $0.to] })
         part.stages = stages.filter { $0.end <= end && shown.contains($0.rank) }
         part.activities = activities
