@@ -6,7 +6,7 @@ import Testing
 var lastError: String { String(cString: relaxed_last_error()) }
 
 extension relaxed_result {
-    /// As the functions return it.
+    /// The value as the C functions return it.
     var code: Int32 { rawValue }
 }
 
@@ -16,7 +16,7 @@ func withCStrings<Result>(_ texts: [String], _ body: ([UnsafePointer<CChar>?]) t
     return try body(copies.map { UnsafePointer($0) })
 }
 
-/// The text of a function that copies like `snprintf`.
+/// Calls a function that copies text like `snprintf`, and returns the text.
 func copiedText(_ copy: (UnsafeMutablePointer<CChar>?, Int, UnsafeMutablePointer<Int>) -> Int32) throws -> String {
     var length = 0
     try #require(copy(nil, 0, &length) == 0, "\(lastError)")
@@ -29,7 +29,7 @@ func object(_ json: String) throws -> [String: Any] {
     try #require(JSONSerialization.jsonObject(with: Data(json.utf8)) as? [String: Any])
 }
 
-/// A host whose row m has the loss (1/2) sum_i (x_i - (i + 1) (m + 1) / M)^2.
+/// A host program for a problem whose row m has the loss (1/2) sum_i (x_i - (i + 1) (m + 1) / M)^2.
 final class Client {
     static let (width, rows) = (4, 32)
     static let virtual = "--clock=virtual --compute=1ms"
@@ -69,7 +69,7 @@ final class Client {
 
     static func target(_ i: Int, row: Int64) -> Float { Float(i + 1) * Float(row + 1) / Float(rows) }
 
-    /// Nil if the job has ended.
+    /// Takes the next request; nil if the job has ended.
     func next(rank: Int = RELAXED_ANY_RANK) -> relaxed_request? {
         var request = relaxed_request()
         guard relaxed_next_request(job, Int32(rank), .infinity, &request) == 0 else { return nil }

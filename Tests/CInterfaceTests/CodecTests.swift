@@ -11,7 +11,7 @@ import Testing
 
         deinit { relaxed_codec_close(handle) }
 
-        /// Nil after an error. The buffer has `missing` bytes less than the bound.
+        /// Encodes the values, or returns nil after an error. The buffer is `missing` bytes shorter than the bound.
         func encode(_ values: [Float], _ shape: [Int64], step: UInt64 = 0, missing: Int = 0) -> [UInt8]? {
             var bound = 0
             var length = 0

@@ -175,7 +175,7 @@ import Training
         #expect(result == RELAXED_BUSY.code)
         request.gradient[0] = 5
         #expect(relaxed_job_close(job) == 0 && relaxed_job_close(job) == RELAXED_BAD_HANDLE.code)
-        // Held pages outlive the job.
+        // Memory that `relaxed_hold` holds is still usable after the job is closed.
         request.gradient[1] = 7
         #expect(request.gradient[1] == 7 && request.x[0] == 0)
         #expect(relaxed_release(hold) == 0 && relaxed_release(hold) == RELAXED_BAD_HANDLE.code)

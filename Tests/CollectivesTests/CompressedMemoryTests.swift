@@ -24,7 +24,7 @@ import Testing
             return try pages { try run.average(rank: 0) }.bytes
         }
         let (few, many) = try (taken(workers: 4), taken(workers: 1_000))
-        // Messages have headers, and some codecs small arrays. A page for each peer would be four megabytes.
+        // Allow 1 MB for message headers and the codecs' small arrays. One page per peer would take 4 MB and fail.
         #expect(many <= few + 1_000 * 1_000, "\(few), then \(many)")
     }
 

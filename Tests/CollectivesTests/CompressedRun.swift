@@ -89,7 +89,7 @@ struct SerialCompression {
 
     func chunk(_ c: Int) -> Range<Int> { run.length * c / run.workers..<run.length * (c + 1) / run.workers }
 
-    /// The message for a vector at a site.
+    /// The message that encodes `vector` at a site, which is a place in the collective where encoding happens.
     func encoded(_ vector: [Float], rank: Int, site: Int, t: Int) throws -> [UInt8] {
         let draw = CompressedAverage.draw(
             seed: run.seed, rank: rank, site: site, step: UInt64(t))
@@ -104,7 +104,7 @@ struct SerialCompression {
         return try Array(bytes[..<codec.encode(vector.span, draw: draw, into: &space)])
     }
 
-    /// Q(vector) at a site.
+    /// Q(vector): the vector after it is encoded and decoded at a site.
     func compressed(_ vector: [Float], rank: Int, site: Int, t: Int) throws -> [Float] {
         var result = [Float](repeating: 0, count: vector.count)
         try add(encoded(vector, rank: rank, site: site, t: t), scale: 1, to: &result)

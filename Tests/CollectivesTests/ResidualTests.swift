@@ -75,7 +75,7 @@ import Testing
         #expect(try pass(0) == whole.map { $0.vectors[0] })
     }
 
-    /// Sendable: each rank's thread uses its own average, and the fabrics run one after the other.
+    /// Why this is Sendable: each rank's thread uses its own average, and the fabrics run one after the other.
     private struct Kept: @unchecked Sendable {
         let average: CompressedAverage
     }

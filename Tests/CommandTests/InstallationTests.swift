@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// What an installed command needs from its surroundings, and gives to the shell.
+/// Tests what an installed command needs from its environment, and what it offers to the shell.
 @Suite struct InstallationTests {
     @Test func `completions have the values of options that the short help hides`() throws {
         let script = try Workspace().relaxed("--generate-completion-script fish").output

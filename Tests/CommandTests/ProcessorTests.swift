@@ -15,7 +15,7 @@ struct ProcessorTests {
             let outcome = try workspace.run(
                 Self.emulator, ["-cpu", processor, Workspace.command.path] + verb, input: nil)
             #expect(outcome.code == 2 && outcome.output.isEmpty)
-            // qemu has warnings of its own.
+            // Ignore the warnings that qemu itself prints.
             let lines = outcome.errorLines.filter { !$0.hasPrefix("qemu") }
             #expect(
                 lines == [

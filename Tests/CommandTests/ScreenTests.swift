@@ -62,7 +62,7 @@ import Testing
                 command = joined.firstMatch(of: #/relaxed ([^\n&]*)/#)?.1 ?? ""
                 continue
             }
-            // What these two print depends on the cores.
+            // Skip these two commands, whose output depends on the machine's cores.
             let variesByMachine = command.contains("distances") || command.hasPrefix("bench collectives")
             if headings(block).isEmpty || command.isEmpty || variesByMachine { continue }
             let small = command.hasPrefix("bench") ? "-b 4K -e 4K -n 1" : "data --test data"

@@ -2,7 +2,7 @@ import Compression
 import Platform
 import Testing
 
-/// What each codec says about itself is true.
+/// Checks that the declared facts of each codec are true.
 @Suite struct CodecFactsTests {
     @Test(arguments: CodecFacts.all.map(\.name))
     func `a setting that is not given has the default of the facts, and no codec has others`(name: String) throws {

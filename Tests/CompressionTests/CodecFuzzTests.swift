@@ -2,8 +2,8 @@ import Compression
 import Kernels
 import Testing
 
-/// Bytes that no encoder wrote. Every decoder must refuse them or return finite numbers, and must stay inside its
-/// buffers.
+/// Feeds decoders bytes that no encoder wrote. Every decoder must refuse them or return finite numbers, and must stay
+/// inside its buffers.
 @Suite struct CodecFuzzTests {
     /// Decodes a message in both ways. If it is accepted, the result must be finite.
     private func feed(_ codec: any Codec, _ bytes: [UInt8], _ what: @autoclosure () -> String) -> Bool {
@@ -63,7 +63,7 @@ import Testing
                 if payload.isEmpty { continue }
                 switch round % 5 {
                 case 0:
-                    // A few bits, usually near the start, where lengths and scales are.
+                    // Change a few bits, usually near the start, where lengths and scales are.
                     for _ in 0...random(4) {
                         bytes[payload.lowerBound + random(random(payload.count) + 1)] ^= 1 << random(8)
                     }

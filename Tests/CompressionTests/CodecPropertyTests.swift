@@ -196,7 +196,7 @@ import Testing
                 let values = try codec.decoded(bytes)
                 var error = 0.0
                 for i in input.indices {
-                    // These are sums of errors, which are smaller than the values and so lose less precision.
+                    // Sum the errors instead of the values, because they are smaller and so lose less precision.
                     let difference = Double(values[i]) - Double(input[i])
                     sums[i] += difference
                     squares[i] += difference * difference

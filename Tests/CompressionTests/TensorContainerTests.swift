@@ -25,7 +25,7 @@ import Testing
         return "none"
     }
 
-    /// The bytes with a checksum that fits them.
+    /// Replaces the last four bytes by the correct checksum of the others.
     private func sealed(_ bytes: [UInt8]) -> [UInt8] {
         var checksum = CRC32()
         checksum.add(bytes.span.bytes.extracting(droppingLast: 4))
@@ -44,7 +44,7 @@ import Testing
             Array("RLXCODEC".utf8), u64(1), u64(1), text("tensor"), text("F32"), text("identity"), u64(2), u64(1),
             u64(1),
             u64(12), [1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0x80, 0x3F],
-            // From Python's zlib.crc32.
+            // This checksum was computed with Python's zlib.crc32.
             [0xF4, 0x73, 0xE0, 0x04],
         ]
         #expect(try encode([1], [1, 1], "identity") == parts.flatMap(\.self))

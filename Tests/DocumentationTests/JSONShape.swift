@@ -1,14 +1,14 @@
 import Foundation
 import Measurement
 
-/// What a value looks like as JSON, as found in examples, or in the Swift type that is written.
+/// The keys and types of a JSON value, derived from examples or from a Swift type.
 ///
-/// The shape of a type is found by decoding: a `Decodable` type asks its decoder for every key, and says of which type
-/// the value must be. The decoder below notes that, and answers with any value of that type.
+/// The shape of a type is found by decoding it. A `Decodable` type asks its decoder for every key, with the type of its
+/// value. The decoder below records each request, and answers with an arbitrary value of that type.
 final class JSONShape {
     /// The name of the Swift type, without its module; empty for a shape that is known from examples only.
     private(set) var name = ""
-    /// Whether the object can have no other keys. Examples do not show that, and algorithms add figures of their own.
+    /// Whether the object can have no other keys. Examples cannot prove that, and algorithms add their own metrics.
     private(set) var isComplete = false
     /// The name of a type in JSON schema, such as `integer`; empty if only null was found.
     fileprivate(set) var type = ""
@@ -26,7 +26,7 @@ final class JSONShape {
     /// Adds the keys of a type.
     func add(_ type: any Decodable.Type) throws { _ = try type.init(from: ShapeDecoder(shape: self)) }
 
-    /// Adds what an example shows.
+    /// Adds the keys and types of an example.
     func add(_ example: JSONShape) {
         // For numbers, the Swift type takes precedence over an example.
         isNullable = isNullable || example.isNullable && (type.isEmpty || example.type.isEmpty)

@@ -11,14 +11,14 @@ import Training
 /// The JSON schema of the records, `records.schema.json`. Its keys and types are those of the Swift types that are
 /// written, or of example records. Its descriptions are written in the file itself.
 @Suite struct RecordSchemaTests {
-    /// The keys that say where a record comes from, besides those of `RunEnvironment`.
+    /// The timing keys of a record's header, which `RunEnvironment` does not have.
     private struct Times: Decodable {
         let processSeconds: Double?
         let processorSeconds: Double?
         let stageSeconds: [String: Double]?
     }
-    /// The figures for which there is no example that every build writes on every machine: those of `--clock mpi`,
-    /// of the wall clock and of a user's own model, and those of defaults that depend on the cores.
+    /// The keys that no example produces on every machine and build. They come from `--clock mpi`, the wall clock, a
+    /// user's own model, and defaults that depend on the cores.
     private struct WithoutExample: Decodable {
         struct Figures: Decodable {
             let processes, ranksPerProcess: Int?
@@ -42,7 +42,7 @@ import Training
         let controls: RunRecord.Controls?
         let cacheLines: RunRecord.CacheLines?
     }
-    /// Only machines with two CPUs have this figure of benchmarks, and only disturbed ones have warnings.
+    /// Benchmark keys that are not always present. One needs at least two CPUs, and warnings need a disturbed run.
     private struct Probed: Decodable {
         let cacheLineSeconds: Double?
         let warnings: [String]?
@@ -94,7 +94,8 @@ import Training
         "data": #"{"labelRange": {"min": 1, "max": 1, "mean": 1}}"#, "data-dense": #"{"labelRange": {"min": 1}}"#,
     ]
 
-    /// The keys that tell apart the records without a Swift type. Otherwise any damaged record would pass as one of them.
+    /// The required keys that distinguish the records that have no Swift type. Otherwise any damaged record would pass
+    /// as one of them.
     private static let required: [String: Set<String>] = [
         "simulate": ["makespan"], "advise": ["asked", "candidates"], "advise-range": ["asked", "places"],
         "advise-sizes": ["implementations", "secondsPerIteration"], "theory": ["algorithms", "constants"],
@@ -241,7 +242,7 @@ import Training
     }
 }
 
-/// The schema has its name, so it cannot be private.
+/// This type is not private, because the schema contains its name.
 struct Verdict: Decodable {
     let text: String
     let winner: String?
@@ -263,7 +264,7 @@ private struct RecordSchema {
 
     /// Objects that are a record without its header. They get its keys and descriptions.
     private static let bodies = ["RunRecord": "train", "topologies.rows": "topology", "algorithms.rows": "algorithm"]
-    /// Objects that the same code writes as an earlier one, whose examples show more keys.
+    /// Maps an object to an earlier one that the same code writes. The earlier one's examples show more keys.
     private static let twins = [
         "advise.tiers.candidates": "advise.candidates", "advise-range.asked": "advise.asked",
         "advise-sizes.implementations": "simulate.implementations",

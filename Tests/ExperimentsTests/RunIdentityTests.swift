@@ -13,7 +13,7 @@ import Testing
 @Suite struct RunIdentityTests {
     private typealias Change = @Sendable (inout TrainingOptions) throws -> Void
 
-    /// A change of each option that counts, by the name of its property.
+    /// For each option that affects the result, by property name: a function that changes it.
     private static let changes: [String: Change] = [
         "algorithm": { $0.algorithm = Algorithm(LocalSGD.self, settings: "period=3") }, "epochs": { $0.epochs = 2 },
         "rounds": { $0.rounds = 5 }, "batchSize": { $0.batchSize = 3 },

@@ -9,9 +9,9 @@ import Training
 
 @testable import Experiments
 
-/// The trial of `hogwild`'s workers and layouts within an experiment. A closure replaces its clock.
+/// Tests how an experiment times `hogwild` to choose its worker count and layout. A closure replaces the real timing.
 @Suite struct WorkerChoiceConcurrencyTests {
-    /// Prefers two workers with `frequent`, and counts how often it has timed them.
+    /// A fake timer that favours two workers with the layout `frequent`, and counts its calls.
     private final class Clock: Sendable {
         let trials = Atomic(0)
 

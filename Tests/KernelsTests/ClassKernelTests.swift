@@ -6,7 +6,8 @@ import Testing
 /// Compares steps and products of models with several outputs with plain sums. All numbers are small multiples of 1/8,
 /// so that sums are exact in float32 in any order.
 @Suite struct ClassKernelTests {
-    /// Less than a vector, one to four vectors with and without a remainder, and more than four vectors.
+    /// The output counts cover less than one SIMD vector, one to four vectors with and without a remainder, and more
+    /// than four.
     static let outputs = [2, 3, 7, 8, 9, 15, 16, 20, 31, 32, 33, 39, 40, 41, 70]
 
     private static func eighths(_ count: Int, seed: UInt64) -> [Float] {

@@ -16,7 +16,7 @@ import Testing
         (0..<count).map { Float(($0 * $0 % 1_009 + seed * $0) % 7 - 3) }
     }
 
-    /// Checks C, and that the floats behind it are untouched.
+    /// Checks the product C, and that the floats after its end are untouched.
     private func check(
         _ shape: (m: Int, n: Int, k: Int), adding: Bool, a: (Int, Int) -> Float, b: (Int, Int) -> Float,
         product: (UnsafeMutablePointer<Float>) -> Void

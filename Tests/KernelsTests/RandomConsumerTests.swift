@@ -6,7 +6,8 @@ import Testing
         var seen: Set<UInt64> = []
         var count = 0
         for consumer in RandomConsumer.allCases {
-            // Neighbouring seeds and steps, and values that once distinguished the consumers.
+            // Test neighbouring seeds and steps, and the special values that older versions used to distinguish the
+            // consumers.
             for (seed, rank, step) in [
                 (0, 0, 0), (1, 0, 0), (2, 0, 0), (1, 1, 0), (1, 0, 1), (~1, 0, 0), (1, 0, 1 << 63), (1, 0xC0DEC, 0),
             ] as [(UInt64, UInt32, UInt64)] {

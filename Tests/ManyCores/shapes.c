@@ -163,7 +163,7 @@ static void *work(void *argument) {
     return NULL;
 }
 
-// Valgrind 3.19 by itself gets this wrong.
+// Checks that a scalar FMA keeps the upper lanes. Valgrind 3.19 gets this wrong without our correction.
 static int scalar_fma_keeps_upper_lanes(void) {
     float __attribute__((vector_size(16))) x = {1, 2, 3, 4};
     __asm__ volatile("vfmadd231ss %0, %0, %0" : "+x"(x));

@@ -130,7 +130,7 @@ import Testing
         }
     }
 
-    /// The process is no negative binomial one, so estimators that differ in their method disagree on its shape.
+    /// The mixture is not a true negative binomial, so different estimation methods would disagree on its shape.
     @Test(arguments: ["poisson:40", "geometric:0.97", "constant:0"])
     func `histograms of one process have one shape, whatever their size`(other: String) throws {
         let shapes = try [2e3, 2e4, 1e7].map { updates in

@@ -2,15 +2,16 @@ import Foundation
 import Measurement
 import Testing
 
-/// Each key of a record has the property of its name. In the record of these tests, different quantities have different
-/// values.
+/// Checks that each key of a record holds the property of the same name. In the test record, all quantities have
+/// different values.
 @Suite struct RecordKeysTests {
     private let json: Data
 
     init() throws {
         let tests = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         let known = try String(contentsOf: tests.appendingPathComponent("Fixtures/known-run.json"), encoding: .utf8)
-        // The tests of reports share the fixture, and these keys would change its name and its target.
+        // These keys are added here and not to the fixture, because they would change the name and target that the
+        // report tests expect.
         let ofExperiments = """
             "rounds": 12, "updatesAreRounds": true, "targetAccuracy": 0.91, "varied": {"lock": "fifo"},
             "identity": {"seed": "s77"},

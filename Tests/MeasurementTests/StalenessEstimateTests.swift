@@ -22,7 +22,7 @@ import Testing
         return probe
     }
 
-    /// No window opens in these logs.
+    /// A schedule of sampling windows in which no window opens during these logs.
     private static let windows = ProbeWindows(
         start: 0, period: 1 << 40, length: 1, counted: 0..<1, updatesPerLook: 10, seed: 1)
 

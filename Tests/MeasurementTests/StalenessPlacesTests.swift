@@ -2,7 +2,7 @@ import Measurement
 import Platform
 import Testing
 
-/// Staleness by the places of the workers, and by its wait for the lock.
+/// Tests staleness grouped by the workers' placement, and by the time spent waiting for the lock.
 @Suite struct StalenessPlacesTests {
     private func summary(cpus: [Int?]) -> StalenessSummary {
         let recorders = [(2, 1), (4, 3), (5, 2)].map { tau, count in

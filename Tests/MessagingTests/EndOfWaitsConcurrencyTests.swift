@@ -4,12 +4,12 @@ import Platform
 import SwitchModel
 import Testing
 
-/// Waits of hours on the wall clock. They end at once if the run is told to end or another rank fails.
+/// Tests that waits of hours on the wall clock end at once if the run is told to end or another rank fails.
 @Suite struct EndOfWaitsConcurrencyTests {
     static let hour = 3_600.0
     static let clock = FabricClock.wall(try! NetworkCost(latencySeconds: hour, secondsPerMegabyte: 1))
 
-    /// What rank 0 waits for. Rank 1 does its part.
+    /// The event that rank 0 waits for. Rank 1 is its peer.
     enum Wait: String, CaseIterable {
         case computation, message, anyMessage, pollingForMessage, sendPort, barrier, pull, push, exchange
     }

@@ -7,7 +7,7 @@ import Testing
 
 /// Ranks, their tasks and the service thread take turns at one link.
 @Suite struct LinkDriverConcurrencyTests {
-    /// Passes a message to the right, and returns whether that from the left is right.
+    /// Sends a message to the next rank in the ring, and returns whether the message from the previous rank is correct.
     private static func pass(_ mark: Int, length: Int, over communicator: Communicator) throws -> Bool {
         let (rank, count) = (communicator.rank, communicator.count)
         let left = (rank + count - 1) % count

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Messaging
 
-/// How ranks exchange values through shared memory.
+/// Tests how ranks exchange values through shared memory.
 @Suite struct MemoryRendezvousTests {
     @Test func `a rank that posts a value and ends at once is not missed`() throws {
         let sleepersAt = MemoryRendezvous.byteCount(ranks: 2)

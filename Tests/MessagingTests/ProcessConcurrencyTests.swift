@@ -5,7 +5,7 @@ import Testing
 
 @testable import Messaging
 
-/// Fabrics whose ranks are spread over processes, here threads with a link of their own.
+/// Tests fabrics whose ranks are spread over processes. Threads with their own links stand in for the processes.
 @Suite struct ProcessConcurrencyTests {
     /// Runs `program` on 5 ranks in processes of 2, 2, 1 and 0 ranks. Returns the outcome of each process.
     private func outcomes<Value: Sendable>(
@@ -40,7 +40,7 @@ import Testing
                 }
                 return 0
             }
-            // The later senders run out of credit before their turn.
+            // Receive from one sender at a time, so that the later senders use up their flow-control credit.
             return try (1..<5).flatMap { peer in
                 try (0..<60).map { number in
                     try communicator.receive(from: peer) { Array($0) } == message(number, from: peer)

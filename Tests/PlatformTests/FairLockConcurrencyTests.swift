@@ -7,7 +7,7 @@ import Testing
 @Suite struct FairLockConcurrencyTests {
     /// Data that the lock protects. If the lock fails, an update is lost or the sanitizer reports a race.
     final class Unprotected: @unchecked Sendable {
-        // Sendable: only the thread that holds the lock uses it. The tests check exactly that.
+        // Why this is Sendable: only the thread that holds the lock uses it. The tests check exactly that.
         var turns: [Int] = []
     }
 
@@ -42,7 +42,7 @@ import Testing
         #expect(again == nil, "the lock is no longer free")
         #expect(lock.waiting == 4)
         let shared = Unprotected()
-        // One thread stands for all, so that none is absent at its turn.
+        // One thread uses all tickets, so that no ticket's holder is absent at its turn.
         for ticket in 0..<4 {
             lock.lock(at: first + UInt64(ticket))
             shared.turns.append(ticket)
@@ -162,7 +162,7 @@ import Testing
             lock.unlock()
             drawn.store(first, ordering: .relaxed)
         }
-        // The sleeper has drawn no second turn.
+        // The sleeping thread has not drawn a second ticket.
         #expect(lock.drawTicket() == drawn.load(ordering: .relaxed) + 2)
     }
 

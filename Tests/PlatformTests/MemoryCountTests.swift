@@ -2,9 +2,9 @@ import Testing
 
 @testable import Platform
 
-/// How the memory of a run is counted before it is touched.
+/// Tests how the memory of a run is counted before it is touched.
 @Suite struct MemoryCountTests {
-    /// More than any machine has. Each buffer fits into the address space.
+    /// Buffers of 1 TiB, 100 times: more memory than any machine has, although each buffer fits into the address space.
     private static let (much, times) = (1 << 40, 100)
 
     @Test func `buffers count while they exist, and only the part that will be touched`() throws {

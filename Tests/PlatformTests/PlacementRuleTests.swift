@@ -24,7 +24,7 @@ import Testing
         #expect(try cpus("across-l3s", workers: nil, on: topology) == [0, 2, 1, 3])
         #expect(try cpus("across-nodes", workers: 4, on: topology) == [0, 4, 2, 6])
         #expect(try cpus("across-sockets", workers: 4, on: topology) == [0, 8, 4, 12])
-        // Too many workers take turns, and do not leave the cache.
+        // Surplus workers share the CPUs of the L3 cache instead of using other CPUs.
         let crowded = try Placement(.distance(.oneL3), workers: 5, on: topology)
         #expect(crowded.workers.map(\.cpu) == [0, 1, 16, 17, 0])
         #expect(crowded.oversubscription == 2)

@@ -6,8 +6,8 @@ import Testing
 @Suite struct WaitingConcurrencyTests {
     /// A plain counter. If a lock fails, an update is lost or the sanitizer reports a race.
     final class Unprotected: @unchecked Sendable {
-        // Sendable: only one thread at a time uses it, under the lock or between two barriers. The tests check exactly
-        // that.
+        // Why this is Sendable: only one thread at a time uses it, under the lock or between two barriers. The tests
+        // check exactly that.
         var value = 0
     }
 

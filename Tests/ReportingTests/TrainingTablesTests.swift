@@ -72,7 +72,7 @@ func record(
             late.exchange = figures
             #expect(TrainingTables.summary(of: late).contains("is too slow for the modelled time") == isLate)
         }
-        // Without a prediction, the ranks' own modelled time tells.
+        // Without a prediction, the ranks' own modelled time decides whether the run was late.
         figures.predictedSecondsPerIteration = nil
         figures.secondsPerIteration = 1e-3
         for (modelled, isLate) in [(1.9, false), (1.6, true)] {

@@ -33,7 +33,7 @@ struct SharedSwitchTests {
         let inTurn: [[Double]] = [[0, 1], [1, 2], [2, 3], [3, 4]]
         // The messages to the site start at once, and wait before its link.
         #expect(times(out + back, megabytes: 125, over: cost) == inTurn + inTurn.map { [0, $0[1]] })
-        // Messages within the site, and between ranks in no group, use neither.
+        // Messages within the site, and between ranks outside of any site, do not use the site's links.
         #expect(times([(0, 4), (1, 2), (5, 6)], megabytes: 125, over: cost) == [[0, 1], [0, 0.1], [0, 0.1]])
     }
 

@@ -130,7 +130,7 @@ import Training
                 of: candidate.algorithm, parameters: 1_000_000, workers: 4,
                 clock: advice.clock(for: candidate, over: cost, straggler: straggler),
                 exchange: candidate.exchangeOptions)
-            // The headers of the run's short messages weigh more.
+            // Codecs get a wider tolerance, because headers make up more of the run's short messages.
             let tolerance = candidate.codec == nil ? 0.02 : 0.3
             #expect(abs(price.seconds / run.seconds - 1) < tolerance, "\(candidate): \(price), \(run)")
             #expect(abs(price.bytes / run.bytes - 1) < tolerance, "\(candidate): \(price), \(run)")

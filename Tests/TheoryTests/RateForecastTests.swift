@@ -53,7 +53,7 @@ import Training
         let uneven = try forecast("ringmaster-asgd:bound=17")
         #expect(uneven.meanDelay == 4 && uneven.constants.delay == 16 && uneven.constants.workers == 1)
         let shortened = try #require(uneven.byMeanDelay)
-        // sqrt(4 * 16)
+        // The effective delay is sqrt(4 * 16) = 8.
         #expect(shortened.constants.delay == 8 && shortened.byMeanDelay == nil)
         // Each of the two steps is 1 / (2 L (tau + 1) + sigma sqrt(T L)).
         let (l, difference) = (

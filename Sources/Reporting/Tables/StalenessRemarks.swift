@@ -1,11 +1,11 @@
-// Explains the figures of a staleness table that a reader could misread. Any thread may use it.
+// Explains the values of a staleness table that a reader could misread. Any thread may use it.
 
 package import Measurement
 import Platform
 
 /// The lines below a table of staleness.
 package enum StalenessRemarks {
-    /// The sign behind a worker count that exceeds the cores.
+    /// The mark after a worker count that exceeds the number of cores.
     package static let turnsMark = "*"
 
     package static func text(on records: [RunRecord]) -> String {
@@ -14,7 +14,7 @@ package enum StalenessRemarks {
         }.joined()
     }
 
-    /// The options with which a modelled server is never busy.
+    /// Options for a network so fast that the modelled server's port is never busy.
     private static var freePorts: String {
         "\(Setting.latency) 0 \(Setting.bandwidth) 100000Gbps \(Setting.compute) 1ms"
     }
@@ -28,7 +28,8 @@ package enum StalenessRemarks {
         RunWarnings.wasBusy(duringAnyOf: records) ? "in some runs, " + RunWarnings.busyMachine : nil
     }
 
-    /// A worker that waits for the server's port has not read the model yet, so its wait adds nothing to tau.
+    /// The remark that waiting for the server's port adds nothing to tau, because a waiting worker has not read the
+    /// model yet.
     private static func ports(_ records: [RunRecord]) -> String? {
         let limited = records.filter { record in
             let staleness = record.staleness
@@ -43,7 +44,7 @@ package enum StalenessRemarks {
             + (hasReadSetting ? ", and asgd:read=asked makes them read before they queue" : "")
     }
 
-    /// A line for each algorithm whose step size a search or a pilot has found, with the step size at each N.
+    /// A line for each algorithm whose step size was found by tuning or a pilot run, with the step size at each N.
     package static func tunedStepSizes(of records: [RunRecord]) -> String {
         var lines: [(name: String, steps: [String])] = []
         for record in records

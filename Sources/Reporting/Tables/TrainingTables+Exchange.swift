@@ -110,8 +110,8 @@ extension TrainingTables {
             + "\(Quantity.number(partition.varsigmaSquaredAtKept, digits: 3)) at the model that was kept\n"
     }
 
-    /// A table of each worker's value and rows; empty unless the partition is `by:COLUMN`. Of more than 200 workers, it
-    /// has the 20 largest and the 5 smallest.
+    /// A table of each worker's column value and row count; empty unless the partition is `by:COLUMN`. With more than
+    /// 200 workers, it shows only the 20 largest and the 5 smallest.
     package static func workerValues(of record: RunRecord) -> String {
         guard let partition = record.partition, let values = partition.values, values.count == partition.rows.count
         else { return "" }
@@ -160,10 +160,11 @@ extension TrainingTables {
         return line + stragglers
     }
 
-    /// A line that says that this machine could not keep the time of the wall clock's model; nil if it could.
+    /// A warning that this machine was too slow to keep the modelled times on the wall clock; nil if it kept them.
     private static func lag(of record: RunRecord) -> String? {
         guard let figures = record.exchange, figures.clock == "wall" else { return nil }
-        // The modelled time includes what the ranks compute besides their gradients, and the prediction does not.
+        // The prediction gets a wider tolerance, because it covers only the gradients and messages. The modelled time
+        // also includes the ranks' other computations.
         let limits: [(seconds: Double?, tolerance: Double)] = [
             (figures.modelledSeconds, 1.1),
             (figures.predictedSecondsPerIteration.map { $0 * Double(record.updates) }, 1.5),

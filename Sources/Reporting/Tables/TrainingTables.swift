@@ -38,7 +38,7 @@ public enum TrainingTables {
     public static func remarks(on records: [RunRecord]) -> String {
         var named: Set<String> = []
         let endings = SeedNotes.lines(on: records) { [$0.status == .completed ? nil : ending($0.status)] }
-        // Remarks can follow the codec.
+        // Take one run for each combination of algorithm and codec, because remarks can depend on the codec.
         let firsts = records.filter { named.insert($0.algorithmLabel).inserted }
         let codecs = Dictionary(grouping: firsts, by: \.settings.algorithm)
         let lines = firsts.map { record in
@@ -68,7 +68,8 @@ public enum TrainingTables {
         return ComparisonTable(.exchange, first: first).rendered(records) + notes(below: records)
     }
 
-    /// A line if runs have ended above their start or a constant prediction, for tables that grow while the runs are made.
+    /// A warning if runs ended with a higher loss than they started with, or than a constant prediction has. It is for
+    /// tables that are printed while the runs continue.
     package static func warning(on records: [RunRecord]) -> String {
         let texts = [RunWarnings.poorEnd(records)] + RunWarnings.onStepSize(of: records)
         return texts.compactMap(\.self).distinct.map { "warning: \($0)".wrapped() + "\n" }.joined()
@@ -79,7 +80,7 @@ public enum TrainingTables {
         stepSizes(of: records.map { ($0.settings.algorithm, $0.settings.stepSize) })
     }
 
-    /// A line with the names that have each step size; empty if all have the same.
+    /// A line that lists each step size with the algorithms that use it; empty if all use the same one.
     static func stepSizes(of runs: [(name: String, step: String)]) -> String {
         let parts = runs.map(\.step).distinct.map { step in
             "\(step) for " + runs.filter { $0.step == step }.map(\.name).distinct.joined(separator: ", ")
@@ -146,7 +147,7 @@ public enum TrainingTables {
             + (evaluation.isEmpty ? "" : " (\(evaluation.joined(separator: "; ")))")
     }
 
-    /// Nil if the last model was kept.
+    /// Says which model the run kept; nil if it kept the last one.
     private static func keptModel(of record: RunRecord) -> String? {
         if record.keptPoint == record.points.count - 1 { return nil }
         let kept = record.points[record.keptPoint]

@@ -12,7 +12,7 @@ struct FewFlights: SuiteTrait, TestTrait, TestScoping {
     {
         let scratch = try Scratch()
         defer { withExtendedLifetime(scratch) {} }
-        // With many features, the headers of messages count as little as with the flights.
+        // Use many features, so that message headers matter as little as they do with the flights.
         try scratch.file("rows", String(repeating: "1 1:1\n0 9983:1\n", count: 1_024))
         try await AdvisedRun.$standIn.withValue((scratch["rows"], 2_048)) { try await function() }
     }

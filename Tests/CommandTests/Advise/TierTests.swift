@@ -41,10 +41,12 @@ import Testing
             #expect(abs(plain.secondsPerIteration - (0.1 + 48 / period)) < 1e-9)
             #expect(abs(plain.bytesPerIteration - 24e6 / period) < 1e-3)
             #expect(abs(plain.speedUp - 48.1 / (0.1 + 48 / period)) < 1e-6)
-            // Four bits and the scales of the buckets take a little more than an eighth.
+            // Four bits per value, plus the buckets' scales, take a little more than an eighth of the uncompressed
+            // time.
             #expect((6...6.5).contains((coded.secondsPerIteration - 0.1) * period))
         }
-        // Streaming hides a part of the exchange. So 4 bits in every 128th step come within 1.25 times the fastest.
+        // Streaming hides a part of the exchange. So sending 4 bits per value in every 128th step takes at most 1.25
+        // times as long as the fastest candidate.
         #expect(record.tiers.map(\.advised) == [0, 4, 11])
         let lines = text.split(separator: "\n").map(String.init)
         let first = try #require(lines.prefix(3).firstIndex { $0.hasSuffix("per iteration, not convergence.") })
@@ -68,7 +70,7 @@ import Testing
     }
 
     @Test func `asynchrony names the candidate that its command runs`() throws {
-        // Four servers are a little faster here, but by less than the slack.
+        // Four servers are a little faster here, but not by enough to be recommended.
         let (record, text) = try advice(
             "--parameters 1e6 --compute 100ms --workers 4 --bandwidth 1Gbps --latency 0 --algorithm asgd")
         #expect(record.candidates[1].speedUp > record.candidates[0].speedUp, "\(text)")

@@ -175,7 +175,8 @@ struct BenchCompareTests {
 
     @Test func `scattered rows raise no alarm, and slowdowns of all or some of them do`() throws {
         func times(seed: Int, scatter: Double, slow: Range<Int> = 0..<0) -> [String] {
-            // Phases that grow with the square of the index are spread evenly, and unrelated between neighbours.
+            // Make pseudo-random noise: phases that grow with the square of the index are spread evenly, and are
+            // unrelated between neighbours.
             rows((0..<100).map { exp(scatter * sin(Double(seed * $0 * $0))) * (slow.contains($0) ? 1.3 : 1) })
         }
         try write("old", times(seed: 1, scatter: 0.2))

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// The plain command continues a model with a share of the step size that a new model would get.
+/// By default, `relaxed train` continues a saved model with a fraction of the step size that a new model would get.
 struct ContinuedStepSizeTests {
     private let workspace = try! Workspace()
 
@@ -32,7 +32,7 @@ struct ContinuedStepSizeTests {
             try workspace.write("day\(seed)", kind.rows(count, of: 2...13, seed: UInt64(seed)))
         }
         _ = try firstStep("day0 \(kind.format) \(kind.model) --model-out m")
-        // A file that comes again adds no rows.
+        // A file that the model has already seen adds no rows.
         for (file, expected) in [("day1", 1), ("day0", 0.25), ("day2", 2.0 * 64 / 256), ("day3", 2.0 * 24 / 280)] {
             #expect(abs(try share(file, kind) / expected - 1) < 0.05, "\(file)")
         }

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// A model that is continued on another file knows everything that it knew before.
+/// A model that is trained further on another file keeps everything that it had learned.
 struct NextFileTests {
     private let workspace = try! Workspace()
 
@@ -38,7 +38,8 @@ struct NextFileTests {
         try trainOldModel(kind)
         let before = try scores("old", "first", kind)
         #expect(Set(before).count > 5)
-        // The files have fewer numbers, more, and only others. Each run continues the model of the one before.
+        // The three files have fewer ids than the first, more ids, and only new ids. Each run continues the model of
+        // the run before.
         for (seed, numbers) in [3...6, 9...20, 25...30].enumerated() {
             try workspace.write("next", kind.rows(24 + 7 * seed, of: numbers, seed: UInt64(seed)))
             let holdOut = ["", "--hold-out 5", "--hold-out 20%"][seed]

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// What `relaxed data info` prints about dense data.
+/// Tests what `relaxed data info` prints about dense data.
 struct DenseDataInfoTests {
     private struct Info: Decodable {
         struct Label: Decodable, Equatable {

@@ -1,6 +1,6 @@
 import Testing
 
-/// Names of classes, columns and items that a spreadsheet would calculate.
+/// Names of classes, columns and items that a spreadsheet would read as formulas.
 @Suite struct FormulaNameTests {
     private let workspace = try! Workspace()
 

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// Files that must give the result of a clean one, from the command's point of view.
+/// Files with harmless irregularities, for which the command must give the same result as for a clean file.
 @Suite struct OrdinaryFileTests {
     let workspace = try! Workspace()
 

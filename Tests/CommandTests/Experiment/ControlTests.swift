@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// What should not matter does not change a comparison.
+/// Tests that irrelevant changes do not alter the result of a comparison.
 @Suite struct ControlTests {
     private let workspace: Workspace
     private let virtual = "--clock virtual --compute 1ms"

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// Defaults and tuning must not reverse the result of a comparison in silence.
+/// Defaults and tuning must not silently reverse the result of a comparison.
 @Suite struct FairComparisonTests {
     private let workspace = try! Workspace()
 

@@ -5,12 +5,13 @@ import Testing
 @Suite struct PilotTests {
     private let workspace = try! Workspace()
 
-    /// Rows with one feature each, which decides the label. `auto` hardly moves so rare a feature.
+    /// Rows with one feature each, which decides the label. The step size `auto` hardly changes the weight of such a
+    /// rare feature.
     private static func rareFeatures(_ rows: Range<Int>) -> String {
         rows.map { "\($0 % 2) \(1 + $0 % 100):0.3 101:\(Double($0) / 1e5)\n" }.joined()
     }
 
-    /// Labels that the features do not predict, but that a model can learn by heart.
+    /// Labels that the features do not predict, but that a model can memorise.
     private static func noise(_ rows: Range<Int>, seed: Int) -> String {
         rows.map { "\(($0 * $0 * seed + $0) % 211 % 2) \($0 + 1):1\n" }.joined()
     }
@@ -81,7 +82,7 @@ import Testing
     }
 
     @Test func `a run that fails with the pilot's step size is repeated with auto`() throws {
-        // The sample lacks the long row, along which a larger step overshoots.
+        // The pilot's sample misses the rare long rows, on which a larger step size overshoots.
         let rows = (0..<8_000).map {
             $0 % 200 == 0 ? "1.5 3:62\n" : "\($0 % 2 * 2 - 1).5 1:\($0 % 2) 2:\(Double($0) / 1e5)\n"
         }

@@ -21,7 +21,7 @@ import Testing
         let outcome = try workspace.relaxed("\(more) --json r.json --resume")
         #expect(outcome.code == 0 && outcome.errors.contains("1 of 8 runs"), "\(outcome.errors)")
         #expect(try stored().map { try $0.results() } == workspace.runs(more).map { try $0.results() })
-        // This time is real, so a new run would have another one.
+        // The evaluation time is measured, so it would differ if the run had been repeated.
         #expect(try first != nil && stored()[6]["evaluationSeconds"] == first)
     }
 

@@ -4,7 +4,7 @@ import Reporting
 import TestSupport
 import Testing
 
-/// Where the commands say that their time has gone.
+/// Tests the commands' report of the time spent in each stage.
 struct StagesTests {
     private struct Timed: Decodable {
         let stageSeconds: [String: Double]?

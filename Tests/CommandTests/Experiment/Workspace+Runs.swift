@@ -13,7 +13,7 @@ struct StoredRun {
     func text(_ path: String) -> String { self[path] ?? "-" }
     var lastPoint: [String: Any] { (json["points"] as? [[String: Any]])?.last ?? [:] }
 
-    /// All that the seed determines in a virtual run, as text. Doubles are printed with all their digits.
+    /// Everything that the seed determines in a virtual run, as text. Doubles are printed with all their digits.
     func results() throws -> String {
         let keys = ["points", "staleness", "status", "updates", "seconds", "workerLosses", "tuning", "settings"]
         var results = json.filter { keys.contains($0.key) }

@@ -55,7 +55,8 @@ import Testing
             return decoded[0] == 0 ? 9 : 16
         }
         let pairs = stride(from: 0, to: 12, by: 2).map { (first: errors[$0], second: errors[$0 + 1]) }
-        // Otherwise half of the draws would give the same mean as all of them.
+        // The two halves of the draws must differ. Otherwise the test would also pass if only half of the draws were
+        // used.
         try #require(pairs.count { $0.first == 9 } != pairs.count { $0.second == 9 }, "\(errors)")
         let (error, bias) = (estimate(errors), estimate(pairs.map { $0.first == $0.second ? $0.first : 0 }))
         try workspace.write("vector.npy", npy("<f4", "(2,)", rawBytes(vector)))

@@ -12,7 +12,7 @@ import Testing
         try workspace.write("data", sampleRows(40))
     }
 
-    /// IN is an input, and OUT an output.
+    /// In these command lines, IN stands for an input file and OUT for an output file.
     @Test(arguments: [
         "train IN --json OUT", "train data --test IN --model-out OUT", "train data --model-in IN --csv OUT",
         "train data --algorithm dsgd:topology=file:IN --json OUT", "train data --algorithm asgd --replay IN --json OUT",

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Command
 
-/// What the verbs' options have in common: groups, units of times, suggestions.
+/// Tests what the verbs' options have in common: groups, units of times, suggestions.
 struct OptionsTests {
     private struct Simulation: Decodable { let makespan: Double }
 

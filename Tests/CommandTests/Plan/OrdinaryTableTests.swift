@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// Tables as people have them train at the first attempt.
+/// Typical real-world tables must train at the first attempt.
 @Suite struct OrdinaryTableTests {
     private let workspace: Workspace
     private static let header = "customer,joined,city,member,balance,left\n"

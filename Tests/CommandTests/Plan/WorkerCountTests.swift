@@ -82,7 +82,7 @@ import Testing
         )
     }
 
-    /// At most one of the two records has the cores of this machine.
+    /// Two records with different core counts make sure that at least one differs from this machine.
     @Test func `a record from another machine explains its own N`() throws {
         let line = "train rows --algorithm dsgd --batch-size 4 --epochs 1"
         let outputs = try [3, 5].map { cores in

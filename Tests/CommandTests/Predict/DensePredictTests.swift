@@ -19,7 +19,7 @@ struct DensePredictTests {
         try model.write(to: workspace.folder.appendingPathComponent("model").path)
     }
 
-    /// price = 100 (1 + 2 (x - 3) / 2 + 0.5 [kind = b]) + 50
+    /// Saves a model that predicts price = 100 (1 + 2 (x - 3) / 2 + 0.5 [kind = b]) + 50.
     private func saveRegression() throws {
         try save(
             DenseModel(

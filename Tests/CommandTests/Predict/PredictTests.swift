@@ -117,7 +117,7 @@ struct PredictTests {
 
     @Test func `a regression model is judged by its squared errors, in the record and in the table`() throws {
         let workspace = try Workspace()
-        // 2 x + 1
+        // The model predicts 2 x + 1.
         try workspace.write("model", "solver_type L2R_L2LOSS_SVR\nnr_class 2\nnr_feature 1\nbias 1\nw\n2\n1\n")
         // The predictions are 3, 5, 2 and 7, so the errors are -1, 3, 0 and -1.
         try workspace.write("data", "4 1:1\n2 1:2\n2 1:0.5\n8 1:3\n")

@@ -124,8 +124,8 @@ import Testing
     func `a drawing that breaks off is an error and replaces nothing`(ending: String) throws {
         try train("run.json", "--algorithm sgd")
         try workspace.write("old.\(ending)", "old")
-        // The limit is 8 blocks of 512 bytes, and every drawing is larger. gnuplot does not notice that it cannot
-        // write.
+        // Limit files to 8 blocks of 512 bytes, which every drawing exceeds. gnuplot itself does not notice that it
+        // cannot write.
         let outcome = try workspace.shell(
             "ulimit -f 8; relaxed report run.json --out old.\(ending)"
                 + (ending == "html" ? "" : " --figure loss-epochs"))

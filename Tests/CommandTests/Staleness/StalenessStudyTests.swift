@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// What `relaxed staleness` adds to its runs.
+/// Tests what `relaxed staleness` adds to its runs.
 @Suite struct StalenessStudyTests {
     private let workspace = try! Workspace()
     private let virtual = "--clock virtual --compute 1ms --latency 0 --bandwidth 100000Gbps --step-size 0.2 --epochs 2"

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Command
 
-/// How runs end: by themselves, by a signal, or because they diverge.
+/// Tests how runs end: by themselves, by a signal, or because they diverge.
 struct EndingTests {
     @Test func `a signal within half a second of the first is its echo`() {
         let received = ReceivedSignals()

@@ -1,7 +1,7 @@
 import Planning
 import Testing
 
-/// What the commands do and say about large numbers of workers.
+/// Tests what the commands do and say about large numbers of workers.
 @Suite struct ManyWorkersTests {
     let workspace = try! Workspace()
 

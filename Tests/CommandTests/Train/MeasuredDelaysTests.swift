@@ -2,7 +2,7 @@ import Foundation
 import Measurement
 import Testing
 
-/// From the files of one command to `delayed-sgd`, and the speed-ups of `staleness`.
+/// Tests `delayed-sgd` with delays from the files of another command, and the speed-ups of `staleness`.
 @Suite struct MeasuredDelaysTests {
     private let workspace = try! Workspace()
     private let clock = "--clock virtual --latency 0 --bandwidth 100000Gbps --compute 1ms"
@@ -58,7 +58,7 @@ import Testing
             ["4 runs", "run=2 (asgd N = 5)"])
     }
 
-    /// The file has zeros and takes no room on disk. Its size alone must decide.
+    /// The file is sparse and takes no room on disk. It must be refused because of its size alone.
     @Test(arguments: ["staleness --log huge", "report huge --out page.html", "staleness --log - < huge"])
     func `a file that does not fit into memory is refused in one line`(line: String) throws {
         let outcome = try workspace.shell("truncate -s 1000M huge; ulimit -v 1000000; relaxed \(line)")

@@ -3,7 +3,7 @@ import Platform
 import TestSupport
 import Testing
 
-/// What `relaxed train` and `relaxed staleness` accept and print.
+/// Tests what `relaxed train` and `relaxed staleness` accept and print.
 struct TrainTests {
     @Test func `the record has the keys that other programs rely on`() throws {
         let workspace = try Workspace()

@@ -45,7 +45,7 @@ import Testing
             let value = 0.75 * numbers[byte] + 0.25 * numbers[byte + 1]
             let codes = try unscaled(format, count, .stochastic).encoded([Float](repeating: value, count: count))[8...]
             let (down, up) = (codes.count { $0 == byte }, codes.count { $0 == byte + 1 })
-            // Four standard errors.
+            // The tolerance of 110 is four standard errors.
             #expect(down + up == count && abs(up - count / 4) < 110, "\(value)")
         }
     }

@@ -11,7 +11,7 @@ import Testing
         #expect(try codec.decoded(sparse) == [0, -5, 0, 0, 0, 0, 0, 2])
         #expect(try codec.added(sparse, scale: 0.5, to: [1, 1, 1, 1, 1, 1, 1, 1]) == [1, -1.5, 1, 1, 1, 1, 1, 2])
 
-        // 4 + 6 * 4 < 4 * 8 <= 4 + 6 * 5
+        // Four non-zeros are still sent in the sparse form, and five are not: 4 + 6 * 4 < 4 * 8 <= 4 + 6 * 5.
         #expect(try codec.encoded([1, 1, 1, 1, 0, 0, 0, 0]).count == 8 + 4 + 6 * 4)
         let dense = try codec.encoded([1, 1, 1, 1, 1, 0, 0, 0])
         #expect(dense.count == 8 + 4 * 8 && dense[2] == 1 && dense.count == codec.maximumEncodedBytes)

@@ -37,7 +37,7 @@ import Testing
 
     @Test(arguments: ["short", "long text 0"])
     func `long metadata of a model are written as Foundation writes them, and read back`(other: String) throws {
-        // The backslash and the n at the end of a name are no newline.
+        // Each name contains a backslash followed by n, which must not be read as a newline.
         let names = (0..<9_000).map { "é\"\($0)\\n\\" }.joined(separator: "\n")
         let metadata = ["users": names, "items": String(repeating: "x", count: 70_000), "other": other]
         let encoder = JSONEncoder()

@@ -25,7 +25,7 @@ import Testing
             nonzeros: NonzeroPages(rowOffsets: offsets, indices: indices, values: values), labels: LabelPages(labels))
     }
 
-    /// Few features give bands of rows, and many give ranges of features.
+    /// With few features the work is divided by rows, and with many it is divided by features.
     @Test(arguments: [1, 64]) func `the sums of each feature cover all rows`(spread: Int) throws {
         let data = try rows(8_192, width: 64, spread: spread) { row, k in row < 4_096 ? 1_000 : Float(1_002 + 2 * k) }
         #expect(NonzeroTiles(data).bands == (spread == 1 ? 2 : 1))

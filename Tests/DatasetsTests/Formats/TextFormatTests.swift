@@ -4,7 +4,7 @@ import Testing
 
 @testable import Datasets
 
-/// The format of a text depends neither on where its first bytes end, nor on a few of its rows.
+/// The detected format of a text must not depend on where the examined prefix ends, or on a few unusual rows.
 @Suite struct TextFormatTests {
     private let scratch = try! Scratch()
 
@@ -74,7 +74,7 @@ import Testing
         for _ in 0..<150 {
             let first = damaged(Array(line.utf8), &random)
             let found = TextFormat(head: first + [10] + rest, isWhole: true, isNamedTable: false).format
-            // A zero byte is not text, and an open quote makes one line of all.
+            // Two exceptions are allowed: a zero byte is not text, and an unclosed quote joins all lines into one.
             #expect(found == expected || first.contains(0) || first.contains(UInt8(ascii: "\"")), "\(first)")
         }
     }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Datasets
 
-/// Whole numbers that are codes.
+/// Tests columns of whole numbers that are really category codes.
 @Suite struct IntegerCodeTests {
     private let scratch = try! Scratch()
 

@@ -4,7 +4,7 @@ import Platform
 import TestSupport
 import Testing
 
-/// If one field in a column of numbers is no number, the column does not silently become one of categories.
+/// One non-numeric field must not silently turn a numeric column into a categorical one.
 @Suite struct OddFieldTests {
     let scratch = try! Scratch()
 

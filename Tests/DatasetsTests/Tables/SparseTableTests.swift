@@ -80,7 +80,7 @@ import Testing
     @Test func `codes are hashed on request and beyond the limit, and collisions add up`() throws {
         let text = "y,a,n,b\n0,x,1,x\n1,z,3,w\n"
         #expect(try sparse(text, as: .sparse(hashing: 1)).rows == [[0: -1, 1: 2], [0: 1, 1: 2]])
-        // Saved models depend on these features.
+        // These hashed feature numbers must never change, because saved models depend on them.
         #expect(try sparse(text, as: .sparse(hashing: 1_000)).rows[0] == [0: -1, 939: 1, 497: 1])
         #expect(try sparse(text, mostCodes: 4).table.encoding.hashedFeatures == nil)
         #expect(try sparse(text, mostCodes: 3).rows == sparse(text, as: .sparse(hashing: 3)).rows)

@@ -15,7 +15,7 @@ public import Training
 /// The problem can also model workers with different data and no noise: use N centres, any other row order, and so few
 /// rows that each of N workers has one chunk. Worker n then always gets the gradient of centre n.
 public final class SampledQuadratic: MinibatchProblem, @unchecked Sendable {
-    // Sendable: `watcher` is set by one thread while a run prepares. Everything else is constant.
+    // Why this is Sendable: `watcher` is set by one thread while a run prepares. Everything else is constant.
 
     /// The curvatures a_i, all positive.
     public let curvatures: [Float]
@@ -137,7 +137,7 @@ public final class SampledQuadratic: MinibatchProblem, @unchecked Sendable {
 }
 
 private final class QuadraticGradients: MinibatchGradients, @unchecked Sendable {
-    // Sendable: only one worker's thread uses it, and the coordinator while that worker is idle.
+    // Why this is Sendable: only one worker's thread uses it, and the coordinator while that worker is idle.
 
     private let problem: SampledQuadratic
     private let watches: Bool

@@ -47,7 +47,8 @@ static Bool has_member(const CpuSet *set, const CpuSet *group, Bool outside) {
     return found != 0;
 }
 
-// A read comes from the nearest copy. A write waits until the farthest copy is gone.
+// The distance that decides the cost of a miss. A read comes from the nearest copy, and a write waits until the
+// farthest copy is gone.
 static Int distance(const CpuSet *holders, Bool writes) {
     const CpuSet *l3 = &l3_of[self->cpu], *socket = &socket_of[self->cpu];
     if (writes)
@@ -68,8 +69,8 @@ static void count_transfer(Line *line, Addr pc, Int reach) {
 
 void end_overlap(void) { self->group_size = 0; }
 
-// When a miss starts. It overlaps with the misses just before it, so it starts as if the thread had not waited for
-// them.
+// The time at which a cache miss starts. It overlaps with the misses just before it, so it starts as if the thread had
+// not waited for them.
 static Time issue_time(void) {
     Bool is_near = now - self->group_wait - self->group_start <= WINDOW_INSTRUCTIONS * options.instruction;
     if (!is_near || self->group_size % options.overlap == 0) {

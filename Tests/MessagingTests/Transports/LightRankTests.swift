@@ -4,8 +4,8 @@ import Platform
 import SwitchModel
 import Testing
 
-/// Ranks under the virtual clock. They are light: each has a stack of its own, but all share one thread. Under the
-/// sanitizers, which know only the stacks of threads, they are threads.
+/// Tests ranks under the virtual clock. They are fibers: each has its own stack, but all share one thread. Under the
+/// sanitizers, which cannot follow fibers, they are threads.
 @Suite struct LightRankTests {
     private static let cost = try! NetworkCost(latencySeconds: 1e-3, secondsPerMegabyte: 5)
     private static let isSanitized = dlsym(nil, "__tsan_init") != nil || dlsym(nil, "__asan_init") != nil

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Reporting
 
-/// What the frame of a figure cuts off.
+/// Tests what the frame of a figure cuts off.
 @Suite struct FrameTests {
     /// Two algorithms with two seeds each. The seeds differ more than the algorithms.
     private func loss(epochs: Int) throws -> Figure {
@@ -18,7 +18,7 @@ import Testing
     }
 
     @Test func `a frame that leaves out the initial loss has room for all later bands`() throws {
-        // The bands reach from 0.40 to 0.441, and a fifth of that is added.
+        // The bands reach from 0.40 to 0.441, and the axis adds a fifth of that range.
         #expect(abs((try loss(epochs: 10).y.most ?? 0) - 0.4492) < 1e-12)
     }
 

@@ -71,7 +71,7 @@ import Testing
         #expect(panel.map(\.label) == ["asgd (constant:7)", "hogwild", "poisson:2"])
         #expect(Figure.top(ofBars: panel) == 0.25)
         #expect(figure.ranges(ofBars: panel, .of(.light)).contains("↑1.0"))
-        // Alone, it has the whole height.
+        // If the constant delay is alone in its panel, its bar is not cut off.
         #expect(Figure.top(ofBars: [panel[0]]) == 1)
     }
 

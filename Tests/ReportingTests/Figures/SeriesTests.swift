@@ -3,7 +3,7 @@ import Testing
 
 @testable import Reporting
 
-/// Which runs and rows `report` joins into one series, and how it names the series.
+/// Tests which runs and rows `report` joins into one series, and how it names the series.
 @Suite struct SeriesTests {
     private func run(seed: UInt64, _ change: (inout RunRecord) -> Void = { _ in }) -> RunRecord {
         var run = record(seed: seed)

@@ -3,7 +3,7 @@ import Platform
 import Reporting
 import Testing
 
-/// What the tables of staleness say about the machine and the modelled network.
+/// Tests what the tables of staleness say about the machine and the modelled network.
 @Suite struct StalenessRemarksTests {
     /// A run in which worker k has 10 (k + 1) updates with a tau of `tau` + k.
     private func run(workers: Int, tau: UInt64) -> RunRecord {

@@ -35,7 +35,7 @@ import Testing
         workers: Int, batchSize: Int
     ) throws {
         for rows in workers...12 {
-            // A multiple of all partition sizes.
+            // Choose a number of iterations that is a multiple of all partition sizes.
             let (small, large) = (rows / workers, (rows + workers - 1) / workers)
             let iterations = small / gcd(small, large) * large
             for order in [RowOrder.shuffled, .sequential] {

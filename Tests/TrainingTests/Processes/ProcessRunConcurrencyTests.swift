@@ -6,7 +6,7 @@ import Testing
 
 @testable import Training
 
-/// Servers whose workers are in other processes, and in their own.
+/// Tests servers that have workers both in their own process and in other processes.
 @Suite struct ProcessRunConcurrencyTests {
     @Test(arguments: ["asgd", "ssp:bound=0", "ringmaster-asgd:bound=2", "rennala-sgd:batch=2", "dc-asgd:adaptive=yes"])
     func `a replay in one process gives the same bits and the same staleness`(algorithm: String) throws {
@@ -14,7 +14,7 @@ import Testing
         (options.evaluationsPerEpoch, options.recordsOrder) = (3, true)
         let recorded = try ProcessRunTests.result(options)
         (options.recordsOrder, options.replay) = (false, recorded.order)
-        // As on a modelled clock, workers have sent whole vectors.
+        // Replay on the virtual clock, where workers send whole vectors, as they did across processes.
         options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
         let replayed = try trainingRun(ProcessRunTests.problem(), workers: 4, options).run()
         #expect(replayed.parameters == recorded.parameters)

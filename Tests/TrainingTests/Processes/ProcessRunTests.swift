@@ -8,7 +8,7 @@ import Testing
 
 @testable import Training
 
-/// Runs whose ranks are spread over processes, here threads with a link of their own.
+/// Tests runs whose ranks are spread over processes. Threads with their own links stand in for the processes.
 @Suite struct ProcessRunTests {
     /// Trains with 4 workers in 3 processes of 2 ranks. Each process makes its own problem. Process `stopping` has had a signal.
     static func result(
@@ -52,7 +52,8 @@ import Testing
         let found = try Self.result(options)
         #expect(found.record.status == .completed)
         #expect(found.record.points.last!.loss < found.record.points[0].loss)
-        // In one process, these would step on a shared model, which rounds differently.
+        // Skip the comparison for these algorithms. In one process they update a shared model, which rounds
+        // differently.
         let stepsInPlace = ["sgd", "minibatch-sgd", "delayed-sgd"].contains(name)
         if options.algorithm.facts.isRacing || stepsInPlace { return }
         if found.record.exchange?.collective == "ring-allreduce" { options.exchange.collective = "ring-allreduce" }

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Training
 
-/// Which updates of a server's worker count as interrupted.
+/// Tests which updates of a server's worker count as interrupted.
 @Suite struct InterruptionRuleTests {
     /// Stands for the system's count of a thread's context switches.
     private final class System {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Training
 
-/// Which memory nodes hold the memory of a run, on a machine with several nodes.
+/// Tests which memory nodes hold the memory of a run, on a machine with several nodes.
 @Suite struct MemoryNodeTests {
     private static let nodes = (try? Topology.ofThisMachine())?.memoryNodes ?? []
 

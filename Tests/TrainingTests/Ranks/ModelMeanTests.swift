@@ -5,7 +5,7 @@ import Testing
 @testable import Training
 
 @Suite struct ModelMeanTests {
-    /// With the longer models, the team shares the work.
+    /// The longer model is large enough for the team's threads to share the work.
     @Test(arguments: [5, 131_075]) func `the mean and the distance from it are exact for any team`(length: Int) throws {
         let models = [1, 2, 4, 9].map { first in (0..<length).map { Float(first + $0 % 8) } }
         let team = try team(3)

@@ -53,7 +53,7 @@ private struct ThirdStep: MessageAlgorithm {
             $0.clock.kind = .virtual(try! NetworkCost(latencySeconds: 1e-3, secondsPerMegabyte: 2))
             $0.clock.computeSeconds = 0.01
         }.run()
-        // 48, 24 or 12 steps.
+        // The run has 48, 24 or 12 steps, depending on the number of workers.
         #expect(result.record.updates == UInt64(48 / workers))
         let exchange = try #require(result.record.exchange)
         let predicted = try #require(exchange.predictedSecondsPerIteration)

@@ -162,7 +162,7 @@ import Testing
         let path = scratch["order"]
         let facts = ["workers", "gradientsPerUpdate", "underWay"].map { RecordedOrder.Fact(key: $0, value: "1") }
         let order = RecordedOrder(facts: facts, updates: updates, evaluations: [1, 2])
-        // Texts of the same length, each with a valid checksum.
+        // Replace the text by others of the same length, each with a valid checksum.
         for (text, isGood) in [("1,2", true), ("+12", false), ("1,,", false), ("x,2", false), ("012", false)] {
             var bytes = order.bytes.dropLast(8)
             let place = try #require(bytes.firstRange(of: Array("evaluations=1,2".utf8)))

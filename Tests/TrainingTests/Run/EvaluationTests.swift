@@ -6,7 +6,7 @@ import Testing
 
 @testable import Training
 
-/// Which figures a run evaluates and when, and that evaluations do not change the run.
+/// Tests which figures a run evaluates and when, and that evaluations do not change the run.
 @Suite struct EvaluationTests {
     private func run(
         _ change: (inout TrainingOptions) -> Void = { _ in }

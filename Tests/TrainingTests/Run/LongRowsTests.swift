@@ -73,7 +73,7 @@ import Testing
     }
 
     @Test(arguments: [50, 96]) func `dc-asgd limits its correction`(workers: Int) throws {
-        // The default step size avoids the overshoot that the limit is for.
+        // Use a larger step size than the default, which would never overshoot and so never need the limit.
         let rows = try #require(Self.problem(hidden: []).capabilities.linearRows)
         let step = try 1 / (rows.largestCurvature() * Double(workers - 1))
         let found = try ["asgd", "dc-asgd", "dc-asgd:limit=no"].map {

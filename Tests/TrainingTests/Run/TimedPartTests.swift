@@ -8,7 +8,7 @@ import Testing
 @testable import Objectives
 @testable import Training
 
-/// What the reported seconds of training include, checked by counting instead of timing.
+/// Tests what the reported seconds of training include, checked by counting instead of timing.
 @Suite struct TimedPartTests {
     @Test(arguments: [Algorithm.gd, .sgd, .minibatchSGD, .hogwild])
     func `no evaluation runs while training is timed`(

@@ -66,7 +66,7 @@ import Testing
         options.needsStaleness = true
         options.order = .shuffled
         var run = try trainingRun(problem, workers: 2, options).run().record
-        // No pass reaches its time limit then, however busy the machine is.
+        // Claim a very long run, so that no pass of the study reaches its time limit, however busy the machine is.
         run.seconds = 1e6
         let study = try StalenessStudy(problem, workers: 2, options, team: team(2), ranks: nil, stop: StopRequest())
         var record = run

@@ -69,7 +69,7 @@ import Testing
         }
         #expect(result.record.status == .timeLimit && result.record.seconds >= 3_600)
         let leads = leads(result, workers: workers)
-        // Nobody waits for a worker that has ended, so the last update of each worker may exceed the bound.
+        // No worker waits for one that has ended, so the last update of each worker may exceed the bound.
         let whole = leads.dropLast(workers)
         #expect(whole.count > 2_000 / (bound == 0 ? 2 : 1) && whole.max() == bound)
         let taus = result.updateLog.map { Int($0.writeVersion - $0.readVersion) }

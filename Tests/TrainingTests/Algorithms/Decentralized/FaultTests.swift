@@ -141,7 +141,7 @@ import Testing
             #expect(abs((u + late).reduce(0) { $0 + $1[4] } - Double(n)) < 1e-9)
         }
         expect(models, u.map { u in u.dropLast().map { $0 / u[4] } })
-        // What rounding leaves out is sent later, so that nothing is lost.
+        // Rounding errors are sent with later messages, so the total mass stays 1.
         let mass: Double? = result.record.exchange?.faults?.figures["mass"]
         #expect(abs(try #require(mass) - 1) < 1e-12)
         let oldest = result.record.staleness.perNeighbour?.map(\.max).max()

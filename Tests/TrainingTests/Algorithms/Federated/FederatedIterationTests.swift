@@ -50,7 +50,7 @@ import Testing
             }
             x = move(x, mean)
         }
-        // Only the gradients for varsigma are left, at the first and the last model.
+        // The only unused minibatches are those that measured varsigma, at the first and the last model.
         #expect(clients.batches == problem.sizes.indices.map { [problem.rows(of: $0), problem.rows(of: $0)] })
         return x
     }

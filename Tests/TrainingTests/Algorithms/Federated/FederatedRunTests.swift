@@ -8,7 +8,8 @@ import Testing
 
 @testable import Training
 
-/// The length, time, bytes and memory of federated runs, their rules against liars, and their ends.
+/// Tests the length, time, bytes and memory of federated runs, their defences against Byzantine workers, and how they
+/// end.
 @Suite struct FederatedRunTests {
     private static let names = ["fedavg", "scaffold", "fedbuff"]
     private let problem = ClientsProblem()

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Training
 
-/// Both sides of Lemma 4.2.1.
+/// Tests the probe that measures both sides of Lemma 4.2.1 of the book.
 @Suite struct DelayProbeTests {
     private func run(
         _ problem: any MinibatchProblem, probes: Int, batch: Int = 1, clock: String = "native"

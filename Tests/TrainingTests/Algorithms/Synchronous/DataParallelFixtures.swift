@@ -11,8 +11,8 @@ import Platform
 /// Wraps a problem and records the models that the first worker sees, one for each iteration. With `keepsAll` it also
 /// records the rows and gradients of all workers.
 final class ObservedProblem: MinibatchProblem, @unchecked Sendable {
-    // Sendable: the list grows only while a run prepares. Each observer belongs to its worker's thread, and to the test
-    // while that thread is idle.
+    // Why this is Sendable: the list grows only while a run prepares. Each observer belongs to its worker's thread, and
+    // to the test while that thread is idle.
 
     private let problem: any MinibatchProblem
     private(set) var observers: [Observer] = []

@@ -297,7 +297,7 @@ import Testing
             #expect(code.partitions(of: workers - 1).count == workers - (groups - 1) * (tolerated + 1))
             #expect(code.partitions(of: 0).count == (groups == 1 ? workers : tolerated + 1))
         }
-        // With a single cycle over all workers, the decoding error was 1.9e-5.
+        // This size needs several cycles: a single cycle over all workers gives a decoding error of 1.9e-5.
         let code = GradientCode(workers: 40, tolerated: 5)
         #expect(try #require(GradientCode.worstCondition(cyclic: code.cyclic, tolerated: 5)) < 20)
     }
