@@ -43,6 +43,8 @@ final class CodingClock {
     private(set) var floats = 0
     private var timedFloats = 0
     private var timedSeconds = 0.0
+    /// The measured call that took longest.
+    private var slowest = (seconds: 0.0, floats: 0)
     private var callsUntilTimed = 0
     private var dice: UInt32 = 1
     private let timesAll: Bool
@@ -53,7 +55,14 @@ final class CodingClock {
     }
 
     /// The seconds of all encoding and decoding. Calls that were not measured are assumed to take as long per float as the others.
-    var seconds: Double { timedFloats > 0 ? timedSeconds * Double(floats) / Double(timedFloats) : timedSeconds }
+    ///
+    /// The slowest call counts only once, because a cold start or an interruption does not repeat in the other calls.
+    var seconds: Double {
+        let usual =
+            timedFloats > slowest.floats
+            ? (timedSeconds - slowest.seconds, timedFloats - slowest.floats) : (timedSeconds, timedFloats)
+        return usual.1 > 0 ? timedSeconds + usual.0 * Double(floats - timedFloats) / Double(usual.1) : timedSeconds
+    }
 
     /// Runs `body`, which encodes or decodes `count` floats, and returns its error. Sets `seconds` to the duration if the call is measured.
     @inline(__always) func time(
@@ -75,6 +84,7 @@ final class CodingClock {
         seconds = (isShort ? Double(monotonicNanoseconds()) / 1e9 : threadSeconds()) - start
         timedSeconds += seconds
         timedFloats &+= count
+        if seconds > slowest.seconds { slowest = (seconds, count) }
         return failure
     }
 

@@ -148,7 +148,7 @@ package struct DataInfo {
             [
                 .text("column") { $0.0.name }, .text("kind") { $0.0.kind.name },
                 .number("missing") { Quantity.grouped($0.1.missing) }, .number("mean") { Quantity.number($0.1.mean) },
-                .number("deviation") { Quantity.number($0.1.deviation) }, .number("min") { Label($0.1.minimum).text },
+                .number("std dev") { Quantity.number($0.1.deviation) }, .number("min") { Label($0.1.minimum).text },
                 .number("max") { Label($0.1.maximum).text },
             ])
         let record: JSONObject = [
@@ -166,7 +166,10 @@ package struct DataInfo {
         ]
         self.init(
             record.merging(labels.record).merging(reading.record), lines,
-            [labels.table, top > 0 ? table.rendered() + Self.more(columns.count - top, "columns") : nil])
+            [
+                labels.table,
+                top > 0 ? table.rendered(width: Terminal.shortWidth) + Self.more(columns.count - top, "columns") : nil,
+            ])
     }
 
     // MARK: Ratings

@@ -319,7 +319,8 @@ public struct PreparedRun: Sendable {
         }
         if let momentum = pilot?.momentum { repeating.append("\(Setting.momentum) \(momentum) \(Setting.nesterov)") }
         let figures = [
-            workerChoice?.figure, tuning?.figure, pilot?.figure(repeatedBy: repeating.joined(separator: " ")),
+            workerChoice?.figure, tuning?.figure,
+            pilot?.figure(repeatedBy: repeating.joined(separator: " "), share: shareOfPilot ?? 1),
         ]
         for case let figure? in figures { record.add(figure) }
         if tuner != nil || awaitsPilot { record.status = .interrupted }

@@ -61,7 +61,9 @@ extension TrainingRows {
         let cpus = placement.workers.compactMap(\.cpu).filter { seen.insert($0).inserted }
         return describe()
             + "read in \(Quantity.seconds(readSeconds)) by \(Quantity.plural(placement.workers.count, reader))"
-            + (cpus.isEmpty ? ", not pinned\n" : " on CPUs \(CPUList.format(cpus)) (\(placement.rule))\n")
+            + (cpus.isEmpty
+                ? ", not pinned\n"
+                : " on \(cpus.count == 1 ? "CPU" : "CPUs") \(CPUList.format(cpus)) (\(placement.rule))\n")
     }
 
     /// Returns the batch size B of a worker. Default: 64, or a worker's number of rows if that is smaller. Throws if

@@ -49,6 +49,23 @@ import Testing
         #expect(TrainingTables.summary(of: run).contains("a long search\na long count\nan own remark\n"))
     }
 
+    @Test(arguments: ["gd", "coordinate-descent"])
+    func `an algorithm without batches shows no batch size`(name: String) throws {
+        let line = try #require(
+            lines(of: knownRun { $0.settings.algorithm = name }).first { $0.hasPrefix("algorithm|") })
+        #expect(line.hasPrefix("algorithm|\(name), momentum"))
+    }
+
+    @Test func `a continued model gets only a share of the pilot's step size`() {
+        var pilot = PilotResult()
+        pilot.trials = [PilotResult.Trial(stepSize: 2, heldOutLoss: 1)]
+        var run = record()
+        run.add(pilot.figure(repeatedBy: "--step-size 0.5", share: 0.25))
+        #expect(lines(of: run).contains("step size|0.5; 0.25 times a pilot's choice for a new model"))
+        let words = TrainingTables.summary(of: run).split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        #expect(words.contains("for a new model; the saved model continues with 0.25 times that step size"))
+    }
+
     @Test func `copies of the model have a merge delay, and no table of tau`() {
         var run = record()
         run.staleness.counts = .mergeDelay

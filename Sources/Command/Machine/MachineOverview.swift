@@ -106,13 +106,13 @@ extension Placement {
         ]
         if let evidence {
             fields += [
-                .number("runs on") { cell(evidence[$0.rank].cpu) },
-                .text("may run on") { CPUList.format(evidence[$0.rank].affinity) },
-                .number("page on node") { cell(evidence[$0.rank].pageNode) },
+                .number("on cpu") { cell(evidence[$0.rank].cpu) },
+                .text("allowed") { CPUList.format(evidence[$0.rank].affinity) },
+                .number("page node") { cell(evidence[$0.rank].pageNode) },
             ]
         }
         return "placement \(rule) of \(Quantity.plural(workers.count, "worker")):\n"
-            + TextTable(workers, fields).rendered() + (evidence.map(verdict) ?? "")
+            + TextTable(workers, fields).rendered(width: Terminal.shortWidth) + (evidence.map(verdict) ?? "")
     }
 
     private func verdict(_ evidence: [PlacementEvidence]) -> String {

@@ -49,18 +49,26 @@ package struct PilotResult: Codable, Sendable, Equatable {
     }
 
     /// The entry for the run record. `options` are the command-line options that repeat the run without a pilot.
-    package func figure(repeatedBy options: String) -> AlgorithmFigure {
-        var text: FigureText = "the pilot has too few rows, so the step size is auto"
+    /// A run that continues a saved model uses only `share` times the step size that the pilot finds for a new model.
+    package func figure(repeatedBy options: String, share: Double = 1) -> AlgorithmFigure {
+        let times = FigureText.Part.number(share, digits: 2)
+        var text: FigureText = "the pilot has too few rows, so the step size is "
+        if share != 1 { text += "\(times) times " }
+        text += "auto"
+        var summary: FigureText = "chosen by a pilot (short trials on a sample)"
+        if share != 1 { summary = "\(times) times a pilot's choice for a new model" }
         if !trials.isEmpty {
             let size = factor < 1 ? "auto / \(Int((1 / factor).rounded()))" : "\(Int(factor.rounded())) x auto"
             text = stepSize == nil ? "a pilot kept the step size auto" : "a pilot chose the step size \(size)"
             if momentum != nil { text += " and added momentum" }
-            text += " in \(.seconds(seconds)); to repeat: \(options)"
+            text += " in \(.seconds(seconds))"
+            if share != 1 { text += " for a new model; the saved model continues with \(times) times that step size" }
+            text += "; to repeat: \(options)"
         }
         return AlgorithmFigure(Self.key, self, text: warning == nil ? text : nil, isRemark: true)
             .summarised(
                 under: .stepSize,
-                as: trials.isEmpty || warning != nil ? nil : "chosen by a pilot (short trials on a sample)")
+                as: trials.isEmpty || warning != nil ? nil : summary)
     }
 }
 

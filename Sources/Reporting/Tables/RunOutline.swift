@@ -9,6 +9,8 @@ struct RunOutline {
 
     /// The column at which the text after a label begins.
     private static let indent = 11
+    /// The algorithms that draw no batches. Their records give the number of all rows as the batch size.
+    private static let withoutBatches: Set = ["gd", "coordinate-descent"]
 
     /// The lines, with at most 80 characters each. A line that does not apply to the run is left out.
     var text: String {
@@ -51,8 +53,10 @@ struct RunOutline {
 
     private var algorithm: String {
         let settings = record.settings
+        let hasBatches = !Self.withoutBatches.contains(String(settings.algorithm.prefix { $0 != ":" }))
+        let batch: [String] = hasBatches ? ["batch size \(settings.batchSize)"] : []
         let parts =
-            [settings.algorithm, "batch size \(settings.batchSize)"]
+            [settings.algorithm] + batch
             + (record.exchange.map(TrainingTables.stepRule) ?? []) + ["seed \(settings.seed)"]
         return parts.joined(separator: ", ")
             + (record.modelIn.map { "; started from the model \($0.printable)" } ?? "")

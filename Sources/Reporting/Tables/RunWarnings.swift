@@ -82,7 +82,13 @@ enum RunWarnings {
         notes.flatMap(\.texts).distinct.map { text in
             let labels = notes.filter { $0.texts.contains(text) }.map(\.label)
             let more = labels.count > 3 ? " and \(labels.count - 3) more" : ""
-            return labels.prefix(3).joined(separator: "; ") + more + ": " + text
+            let separator = labels.contains { $0.contains(",") } ? "; " : ", "
+            let names = labels.prefix(3).joined(separator: separator) + more
+            guard text.hasPrefix("it made ") else {
+                return labels.prefix(3).joined(separator: "; ") + more + ": " + text
+            }
+            let subject = labels.count == 1 ? names : labels.count == notes.count ? "every run" : "each of " + names
+            return subject + String(text.dropFirst("it".count))
         }
     }
 

@@ -119,7 +119,7 @@ package struct StalenessSpeedUps {
             .contains {
                 $0.ownLoss != nil && $0.inTimeToLoss != nil
             }
-        return tables + (hasMisses && !tables.isEmpty ? Self.missNote + "\n" : "")
+        return tables + (hasMisses && tables.contains("!") ? Self.missNote + "\n" : "")
     }
 
     private static func table(of race: [RunRecord], _ shown: Set<Int>) -> String {
@@ -130,17 +130,21 @@ package struct StalenessSpeedUps {
             [.text("speed-up at N")]
                 + counts.map { .number("\($0)" + (marked.contains($0) ? StalenessRemarks.turnsMark : "")) })
         let members = Dictionary(grouping: race, by: \.variantName)
+        var cells: [String] = []
         for name in race.map(\.variantName).distinct {
             let byCount = Dictionary(grouping: members[name] ?? [], by: \.settings.workers)
-            table.append([name] + counts.map { timeText(byCount[$0] ?? []) })
+            let row = counts.map { timeText(byCount[$0] ?? []) }
+            table.append([name] + row)
+            cells += row
         }
         let all = race.compactMap(\.speedUpOverFastest)
         let loss = QualityFields.lossText(race[0].points[0])(Double.mean(of: all.compactMap(\.loss)))
         let winner = fastest(among: race).map { "; fastest: \($0.run.variantName), N = \($0.run.settings.workers)" }
-        let isBound = race.contains { shown.contains($0.settings.workers) && $0.speedUpOverFastest?.bound != nil }
+        let isBound = cells.contains { cell in cell.contains { "<>~".contains($0) } }
+        let remark = isBound ? "< and > are bounds" : cells.contains(unknown) ? "some are \(unknown)" : nil
         let line =
             "speed-up to loss \(loss) over one worker of \(all.baselines)\(winner ?? "")"
-            + (isBound ? "; < and > are bounds, because the evaluations were too far apart" : "")
+            + (remark.map { "; \($0), because the evaluations were too far apart" } ?? "")
         return "\n" + table.rendered(width: Terminal.shortWidth) + line.wrapped() + "\n"
     }
 
@@ -169,6 +173,10 @@ package struct StalenessSpeedUps {
         return mayBeFaster.allSatisfy { $0.identity == winner?.run.identity } ? winner : nil
     }
 
+    /// A lower bound on a speed-up says nothing if it is smaller than this. The table then shows `unknown`.
+    private static let leastUsefulBound = 0.1
+    private static let unknown = "unknown"
+
     private static func text(ofMean ratios: [Double]) -> String {
         if ratios.isEmpty { return "-" }
         let mean = Double.mean(of: ratios)
@@ -182,6 +190,7 @@ package struct StalenessSpeedUps {
         let seeds = runs.compactMap(\.speedUpOverFastest)
         let ratios = seeds.compactMap(\.inTimeToLoss)
         if ratios.isEmpty { return seeds.contains { $0.ownLoss != nil } ? "never" : "-" }
+        if seeds.boundMark == ">" && Double.mean(of: ratios) < leastUsefulBound { return unknown }
         return seeds.boundMark + text(ofMean: ratios) + seeds.missMark + Quantity.some(ratios.count, of: seeds.count)
     }
 }

@@ -13,7 +13,7 @@ extension TrainingTables {
     public static func staleness(of staleness: StalenessSummary, updates: UInt64) -> String {
         let countsMerges = staleness.counts == .mergeDelay
         switch staleness.method {
-        case .off: return "staleness was not recorded\n"
+        case .off: return "this run does not measure staleness\n"
         case .inStep: return "staleness 0: workers only mix models of the same iteration\n"
         case .serial: return "staleness 0: every gradient is computed at the newest model\n"
         case .exact, .sampled:

@@ -207,8 +207,9 @@ import Training
         ("user,item,stars", "--factors 16"), (nil, "--factors 16"),
     ]) func `a table without labels is refused with a command that works`(header: String?, advice: String) throws {
         try write("t.csv", header, rows: 40) { "\($0 % 7 + 1),\($0 % 9 + 100),\($0 % 5 + 1)" }
+        let condition = advice.hasPrefix("--label") ? "if you want to predict the column" : "for users' ratings"
         let columns = (header ?? "1,2,3").replacing(",", with: ", ")
-        try expectRefusal("train t.csv", in: workspace, [columns, "try: relaxed train t.csv \(advice)"])
+        try expectRefusal("train t.csv", in: workspace, [columns, condition, "try: relaxed train t.csv \(advice)"])
         _ = try run("train t.csv \(advice) --workers 1 --epochs 1")
     }
 

@@ -49,7 +49,7 @@ import Testing
             try output("data info rows.csv --label y"),
             [
                 "means:|from 4.000 to 25.00", "deviations:|from 2.944 to 15.00, 0 constant columns",
-                "column|kind|missing|mean|deviation|min|max", "b|numeric|1|25.00|15.00|10|40",
+                "column|kind|missing|mean|std dev|min|max", "b|numeric|1|25.00|15.00|10|40",
             ])
     }
 

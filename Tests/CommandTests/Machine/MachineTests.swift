@@ -37,6 +37,8 @@ struct MachineTests {
         #expect(unpinned.placement == [nil, nil])
         let tables = try workspace.relaxed("machine --workers 3")
         #expect(tables.code == 0 && tables.output.contains("usable CPUs:") && tables.output.contains("of 3 workers"))
+        let placement = tables.output.split(separator: "\n").drop { !$0.hasPrefix("placement") }
+        #expect(placement.count > 3 && placement.prefix { !$0.hasPrefix("kernel") }.allSatisfy { $0.count <= 80 })
     }
 
     @Test func `a described machine is placed on without being there`() throws {
@@ -69,6 +71,15 @@ struct MachineTests {
         #expect(
             machine.nodes.map(\.distances) == [[10, 21], [21, 10]] && machine.nodes.map(\.bytes) == [1 << 20, 1 << 20])
         #expect(machine.cores.map(\.cpus) == [[0, 4], [1, 5], [2, 6], [3, 7]])
+    }
+
+    @Test func `the columns of a table with a long name are described within 80 characters`() throws {
+        let workspace = try Workspace()
+        try workspace.write("t.csv", "a,\(String(repeating: "b", count: 45))\n1,2.5\n3,400000.5\n")
+        let table = try workspace.relaxed("data info t.csv").output.split(separator: "\n").drop {
+            !$0.hasPrefix("column ")
+        }
+        #expect(table.count > 3 && table.allSatisfy { $0.count <= 80 })
     }
 
     @Test func `data info counts rows, features and labels`() throws {

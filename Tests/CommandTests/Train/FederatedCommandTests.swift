@@ -38,7 +38,7 @@ import Testing
         let run = try workspace.runs("\(line) --rounds 6")[0]
         #expect(run["serverStep"] == 0.5 && run["uploadsPerClient"] == 1.5)
         #expect(try workspace.relaxed("\(line) --rounds 6").output.contains("uploaded too rarely"))
-        #expect(try !workspace.relaxed("\(line) --rounds 20").output.contains("use more rounds"))
+        #expect(try !workspace.relaxed("\(line) --rounds 20").output.contains("raise"))
         let uneven = "\(line) --rounds 20 --straggler constant:0:100"
         #expect(try workspace.runs(uneven)[0]["silentClients"] == 1 && run["silentClients"] == 0)
         #expect(try workspace.relaxed(uneven).output.contains("1 of 8 clients have not uploaded"))

@@ -47,14 +47,15 @@ import Testing
             ])
     }
 
-    @Test(arguments: [(1.0, 1.4, ">7.38"), (1.0, 1.0, ">0.005"), (1.5, 1.0, "<1.26")])
+    @Test(arguments: [(1.0, 1.4, ">7.38"), (1.0, 1.0, "unknown"), (1.5, 1.0, "<1.26")])
     func `a loss that a run has at its first evaluation gives a bound`(own: Double, alone: Double, text: String) throws
     {
         let table = try StalenessSpeedUps([
             run(1, rate: 100, seconds: 5, [alone, 1.2, 1].map { min($0, alone) }),
             run(2, rate: 100, seconds: 2, [own, 1, 1]),
         ]).table
-        #expect(cells(table)[1] == "asgd|1.00|\(text)" && table.contains("are bounds"))
+        #expect(cells(table)[1] == "asgd|1.00|\(text)" && table.contains("are bounds") == (text != "unknown"))
+        #expect(table.contains("some are unknown") == (text == "unknown"))
     }
 
     @Test func `an algorithm that gains from its workers can still lose to one worker of another`() throws {

@@ -38,7 +38,7 @@ extension TableFields {
         } else if let k = likely ?? usable.last {
             let title = name(ofFeature: k)
             let column = needsNoQuotes(title) && title.first != "-" ? title : "\(layout.features[k] + 1)"
-            expected += "; try: \(command) \(Setting.label) \(column)"
+            expected += "; if you want to predict the column \(title), try: \(command) \(Setting.label) \(column)"
         }
         return InputError(at: name, found: "rows without labels", expected: expected)
     }

@@ -67,11 +67,14 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
         let mean = Double(uploads.reduce(0, +)) / Double(plan.workers)
         let silent = uploads.count { $0 == 0 }
         var remarks: [String] = []
-        if silent > 0 { remarks.append("\(silent) of \(plan.workers) clients have not uploaded once; use more rounds") }
+        if silent > 0 {
+            remarks.append(
+                "\(silent) of \(plan.workers) clients have not uploaded a change; raise \(Setting("rounds"))")
+        }
         // Every client starts from x_0, so its first upload is less stale than later ones. With few uploads, this
         // biases tau.
         if silent == 0 && mean < 5 {
-            remarks.append("clients have uploaded too rarely for tau to settle; use more rounds")
+            remarks.append("clients have uploaded too rarely for tau to settle; raise \(Setting("rounds"))")
         }
         if plan.options.pausesDelayClients {
             remarks.append("each evaluation has waited for the slowest client; \(Setting.clock) virtual avoids that")

@@ -43,7 +43,7 @@ public struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
 
     public var exchange: ExchangeShape {
         var shape = compressed.exchange
-        shape.note = "a predicted time and the compression ratio are those after the warm-up"
+        shape.note = "the compression ratio, and any predicted time, exclude the warm-up"
         return shape
     }
 

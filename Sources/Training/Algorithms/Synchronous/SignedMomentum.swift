@@ -61,7 +61,7 @@ public struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
 
     public func figures(from shares: [Double]) -> [AlgorithmFigure] {
         shares.prefix(1).map {
-            AlgorithmFigure("movingShare", $0, text: "the last step moved \(.share($0)) of the parameters")
+            AlgorithmFigure("movingShare", $0, text: "the last step changed \(.share($0)) of the parameters")
         }
     }
 

@@ -35,9 +35,9 @@ final class AdamMoments: Optimizer {
         var decouplesWeightDecay = false
 
         static let facts = [
-            SettingFacts("beta1", default: "0.9", "how much of the mean gradient a step keeps"),
-            SettingFacts("beta2", default: "0.999", "how much of the mean square a step keeps"),
-            SettingFacts("epsilon", default: "1e-8", "added to the root of the mean square"),
+            SettingFacts("beta1", default: "0.9", "decay rate of m, the moving average of the gradient"),
+            SettingFacts("beta2", default: "0.999", "decay rate of v, the moving average of the squared gradient"),
+            SettingFacts("epsilon", default: "1e-8", "added to sqrt(v) to avoid a division by zero"),
         ]
 
         init() {}

@@ -12,7 +12,9 @@ final class MomentumSGD: Optimizer {
 
     private static func kind(_ name: String, _ rule: String, momentum: Float, isNesterov: Bool = false) -> OptimizerKind
     {
-        let setting = SettingFacts("momentum", default: momentum != 0 ? "\(momentum)" : "0", "mu")
+        let setting = SettingFacts(
+            "momentum", default: momentum != 0 ? "\(momentum)" : "0",
+            "mu, the factor by which the velocity v decays in each step")
         return OptimizerKind(OptimizerFacts(name: name, summary: rule, settings: [setting])) {
             settings, setup throws(InputError) in
             try MomentumSGD(

@@ -83,7 +83,7 @@ struct CompressedMean: Reducer {
         return [
             AlgorithmFigure(
                 "omegaNormSquared", squares, in: .exchange,
-                text: "error feedback carries |Omega|^2 = \(.number(squares, digits: 3)) after the last step")
+                text: "error feedback ends with an unsent error of squared norm \(.number(squares, digits: 3))")
         ]
     }
 

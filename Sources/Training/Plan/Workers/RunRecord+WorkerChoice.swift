@@ -41,9 +41,10 @@ extension RunRecord {
 
         package var figure: AlgorithmFigure {
             let isEstimate = trial.isEmpty && estimates != nil
-            let verb = isEstimate ? " should be" : workers == 1 ? " is" : " are"
+            let verb = isEstimate ? "should be" : workers == 1 ? "is" : "are"
+            let verdict = trial.isEmpty && !isEstimate ? "\(verb) used" : "\(verb) best"
             var text: FigureText =
-                "\(workers) worker\(workers == 1 ? "" : "s")\(verb) best for this job, of up to \(cores) ("
+                "\(workers) worker\(workers == 1 ? "" : "s") \(verdict) for this job, of up to \(cores) ("
             text +=
                 isEstimate
                 ? "estimated, because the run is too short for a trial"

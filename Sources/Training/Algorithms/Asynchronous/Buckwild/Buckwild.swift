@@ -73,7 +73,9 @@ extension RunRecord {
 extension RunRecord.LowPrecision {
     var figure: AlgorithmFigure {
         var text: FigureText =
-            "\(bits)-bit parameters in units of \(.number(Double(unit), digits: 3)), rounding \(rounding)"
+            "parameters have \(bits) bits and are multiples of \(.number(Double(unit), digits: 3)); "
+        text +=
+            rounding == "carried" ? "rounding errors carry over to the next update" : "updates are rounded at random"
         if limitedParameters > 0 {
             text += "; saturated parameters, summed over all range checks: \(.count(limitedParameters))"
         }

@@ -89,7 +89,7 @@ public struct GradientCoding: StatefulAlgorithm {
         return [
             AlgorithmFigure(
                 "decodingCondition", condition, in: .exchange,
-                text: "decoding multiplies rounding errors by at most \(.number(condition, digits: 3))")
+                text: "decoding the gradient amplifies rounding errors at most \(.number(condition, digits: 3)) times")
         ]
     }
 
