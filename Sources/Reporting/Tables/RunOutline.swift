@@ -90,13 +90,13 @@ struct RunOutline {
         return TrainingTables.iteration(figures, withCodecTime: false)
     }
 
-    /// Nil for plain real time, which needs no explanation.
+    /// The line on the clock; nil for plain real time, which needs no explanation.
     private var clock: String? {
         guard let figures = record.exchange, figures.clock != "native" || figures.straggler != nil else { return nil }
         return TrainingTables.clock(figures)
     }
 
-    /// Nil if the run has a table of tau, or no staleness by design.
+    /// The line on staleness; nil if the run has a table of tau, or has no staleness by design.
     private var staleness: String? {
         let summary = record.staleness
         guard summary.method == .exact || summary.method == .sampled, record.updates > 0 else { return nil }
@@ -106,7 +106,7 @@ struct RunOutline {
             + "the others (merge delay); \(Setting.algorithm) hogwild:layout=shared measures tau"
     }
 
-    /// What else a reader needs to understand this run.
+    /// Further notes that a reader needs to understand this run.
     private var notes: [String] {
         let figures = record.allFigures.filter { $0.summary == nil }.compactMap { $0.text.map(TrainingTables.text) }
         let isMarked = record.test == nil || record.settings.options?["train-loss"] != nil
