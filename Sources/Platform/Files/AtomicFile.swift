@@ -3,11 +3,11 @@
 
 import Glibc
 
-/// A file under construction that replaces its target in `commit()`. If it is dropped without `commit()`, the target stays as it was.
+/// A new file that atomically replaces its target in `commit()`. Without `commit()`, the target stays as it was.
 ///
-/// Where the file system allows it, the new file has no name until `commit()`, so nothing is left of it if the process
-/// dies. A replaced file keeps its mode. A symbolic link stays, and the file that it points to is replaced. Standard
-/// output (`-` or `/dev/stdout`), other devices and pipes cannot be replaced, so they are written directly.
+/// If the file system allows it, the new file has no name until `commit()`, so a crash leaves nothing behind. A
+/// replaced file keeps its permissions. If the target is a symbolic link, the file that it points to is replaced.
+/// Standard output (`-` or `/dev/stdout`), other devices and pipes cannot be replaced, so they are written directly.
 public struct AtomicFile: ~Copyable {
     private let path: String
     private let target: String
@@ -15,7 +15,7 @@ public struct AtomicFile: ~Copyable {
     /// The temporary name of the new file; nil while it has none.
     private var temporary: String?
     private var descriptor: Int32
-    /// The number of bytes written, and how many of them are on their way to the disk.
+    /// The number of bytes written, and the number that the kernel has been asked to flush.
     private var writtenBytes = 0
     private var startedBytes = 0
 
@@ -59,10 +59,12 @@ public struct AtomicFile: ~Copyable {
         }
     }
 
-    /// Lets the disk begin with what was written so far, once that is much. `commit` then waits for less.
+    /// Starts to flush the data to disk in the background, once 8 MiB have accumulated. This shortens the wait in
+    /// `commit`.
     package mutating func startWritingToDisk() {
         guard replacesTarget, writtenBytes - startedBytes >= 8 << 20 else { return }
-        // Linux starts to write these pages and does not wait. It keeps them in its cache, because they are dirty.
+        // This advice makes Linux start writing the pages without waiting. They stay in the page cache, because they
+        // are dirty.
         posix_fadvise(descriptor, startedBytes, writtenBytes - startedBytes, POSIX_FADV_DONTNEED)
         startedBytes = writtenBytes
     }
@@ -81,14 +83,15 @@ public struct AtomicFile: ~Copyable {
         temporary = nil
     }
 
-    /// Does all of `commit` that needs room on the disk, and closes the file.
+    /// Flushes and closes the file. This is the part of `commit` that can run out of disk space; only the rename
+    /// remains.
     mutating func seal() throws(FileWriteError) {
         if descriptor < 0 { return }
         // Devices and pipes are left out, because fsync fails for them.
         if replacesTarget, fsync(descriptor) != 0 { throw FileWriteError(path: path, reason: Self.reason(errno)) }
         if replacesTarget, temporary == nil {
             let unnamed = Self.link(to: descriptor)
-            // Only a file with a name can be renamed over another.
+            // Gives the file a temporary name, because `rename` needs one.
             let named = Self.atFreeName(beside: target) {
                 unsafe linkat(AT_FDCWD, unnamed, AT_FDCWD, $0, AT_SYMLINK_FOLLOW)
             }
@@ -119,7 +122,7 @@ public struct AtomicFile: ~Copyable {
         let unnamed = O_DIRECTORY | 0o20_000_000  // O_TMPFILE, which Swift does not import
         var descriptor = unsafe open(folderName(target), O_WRONLY | O_CLOEXEC | unnamed, mode_t(0o666))
         var temporary: String?
-        // Without /proc, the file could not get a name later.
+        // Falls back to a named file if /proc is missing, because an unnamed file is linked through /proc later.
         if descriptor >= 0, unsafe access(link(to: descriptor), F_OK) != 0 {
             close(descriptor)
             descriptor = -1
@@ -153,9 +156,10 @@ public struct AtomicFile: ~Copyable {
     private static func reason(_ code: Int32) -> String { unsafe String(cString: strerror(code)) }
 }
 
-/// The place to which the bytes for a path are written. It is found by following links and checking permissions.
+/// The kind of object that a path refers to. The initialiser follows links and checks permissions.
 private enum Destination {
-    /// An open descriptor of this process. Opening its path again would start to write at the first byte of the file.
+    /// An open descriptor of this process, such as standard output. Reopening its path would overwrite the file from
+    /// its start.
     case stream(Int32)
     /// A device, pipe or socket, which has no content to replace.
     case direct(String)
@@ -217,7 +221,7 @@ private enum Destination {
     }
 }
 
-/// The folder that has the file at `path`.
+/// The folder that contains the file at `path`.
 package func folderName(_ path: String) -> String {
     guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return "." }
     return slash == path.startIndex ? "/" : String(decoding: path.utf8[..<slash], as: UTF8.self)

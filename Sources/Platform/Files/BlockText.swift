@@ -1,14 +1,15 @@
-// Formats many lines on all cores, and writes them to a file meanwhile. One thread at a time uses a text.
+// Formats many lines on all cores while it writes earlier lines to a file. One thread at a time may use a `BlockText`.
 
-/// A long text that is formatted only when it is needed, block by block. So it need not fit into memory.
+/// A long text that is formatted on demand, block by block, so that it need not fit into memory.
 @safe package struct BlockText {
-    /// Writes these lines to `text`, and moves it to their end. It runs on several threads at once, and may overwrite
-    /// `spareBytes` bytes after that end.
+    /// Writes the given lines at the pointer `text`, and advances the pointer past them. It may also overwrite the next
+    /// `spareBytes` bytes. It runs on several threads at once.
     package typealias Format = (_ lines: Range<Int>, _ text: inout UnsafeMutablePointer<UInt8>) -> Void
 
     package static let spareBytes = 64
     private static let blockBytes = 256 << 10
-    /// The blocks that are formatted while the previous ones are written. One writer cannot keep up with more threads.
+    /// The number of blocks that are formatted in parallel while the previous ones are written. More would not help,
+    /// because one thread does all the writing.
     private static let roundBlocks = 64
 
     /// The texts before and after the lines.
@@ -49,11 +50,12 @@
         try file.commit()
     }
 
-    /// Calls `take` with the blocks in order, until it returns false. It runs on any thread, but on one at a time.
+    /// Calls `take` with the formatted blocks in order, until it returns false. The calls may come from different
+    /// threads, but never at the same time.
     private func forEachPiece(_ take: (UnsafeBufferPointer<UInt8>) -> Bool) throws(InputError) {
         let blockLines = max(1, Self.blockBytes / mostBytesPerLine)
         let blocks = (lineCount + blockLines - 1) / blockLines
-        // Two rounds of blocks take turns in the slots.
+        // Double buffering: one round of blocks is formatted while the previous round is consumed.
         let slots = min(blocks, 2 * Self.roundBlocks)
         let slotBytes = min(lineCount, blockLines) * mostBytesPerLine + Self.spareBytes
         let memory = try PageBuffer<UInt8>(count: slots * slotBytes)
@@ -83,7 +85,7 @@
 }
 
 extension UnsafeMutablePointer<UInt8> {
-    /// Writes an ASCII character, and moves on.
+    /// Writes an ASCII character, and advances the pointer.
     @inlinable package mutating func put(_ character: Unicode.Scalar) {
         unsafe pointee = UInt8(ascii: character)
         unsafe self += 1

@@ -2,16 +2,18 @@
 
 import Glibc
 
-/// If the file is not open or cannot be locked, there are no locks.
+/// Advisory locks on byte ranges of a file. If the file is not open or does not support locks, no lock is set or found.
 struct ByteLocks {
-    /// `F_OFD_GETLK` and `F_OFD_SETLK`. Their locks belong to the open file, so other code may open and close the path.
+    /// The commands `F_OFD_GETLK` and `F_OFD_SETLK`. Unlike ordinary POSIX locks, these survive when other code in the
+    /// process opens and closes the same path.
     private static let (getLock, setLock): (Int32, Int32) = (36, 37)
 
     let descriptor: Int32
 
     var areSupported: Bool { control(Self.getLock, F_WRLCK, 0..<1) != nil }
 
-    /// Runs `body` while no other process does. It waits only so long for one, which may have been stopped.
+    /// Runs `body` under an exclusive lock on the file. After `waitingMilliseconds` it runs without the lock, because
+    /// the process that holds it may have been suspended.
     func alone<Value>(waitingMilliseconds: Int, _ body: () -> Value) -> Value {
         for _ in 0..<waitingMilliseconds {
             if flock(descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK { break }
@@ -23,7 +25,7 @@ struct ByteLocks {
 
     func set(_ bytes: Range<Int>, isLocked: Bool) { _ = control(Self.setLock, isLocked ? F_RDLCK : F_UNLCK, bytes) }
 
-    /// One lock of another open file on these bytes.
+    /// Returns a lock that another open file holds within `bytes`, if there is any.
     func other(in bytes: Range<Int>) -> (start: Int, length: Int)? {
         control(Self.getLock, F_WRLCK, bytes).flatMap { $0.l_type == F_UNLCK ? nil : (Int($0.l_start), Int($0.l_len)) }
     }

@@ -2,18 +2,18 @@
 
 import Glibc
 
-/// A claim on a file's name, for as long as this object exists.
+/// Reserves a file name for this command, for as long as this object exists.
 ///
-/// The file itself is replaced again and again, so the claim is a lock on a byte of its folder. The
-/// kernel drops it however the process ends. Other machines may not see that lock, so an exclusive claim also has a
-/// `ClaimMarker`. Where folders cannot be locked, all claims have one.
+/// The file itself is replaced repeatedly, so it cannot carry a lock. The claim locks a byte of the file's folder
+/// instead. The kernel releases that lock even if the process is killed. Other machines may not see it, so an exclusive
+/// claim also has a `ClaimMarker`. If folders cannot be locked, every claim has one.
 package final class FileClaim: Sendable {
     static let refusal = "is being written by another command; wait for it, or name another file"
 
     private let descriptor: Int32
     private let marker: ClaimMarker?
 
-    /// Throws if another command has a claim, and one of the two is exclusive.
+    /// Claims `path`. Throws if another command has claimed it too, and either claim is exclusive.
     package init(_ path: String, isExclusive: Bool) throws(InputError) {
         let absolute = unsafe realpath(path, nil)
         defer { unsafe free(absolute) }
@@ -22,7 +22,7 @@ package final class FileClaim: Sendable {
         let name = target.utf8.reversed().prefix { $0 != UInt8(ascii: "/") }
         let hash: Int = name.reduce(0) { $0 &* 1_000_003 &+ Int($1) }
         let byte = 2 * (hash & (1 << 60 - 1))
-        // All claims have the first byte, and exclusive ones also the second.
+        // Each name has two bytes. Every claim locks the first, and an exclusive claim also locks the second.
         let foreign = isExclusive ? byte : byte + 1
         let locks = ByteLocks(descriptor: descriptor)
         let isFree = locks.alone(waitingMilliseconds: 200) {
@@ -45,7 +45,7 @@ package final class FileClaim: Sendable {
     deinit { Self.release(descriptor) }
 
     private static func release(_ descriptor: Int32) {
-        // A child between fork and exec may still have the descriptor.
+        // Unlocks explicitly, because a child process between fork and exec may keep the descriptor open.
         ByteLocks(descriptor: descriptor).set(0..<Int.max, isLocked: false)
         if descriptor >= 0 { close(descriptor) }
     }

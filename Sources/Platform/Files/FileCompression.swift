@@ -1,13 +1,13 @@
 // Recognises compressed files by their first bytes or their names. Any thread may use it.
 
-/// The supported compressions, recognised by the first bytes of a file. The raw value is the usual end of its name.
+/// The supported compression formats. The raw value is the usual file extension.
 package enum FileCompression: String, CaseIterable {
     case gzip = ".gz"
     case bzip2 = ".bz2"
     case xz = ".xz"
     case zstd = ".zst"
 
-    /// The number of first bytes that are needed to recognise a compression.
+    /// The number of leading bytes that are needed to recognise a format.
     package static let headBytes = 10
 
     /// The compression of a file with these first bytes; nil if there is none.
@@ -16,13 +16,13 @@ package enum FileCompression: String, CaseIterable {
         self = compression
     }
 
-    /// The compression that the end of this name announces; nil if there is none.
+    /// The format that the extension of this file name indicates; nil if there is none.
     package init?(name: String) {
         guard let compression = Self.allCases.first(where: { name.hasSuffix($0.rawValue) }) else { return nil }
         self = compression
     }
 
-    /// `name` without the ends that announce a compression.
+    /// `name` without its compression extensions.
     package static func stem(of name: String) -> String {
         Self(name: name).map { stem(of: String(name.dropLast($0.rawValue.count))) } ?? name
     }
@@ -41,7 +41,8 @@ package enum FileCompression: String, CaseIterable {
         switch self {
         case .gzip: return head.starts(with: [0x1F, 0x8B])
         case .bzip2:
-            // A text may begin with "BZh" and a digit, too. In bzip2, the digits of pi follow, or those of its square root if the file is empty.
+            // A text file may also begin with "BZh" and a digit. So this also checks the magic number of the first
+            // block, or that of the stream's end if the file is empty.
             guard head.starts(with: [0x42, 0x5A, 0x68]), head.count > 3, (0x31...0x39).contains(head[3]) else {
                 return false
             }

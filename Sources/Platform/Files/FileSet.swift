@@ -4,7 +4,8 @@
 package struct FileSet {
     private final class Member { var file: AtomicFile? }
 
-    /// Open files have no names, so a killed process leaves nothing of them. But their number is limited.
+    /// The maximum number of files that stay open. Open files have no name yet, so a killed process leaves nothing
+    /// behind. But a process can only open a limited number.
     private static let mostOpen = 200
     private var members: [Member] = []
 

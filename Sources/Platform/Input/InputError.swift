@@ -18,7 +18,8 @@ public struct InputError: Error, Sendable, Equatable, CustomStringConvertible {
         self.expected = expected
     }
 
-    /// An error that reads as a sentence with the place as its subject, such as `--nesterov` and "needs --momentum".
+    /// An error that reads as one sentence: the place is the subject, as in `--nesterov`, followed by a predicate such
+    /// as "needs --momentum".
     public init(at place: String, _ predicate: String) { self.init(at: place, found: predicate, expected: "") }
 
     /// The error as one line. Long quotations are shortened, because a file without line breaks would otherwise fill

@@ -1,4 +1,4 @@
-// Keeps the small files that options and settings name, so that each is read once. Any thread may use it.
+// Caches the small files that options and settings name, so that each is read once. Any thread may use it.
 
 /// The contents of files, by path. A pipe can be read only once, and all runs must see the same graph or trace.
 package final class InputFiles: Sendable {
@@ -7,15 +7,15 @@ package final class InputFiles: Sendable {
 
     package init() {}
 
-    /// The files of the running command, or of the part that is being built.
+    /// The cache that `serve` has installed on this thread, if any.
     static var current: InputFiles? { bound.get() }
 
-    /// Runs `body`, whose calls of `contents` on this thread use these files.
+    /// Runs `body` with this cache installed, so that its calls of `contents` on this thread use it.
     package func serve<Value, Failure>(_ body: () throws(Failure) -> Value) throws(Failure) -> Value {
         try Self.bound.withValue(self) { Result(catching: body) }.get()
     }
 
-    /// `TextLines.contents`, which reads the file only if the current files do not have it.
+    /// Like `TextLines.contents`, but uses the current cache, so that each file is read only once.
     package static func contents(
         of path: String, expected: String, atMost limit: Int = TextLines.maximumBytes, beginning magic: [UInt8] = []
     ) throws(InputError) -> (name: String, bytes: [UInt8]) {

@@ -1,10 +1,11 @@
-// Hands out the settings of a part, such as `quantize:bits=4,bucket=512`. Any thread may use these plain values.
+// Reads and checks the settings of a component, such as the codec `quantize:bits=4,bucket=512`. Any thread may use
+// these plain values.
 
 /// A name and its settings. The caller takes the settings one by one; `finish` then refuses any that are left.
 public struct NamedSettings: Sendable {
     /// The text before the colon.
     public let name: String
-    /// The option that has the settings, such as `--codec`, for errors.
+    /// The option from which the settings come, such as `--codec`. Errors name it.
     public let place: String
     private var values: [String: SettingValue]
     /// The keys that the caller has tried to take, present or not.
@@ -54,7 +55,7 @@ public struct NamedSettings: Sendable {
         return value
     }
 
-    /// Takes an integer, or the word that stands for the integer `meaning`.
+    /// Takes an integer. The user may write `word` instead, which stands for the value `meaning`.
     public mutating func integer(
         _ key: String, default standard: Int, in range: ClosedRange<Int>, orWord word: String, meaning: Int
     ) throws(InputError) -> Int {
@@ -88,7 +89,7 @@ public struct NamedSettings: Sendable {
         return value
     }
 
-    /// Takes a number from 0 to below 1; nil if the setting is absent.
+    /// Takes a number that is at least 0 and below 1; nil if the setting is absent.
     public mutating func share(_ key: String) throws(InputError) -> Float? {
         guard let text = take(key) else { return nil }
         guard let value = Float(text), value >= 0, value < 1 else {
@@ -105,7 +106,8 @@ public struct NamedSettings: Sendable {
         return true
     }
 
-    /// Takes one of several words. If the setting is absent, returns `standard` or, without that, the first word.
+    /// Takes a setting whose value is one case of `Choice`. If it is absent, returns `standard`, or else the first
+    /// case.
     public mutating func choice<Choice: RawRepresentable & CaseIterable>(
         _ key: String, _: Choice.Type = Choice.self, default standard: Choice? = nil
     ) throws(InputError) -> Choice where Choice.RawValue == String {

@@ -40,7 +40,7 @@ extension InputError {
     ) {
         let known = elsewhere[text.lowercased().filter { $0.isLetter || $0.isNumber }]
         let meant = known ?? names.nearest(to: text)
-        // A long list would hide the suggestion.
+        // Leaves out a long list of names, because it would hide the suggestion.
         let list =
             meant != nil && names.count > 20
             ? "one of \(names.count) names"

@@ -1,7 +1,8 @@
 // Lists the settings that the library and the front ends both name. Any thread may use them.
 
 extension Setting {
-    // Data
+    // MARK: Data
+
     public static var test: Setting { "test" }
     public static var log: Setting { "log" }
     public static var label: Setting { "label" }
@@ -25,7 +26,8 @@ extension Setting {
     public static var testArray: Setting { "test-array" }
     public static var standardise: Setting { "standardise" }
 
-    // Model
+    // MARK: Model
+
     public static var objective: Setting { "objective" }
     public static var hidden: Setting { "hidden" }
     public static var activation: Setting { "activation" }
@@ -34,7 +36,8 @@ extension Setting {
     public static var noIntercept: Setting { "no-intercept" }
     public static var factors: Setting { "factors" }
 
-    // Run
+    // MARK: Run
+
     public static var algorithm: Setting { "algorithm" }
     public static var workers: Setting { "workers" }
     public static var epochs: Setting { "epochs" }
@@ -63,7 +66,8 @@ extension Setting {
     public static var stalenessEvery: Setting { "staleness-every" }
     public static var measureCost: Setting { "measure-cost" }
 
-    // Exchange
+    // MARK: Exchange
+
     public static var codec: Setting { "codec" }
     public static var collective: Setting { "collective" }
     public static var errorFeedback: Setting { "error-feedback" }
@@ -73,7 +77,8 @@ extension Setting {
     public static var aggregate: Setting { "aggregate" }
     public static var start: Setting { "start" }
 
-    // Clock
+    // MARK: Clock
+
     public static var clock: Setting { "clock" }
     public static var ranksPerProcess: Setting { "ranks-per-process" }
     public static var latency: Setting { "latency" }
@@ -93,7 +98,8 @@ extension Setting {
     public static var fetchTime: Setting { "fetch-time" }
     public static var updateTime: Setting { "update-time" }
 
-    // Files
+    // MARK: Files
+
     public static var modelOut: Setting { "model-out" }
     public static var modelIn: Setting { "model-in" }
     public static var gradientOut: Setting { "gradient-out" }
@@ -105,13 +111,15 @@ extension Setting {
     public static var svg: Setting { "svg" }
     public static var trace: Setting { "trace" }
 
-    // Output
+    // MARK: Output
+
     public static var json: Setting { "json" }
     public static var csv: Setting { "csv" }
     public static var quiet: Setting { "quiet" }
     public static var details: Setting { "details" }
     public static var out: Setting { "out" }
 
-    // Graphs
+    // MARK: Graphs
+
     public static var weights: Setting { "weights" }
 }

@@ -1,4 +1,5 @@
-// Names a setting in errors, notes and records, and lets a front end spell it. Any thread may use it.
+// Identifies a setting in errors, notes and records, so that each front end can show its own name for it. Any thread
+// may use it.
 
 /// The name of something that a user can set, such as the step size.
 ///
@@ -13,7 +14,8 @@ public struct Setting: Hashable, Sendable, CustomStringConvertible, ExpressibleB
 
     public var description: String { "--\(name)" }
 
-    /// `text` with `spelling` in the place of each setting. Text in double quotes comes from the user and is unchanged.
+    /// Replaces each setting in `text`, such as `--step-size`, by its `spelling`. Text in double quotes comes from the
+    /// user and stays unchanged.
     public static func respell(_ text: String, as spelling: (Setting) -> String) -> String {
         var result = ""
         var rest = text.unicodeScalars[...]
@@ -31,7 +33,7 @@ public struct Setting: Hashable, Sendable, CustomStringConvertible, ExpressibleB
         return result
     }
 
-    /// The setting with which `text` begins.
+    /// Parses the setting at the start of `text`; nil if there is none.
     fileprivate init?(beginning text: Substring.UnicodeScalarView) {
         guard text.starts(with: "--".unicodeScalars) else { return nil }
         let word = text.dropFirst(2).prefix { ("a"..."z").contains($0) || ("0"..."9").contains($0) || $0 == "-" }
@@ -51,6 +53,6 @@ extension InputError {
     /// The setting that has to change; nil if the place of the error is a file.
     public var setting: Setting? { Setting(beginning: place.unicodeScalars[...]) }
 
-    /// The error as one line, with a front end's names of settings.
+    /// The error as one line, with each setting spelt as a front end names it.
     public func description(spelling: (Setting) -> String) -> String { Setting.respell(description, as: spelling) }
 }

@@ -13,7 +13,7 @@ extension SettingTree: CustomStringConvertible {
         self.init(Letters(text.unicodeScalars), syntax, depth: 0)
     }
 
-    /// Reads `key=value,key=value`.
+    /// Reads `key=value,key=value` as the settings of the part `name`.
     package init(_ name: String, settings: String, _ syntax: SettingSyntax = .plain) {
         self.init(parsing: ":" + settings, syntax)
         self.name = name
@@ -41,8 +41,8 @@ extension SettingTree: CustomStringConvertible {
         }
     }
 
-    /// The items of a list. In `a:k=1,j=2,b`, the setting `j=2` belongs to `a`. With `semicolons`, these separate the
-    /// items instead, if there is one.
+    /// Splits a list at its commas, but keeps settings with their part: `a:k=1,j=2,b` gives `a:k=1,j=2` and `b`. With
+    /// `semicolons`, a list that contains a semicolon is split only at semicolons.
     package static func items(of list: String, semicolons: Bool = false) -> [String] {
         let letters = Letters(list.unicodeScalars)
         if semicolons, case let items = letters.fields(at: [";"]), items.count > 1 { return items.map(\.string) }
@@ -58,7 +58,7 @@ extension SettingTree: CustomStringConvertible {
         return items.map(\.string)
     }
 
-    /// The text that the parser reads as this tree. It has brackets only if it needs them.
+    /// The tree as text that parses back to the same tree. It uses brackets only where they are needed.
     package var description: String {
         let short = written(isExplicit: false)
         return entries.isEmpty && joined.isEmpty || SettingTree(parsing: short, syntax) == self
@@ -79,15 +79,15 @@ extension SettingTree.Entry: CustomStringConvertible {
 
 extension SettingValue: CustomStringConvertible {
     private static let markers = ["file:path=", "file:", "trace:", "table:"]
-    /// Deeper brackets are text, so that no input can exhaust the stack.
+    /// The maximum nesting depth. Deeper brackets count as plain text, so that no input can overflow the stack.
     private static let deepest = 8
 
-    /// Reads one whole value. `syntax` says that it may be a part without brackets.
+    /// Parses one value. If `syntax` is given, the value may be a nested part even without brackets.
     package init(parsing text: some StringProtocol, _ syntax: SettingSyntax? = nil) {
         self.init(Letters(text.unicodeScalars), syntax, depth: 0)
     }
 
-    /// Reads the values between `separator`.
+    /// Parses a list of values that are separated by `separator`.
     package static func list(parsing text: String, separator: Unicode.Scalar) -> [SettingValue] {
         Letters(text.unicodeScalars).fields(at: [separator]).map { SettingValue($0, nil, depth: 0) }
     }
@@ -112,7 +112,7 @@ extension SettingValue: CustomStringConvertible {
         }
     }
 
-    /// What the value says, without quotes around it.
+    /// The value as plain text, without enclosing quotes.
     package var text: String {
         switch self {
         case .number(_, let text), .text(let text): text
@@ -151,17 +151,17 @@ extension ArraySlice<Unicode.Scalar> {
         firstIndex(of: mark).map { (self[..<$0], self[($0 + 1)...]) } ?? (self, nil)
     }
 
-    /// Whether all of it is in one pair of brackets or quotes.
+    /// Whether the whole text is enclosed in one pair of brackets or quotes.
     fileprivate var isGroup: Bool { (first == "[" || first == "\"") && end(ofGroupAt: startIndex) == endIndex }
 
-    /// The keys that may follow, if this ends with the settings of a part of `syntax`.
+    /// If this text ends with a part that has settings, returns all keys that `syntax` allows for that part.
     fileprivate func openKeys(_ syntax: SettingSyntax) -> [String]? {
         guard let (name, rest) = fields(at: syntax.plus == .joinsParts ? ["+"] : []).last?.halves(at: ":"), rest != nil
         else { return nil }
         return syntax.keys[name.string]
     }
 
-    /// The place after the bracket or quote that closes the one at `start`.
+    /// The index after the bracket or quote that closes the one at `start`; nil if it is never closed.
     private func end(ofGroupAt start: Int) -> Int? {
         var index = start
         var depth = 0
@@ -180,7 +180,8 @@ extension ArraySlice<Unicode.Scalar> {
         return nil
     }
 
-    /// The pieces between separators outside of groups; at least one. A plus sign before a digit belongs to a number.
+    /// Splits the text at `separators`, except inside brackets or quotes. A plus sign before a digit belongs to a
+    /// number and does not split. Returns at least one piece.
     fileprivate func fields(at separators: [Unicode.Scalar]) -> [Letters] {
         var fields = [Letters]()
         var start = startIndex
@@ -191,7 +192,7 @@ extension ArraySlice<Unicode.Scalar> {
             if hasGroups, letter == "[" || letter == "\"",
                 index == start || "=:,".unicodeScalars.contains(self[index - 1])
             {
-                // After a group that never closes, no other is looked for, so that the time stays linear.
+                // After an unclosed bracket or quote, all further ones count as plain text. This keeps the time linear.
                 let end = end(ofGroupAt: index)
                 (index, hasGroups) = (end ?? index + 1, end != nil)
                 continue
@@ -205,7 +206,7 @@ extension ArraySlice<Unicode.Scalar> {
         return fields + [self[start...]]
     }
 
-    /// Nil unless all of it is quoted text.
+    /// The text without its enclosing quotes and with escapes resolved; nil if it is not quoted.
     fileprivate var unquoted: String? {
         guard first == "\"", isGroup else { return nil }
         var (rest, text) = (dropFirst().dropLast(), Letters())

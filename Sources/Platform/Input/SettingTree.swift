@@ -1,23 +1,26 @@
-// Defines a part with its settings, such as `diloco:outer=adamw:beta2=0.95,period=4`. Any thread may use these plain values.
+// Defines the parsed form of a part, which is a component with settings, such as
+// `diloco:outer=adamw:beta2=0.95,period=4`. Any thread may use these plain values.
 
-/// A name, and typed values that may be parts themselves. `SettingTree+Text.swift` reads and writes it.
+/// A name with settings, whose values may themselves be parts. The parser and the printer are in
+/// `SettingTree+Text.swift`.
 package struct SettingTree: Sendable, Equatable {
     package struct Entry: Sendable, Equatable {
         package var key: String
-        /// Nil for text that is no `key=value`, which `NamedSettings` refuses. The key is then all of that text.
+        /// Nil if the text did not have the form `key=value`. `key` then holds the whole text, and `NamedSettings`
+        /// refuses it.
         package var value: SettingValue?
 
         package init(_ key: String, _ value: SettingValue?) { (self.key, self.value) = (key, value) }
     }
 
     package var name: String
-    /// In the order in which they were written.
+    /// The settings, in the order in which they were written.
     package var entries: [Entry]
-    /// The parts that follow this one, each after a plus sign. They have no followers of their own.
+    /// The parts that are joined to this one by plus signs, as in `a+b`. Their own `joined` is always empty.
     package var joined: [SettingTree] = []
-    /// It decides only how the tree is written.
+    /// The syntax for printing the tree. It does not affect equality.
     let syntax: SettingSyntax
-    /// What the files of the settings contain.
+    /// The cache for the files that the settings name.
     package let files = InputFiles.current ?? InputFiles()
 
     package init(_ name: String, _ entries: [Entry] = [], syntax: SettingSyntax = .plain) {
@@ -30,7 +33,7 @@ package struct SettingTree: Sendable, Equatable {
         a.name == b.name && a.entries == b.entries && a.joined == b.joined
     }
 
-    /// A new key goes to the end.
+    /// The value of a setting. Assigning to a new key appends it.
     package subscript(key: String) -> SettingValue? {
         get { entries.first { $0.key == key }?.value }
         set {
@@ -45,7 +48,7 @@ package struct SettingTree: Sendable, Equatable {
         return tree
     }
 
-    /// The paths of all files that it names.
+    /// The paths of all files that the settings name, including those of nested and joined parts.
     package var paths: [String] { entries.flatMap { $0.value?.paths ?? [] } + joined.flatMap(\.paths) }
 }
 
@@ -56,16 +59,16 @@ package indirect enum SettingValue: Sendable, Equatable {
     case text(String)
     /// At least two numbers or texts between colons, such as `constant:8`.
     case words([SettingValue])
-    /// Such as `trace:delays.txt`. `marker` is all before the path.
+    /// A file, such as `trace:delays.txt`. `marker` is the text before the path.
     case file(marker: String, path: String)
-    /// A part with settings. One without any is a text.
+    /// A nested part with settings. A part without settings is stored as `text`.
     case part(SettingTree)
 
     package init(_ tree: SettingTree) {
         self = tree.entries.isEmpty && tree.joined.isEmpty ? .text(tree.name) : .part(tree)
     }
 
-    /// The value as a part, also if its owner was read without knowing that it is one.
+    /// The value as a part. If it was first parsed as plain text, it is parsed again.
     package var tree: SettingTree { if case .part(let tree) = self { tree } else { SettingTree(parsing: text) } }
     package var number: Double? { if case .number(let value, _) = self { value } else { nil } }
 
@@ -85,9 +88,10 @@ package struct SettingSyntax: Sendable {
     package static let plain = SettingSyntax()
 
     let plus: Plus
-    /// The keys of each part, by its name. Within another part, it takes the following settings that have these keys.
+    /// The keys that each part accepts, by the part's name. A nested part without brackets takes the following settings
+    /// as long as they have these keys.
     package let keys: [String: [String]]
-    /// The settings whose values are parts.
+    /// The keys whose values are nested parts, each with the syntax of that part.
     package let parts: [String: SettingSyntax]
 
     package init(plus: Plus = .isText, keys: [String: [String]] = [:], parts: [String: SettingSyntax] = [:]) {

@@ -1,5 +1,5 @@
-// Replaces and quotes text by Unicode scalars. Swift's characters are unsuitable: a quotation mark with a combining
-// accent is another character than a quotation mark, but other programs end a quoted text there. Any thread may use it.
+// Replaces and quotes text by Unicode scalars, as other programs do. Swift's `Character` would treat a quotation mark
+// with a combining accent as a different character, and so fail to escape it. Any thread may use it.
 
 extension String {
     /// The text with each occurrence of `scalar` replaced.
@@ -14,22 +14,23 @@ extension String {
             ? "\"" + replacing(scalar: "\"", with: "\"\"") + "\"" : self
     }
 
-    /// The text in a form that a spreadsheet shows unchanged. A spreadsheet would calculate a text such as `=1+1`, even
-    /// in quotes, so such a text gets an apostrophe in front.
+    /// The text, escaped for spreadsheets. A spreadsheet would evaluate a text such as `=1+1` even in quotes, so such a
+    /// text gets a leading apostrophe.
     public var withoutFormula: String { isFormulaAfterApostrophes ? "'" + self : self }
 
-    /// The name of a class, a column or a user, as a spreadsheet shows it unchanged. Numbers and single signs are
-    /// common names that no spreadsheet calculates, so they get no apostrophe.
+    /// Like `withoutFormula`, for the name of a class, a column or a user. Numbers such as `-1` and single signs get no
+    /// apostrophe, because they are common names and no spreadsheet evaluates them.
     package var asCellText: String {
         utf8.count == 1 && self != "=" || Double(self)?.isFinite == true ? self : withoutFormula
     }
 
-    /// The text from which `withoutFormula` made this one.
+    /// The inverse of `withoutFormula`.
     package var restoringFormula: String {
         utf8.first == UInt8(ascii: "'") && isFormulaAfterApostrophes ? String(unicodeScalars.dropFirst()) : self
     }
 
-    /// Apostrophes are skipped, so that `=1` and `'=1` stay different when both get one more.
+    /// Whether the text starts like a formula, ignoring leading apostrophes. So both `=1` and `'=1` get one more
+    /// apostrophe, and stay distinct.
     private var isFormulaAfterApostrophes: Bool {
         utf8.first { $0 != UInt8(ascii: "'") }.map { "=+-@\t\r".utf8.contains($0) } ?? false
     }

@@ -1,9 +1,9 @@
 // Finds the columns of a small table by the names in its header. Any thread may use it.
 
-/// The positions of the wanted columns in a table with a header.
+/// The positions of the requested columns in a table with a header.
 ///
-/// The first two columns are required, and further ones are optional. A column with another name never stands in for
-/// an optional one. Numbers in a column without a name do.
+/// The first two columns are required, and further ones are optional. If the header lacks an optional column, numbers
+/// in an unnamed column are used for it. A column with a different name never is.
 package struct TableColumns: Sendable {
     private let text: TextLines
     /// The names in the header, as they are written.
@@ -11,26 +11,28 @@ package struct TableColumns: Sendable {
     private let places: [Int]
     private let lacksOptional: Bool
 
-    /// How many lines above the first row may be the header.
+    /// The header is searched for in at most this many lines above the first row.
     private static let mostLines = 10
 
-    /// Finds the header. `columns` lists the possible names of each column, in lower-case letters and digits.
+    /// Finds the header. `columns` lists the possible names of each column, in lower-case letters and digits. Returns
+    /// nil if no line names the first two columns.
     ///
-    /// Returns nil if no line names the first two columns. With `acceptsOtherNames`, a line that has a name for each
-    /// field is a header, too. The required columns are then the first ones that do not number the rows. Words between
-    /// blanks are a title, unless the first two are a pair such as `n1 n2`.
+    /// With `acceptsOtherNames`, any line with one name per field can be the header. The required columns are then the
+    /// first ones that are not an index or an ID. A line of words separated only by blanks counts as a title, unless
+    /// its first two words form a pair such as `n1 n2`.
     package init?(of text: TextLines, named columns: [[String]], acceptsOtherNames: Bool = false) {
         guard let first = text.rows.first(where: { _ in true }) else { return nil }
         let above = text.lines[..<first.line].suffix(Self.mostLines)
         func places(in names: [String]) -> [Int?] {
             columns.map { wanted in names.firstIndex { wanted.contains(Self.key($0)) } }
         }
-        // NumPy writes the header as a comment. A comment with more words than the rows have fields is prose.
+        // NumPy writes the header as a comment. So a comment can be the header, if it has as many words as the rows
+        // have fields.
         let headers = above.compactMap { line -> [String]? in
             let names = text.fields(of: line.drop { $0 == "#" })
             return line.first == "#" && names.count != first.fields.count ? nil : names
         }
-        // A title such as "Edges from A to B" has the names in places where the rows have no fields.
+        // The names must lie within the width of the rows. This rules out a title such as "Edges from A to B".
         let width = max(2, text.fields(of: text.lines[first.line], keepsGaps: true).count)
         var found: [Int?]
         if let known = headers.last(where: { places(in: $0).prefix(2).allSatisfy { ($0 ?? width) < width } }) {
@@ -63,11 +65,12 @@ package struct TableColumns: Sendable {
         names.indices.filter { !places.contains($0) && !names[$0].isEmpty }.map { names[$0] }
     }
 
-    /// The row with the wanted fields only. Missing fields at the end are left out, and others are empty.
+    /// The row reduced to the requested columns. Missing fields become empty strings, except at the end, where they are
+    /// dropped.
     package func chosen(from row: TextLines.Row) -> TextLines.Row {
         let line = text.lines[row.line]
         var all = text.fields(of: line, keepsGaps: true)
-        // R writes row names in quotes, and no name for their column.
+        // Drops R's row name, which is a quoted first field that has no name in the header.
         if all.count == names.count + 1, line.first == "\"", line.last != "\"" { all.removeFirst() }
         let nameless = all.indices.dropFirst(places.min() ?? 0).filter { k in
             lacksOptional && (k >= names.count || names[k].isEmpty) && all[k].contains(where: \.isNumber)

@@ -9,7 +9,7 @@ extension TextLines {
         public let fields: [String]
     }
 
-    /// The rows of a table. Skips empty lines, lines that have only separators or a comment after `#`, and titles and
+    /// The rows of a table. It skips empty lines, lines with only separators or a `#` comment, and the titles and
     /// column names above the first number.
     ///
     /// Fields are separated by tabs, semicolons, commas or blanks. If commas do not separate the fields, they are
@@ -31,10 +31,11 @@ extension TextLines {
         }
     }
 
-    /// The rows with the wanted columns only, in the order of `columns`, which lists the possible names of each.
+    /// The rows, reduced to the requested `columns` and in their order. `columns` lists the possible names of each
+    /// column.
     ///
-    /// If no header names the first two columns, the rows stay as they are. Further columns are optional
-    /// (`TableColumns`).
+    /// If no header names the first two columns, the rows stay as they are. Further columns are optional (see
+    /// `TableColumns`).
     package func rows(columns: [[String]]) -> some Sequence<Row> {
         let header = TableColumns(of: self, named: columns)
         return rows.lazy.map { header?.chosen(from: $0) ?? $0 }
@@ -43,12 +44,14 @@ extension TextLines {
     /// The fields of a line, split as in `rows`.
     public func fields(of line: Substring) -> [String] { fields(of: line, keepsGaps: false) }
 
-    /// With `keepsGaps`, empty fields between commas always count, so that the others stay below their names.
+    /// With `keepsGaps`, empty fields between commas are always kept, so that each field stays in its column.
     func fields(of line: Substring, keepsGaps: Bool) -> [String] {
-        let isPlain = line.utf8.allSatisfy { $0 &- 48 < 10 || $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: ".") }
-        if isPlain && !keepsGaps { return line.split(separator: ",").map(String.init) }
+        let isUnsignedNumbers = line.utf8.allSatisfy {
+            $0 &- 48 < 10 || $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: ".")
+        }
+        if isUnsignedNumbers && !keepsGaps { return line.split(separator: ",").map(String.init) }
         var content = line
-        // `#DIV/0!` stands for a number that a spreadsheet could not compute, and is no comment.
+        // A `#` starts a comment, except in a spreadsheet's error value such as `#DIV/0!`.
         if let mark = line.firstIndex(of: "#"), !Self.isMissingNumber(line[mark...].prefix { !",;\t".contains($0) }) {
             content = line[..<mark]
         }
@@ -71,7 +74,8 @@ extension TextLines {
         return fields
     }
 
-    /// Whether one of the next lines begins with a number. A line without numbers is then a title.
+    /// Whether one of the ten lines after `index` begins with a number. If so, a line without numbers at `index` is a
+    /// title.
     private func isFollowedByNumbers(_ index: Int) -> Bool {
         lines[(index + 1)...].prefix(10).contains { line in
             Self.beginsWithNumber(line.drop { " \"\t".contains($0) })
@@ -103,8 +107,8 @@ extension TextLines {
 }
 
 extension Int {
-    /// The integer in a text such as `3` or `3.0`: some programs write a column of integers as decimals if values are
-    /// missing.
+    /// Parses an integer that is written as `3` or `3.0`. Some programs write a column of integers as decimals if it
+    /// has missing values.
     public init?(whole text: String) {
         if let number = Int(text) {
             self = number

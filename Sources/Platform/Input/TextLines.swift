@@ -21,13 +21,14 @@ public struct TextLines: Sendable {
         try self.init(reading: path, expected: expected, atMost: Self.maximumBytes)
     }
 
-    /// The same for a file of at most `limit` bytes.
+    /// Like `init(reading:expected:)`, for a file of at most `limit` bytes.
     package init(reading path: String, expected: String, atMost limit: Int) throws(InputError) {
         let (name, bytes) = try InputFiles.contents(of: path, expected: expected, atMost: limit)
         // An array that grows needs up to three times the size of its elements.
         let lineBytes = 3 * MemoryLayout<Substring>.stride * Self.lineCount(of: bytes[...])
         try Self.requireMemory(2 * bytes.count + lineBytes, toRead: name)
-        // Refuses zero bytes: number parsers stop there and would ignore the rest.
+        // Decodes UTF-16 or UTF-8. Text with a zero byte is refused below, because number parsers would stop there and
+        // ignore the rest.
         var text = Self.wideText(bytes)
         if text == nil {
             let mark = try ByteOrderMark.length(in: bytes, name: name)
@@ -39,7 +40,7 @@ public struct TextLines: Sendable {
         self.init(text, name: name)
     }
 
-    /// The text of a file in UTF-16, which spreadsheets call Unicode; nil if it is something else.
+    /// Decodes UTF-16 with a byte order mark, which spreadsheets call "Unicode text". Returns nil for anything else.
     private static func wideText(_ bytes: [UInt8]) -> String? {
         let isLittleEndian = bytes.starts(with: [0xFF, 0xFE])
         guard isLittleEndian || bytes.starts(with: [0xFE, 0xFF]), bytes.count.isMultiple(of: 2) else { return nil }
@@ -51,10 +52,10 @@ public struct TextLines: Sendable {
         return String(validating: units, as: UTF16.self)
     }
 
-    /// The bytes of the file `path`, or of standard input for `-`, and its name for errors.
+    /// Reads the file `path`, or standard input for `-`. Returns its bytes, and its name for errors.
     ///
-    /// Throws if the file does not exist, does not fit into memory, or is longer than `limit`, since a device may never
-    /// end. Also throws as soon as the first bytes differ from `magic`.
+    /// Throws if the file does not exist, does not fit into memory, or does not begin with `magic`. Also throws after
+    /// `limit` bytes, because a device may never end.
     public static func contents(
         of path: String, expected: String, atMost limit: Int, beginning magic: some Collection<UInt8> = []
     ) throws(InputError) -> (name: String, bytes: [UInt8]) {
@@ -82,7 +83,8 @@ public struct TextLines: Sendable {
                 throw refusal(reason(errno))
             }
             if content.count + count > content.capacity {
-                // The second block shows that the file is long. A pipe has no size, so its room doubles.
+                // After the first block, reserves the file's whole size at once. A pipe has no known size, so its
+                // buffer doubles instead.
                 let room = max(
                     content.count + count, content.count < size && !content.isEmpty ? size : 2 * content.count)
                 if size > limit && !content.isEmpty { throw refusal("more than \(limit) bytes") }
@@ -97,9 +99,9 @@ public struct TextLines: Sendable {
         return (name, content)
     }
 
-    /// Throws unless `bytes` more bytes, which reading the file `name` takes, fit into memory.
+    /// Throws unless `bytes` more bytes fit into memory. The error names the file `name`.
     package static func requireMemory(_ bytes: Int, toRead name: String) throws(InputError) {
-        // Asking for the free memory takes longer than reading a small file.
+        // Skips the check for small files, because it would take longer than reading them.
         guard bytes >= 1 << 24 else { return }
         var estimate = MemoryEstimate()
         estimate.add(bytes)
@@ -133,6 +135,6 @@ public struct TextLines: Sendable {
         self.lines = lines
     }
 
-    /// The place of line `index`, counted from 0, for errors.
+    /// `FILE:LINE` for the line at `index`, for errors. `index` counts from 0.
     public func place(_ index: Int) -> String { "\(name):\(index + 1)" }
 }

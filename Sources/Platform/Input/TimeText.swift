@@ -6,7 +6,7 @@ public enum TimeText {
     /// The accepted forms, for help and errors.
     public static let forms = "a time such as 50us, 2ms or 1.5s, or a number of seconds"
 
-    /// The units: seconds = number * multiplier / divisor. The first unit with which a text ends counts, so `ms` comes
+    /// The units, with seconds = number * multiplier / divisor. The first matching suffix wins, so `ms` must come
     /// before `s`.
     private static let units: [(name: String, multiplier: Double, divisor: Double)] = [
         ("ns", 1, 1e9), ("us", 1, 1e6), ("µs", 1, 1e6), ("μs", 1, 1e6), ("ms", 1, 1e3), ("s", 1, 1), ("min", 60, 1),

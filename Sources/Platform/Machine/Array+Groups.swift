@@ -1,7 +1,7 @@
 // Splits lists into groups, and merges them. Any thread may use it.
 
 extension Array {
-    /// The elements with equal keys, in the order in which the keys first occur.
+    /// Groups the elements by key. The groups are in the order in which their keys first occur.
     package func grouped<Key: Hashable>(by key: (Element) -> Key) -> [[Element]] {
         var groups: [[Element]] = []
         var places: [Key: Int] = [:]
@@ -16,7 +16,7 @@ extension Array {
         return groups
     }
 
-    /// The first element of every list, then the second of every list that has one, and so on.
+    /// Interleaves the lists: the first element of every list, then the second of every list that has one, and so on.
     func inTurn<Item>() -> [Item] where Element == [Item] {
         var taken: [Item] = []
         var left = filter { !$0.isEmpty }

@@ -2,11 +2,11 @@
 
 internal import Glibc
 
-/// The CPUs that processes have chosen for their workers. The load cannot show them: a process chooses long before its
-/// workers run, so two that start together would choose the same CPUs.
+/// Lets processes see which CPUs others have chosen for their workers. The CPU load cannot show this, because a process
+/// chooses long before its workers run. Two processes that start together would otherwise choose the same CPUs.
 ///
 /// A claim is an advisory read lock on byte `cpu << 32 | process` of a file that every user can read. So nothing is
-/// written, and the kernel drops the claims of a process however it ends. Where the file cannot be opened or locked,
+/// written, and the kernel releases the claims even if a process is killed. If the file cannot be opened or locked,
 /// there are no claims.
 final class CPUClaims: Sendable, Equatable {
     /// The claims of all processes that see the same `/sys`.
@@ -28,9 +28,10 @@ final class CPUClaims: Sendable, Equatable {
     private let patienceMilliseconds: Int
     private let state = Locked(OpenFile())
 
-    /// `owner` tells this object's claims from those of others. Default: the number of the process.
+    /// `owner` distinguishes this object's claims from others. Default: the process ID.
     ///
-    /// A choice waits at most `patienceMilliseconds` for that of another process, which may have been stopped.
+    /// `claim` waits at most `patienceMilliseconds` for another process to finish choosing, because that process may
+    /// have been suspended.
     init(path: String, owner: Int? = nil, patienceMilliseconds: Int = 200) {
         self.path = path
         self.owner = owner
@@ -41,8 +42,8 @@ final class CPUClaims: Sendable, Equatable {
 
     static func == (a: CPUClaims, b: CPUClaims) -> Bool { a === b }
 
-    /// Claims the CPUs that `choose` returns. It gets the number of other processes that claim each CPU, and no other
-    /// process chooses at the same time.
+    /// Claims the CPUs that `choose` returns. `choose` receives the number of other processes that claim each CPU. Only
+    /// one process chooses at a time.
     func claim(_ choose: (_ claimed: [Int: Int]) -> Set<Int>) -> Claim {
         state.withLock { file in
             // A forked process would share the locks of its parent, so it opens the file again.
@@ -56,7 +57,7 @@ final class CPUClaims: Sendable, Equatable {
     }
 }
 
-/// The file with the locks, as one process has opened it.
+/// This process's handle on the lock file.
 private struct OpenFile: Sendable {
     private(set) var process: pid_t = 0
     private var descriptor: Int32 = -1
@@ -88,7 +89,7 @@ private struct OpenFile: Sendable {
 
     func claimsOfOthers() -> [Int: Int] {
         var claimed: [Int: Int] = [:]
-        // The kernel names one lock in a range, so the search continues on both sides of it.
+        // The kernel reports only one lock in a range, so the search continues on both sides of that lock.
         var ranges = [0..<(CPUList.largest + 1) << 32]
         while let range = ranges.popLast() {
             guard !range.isEmpty, case (let byte, 1)? = locks.other(in: range) else { continue }

@@ -1,9 +1,9 @@
 // Chooses CPUs that are a given distance apart. Any thread may use these plain values.
 
-/// How far apart the workers of a placement are, from near to far. An L3 stands for any last-level cache.
+/// How far apart workers are placed, from near to far. "L3" stands for any last-level cache.
 ///
-/// Workers stay within one part of the machine, and spread over it. So two workers are exactly this far apart, and
-/// no two of many workers are farther apart.
+/// The workers stay within one part of the machine, such as a node, and spread over it. So two workers are exactly this
+/// far apart. With more workers, no pair is farther apart.
 package enum CPUDistance: String, Sendable, CaseIterable {
     /// On the SMT siblings of as few cores as possible, within one L3.
     case smtSiblings = "smt-siblings"
@@ -15,8 +15,8 @@ package enum CPUDistance: String, Sendable, CaseIterable {
     case acrossNodes = "across-nodes"
     case acrossSockets = "across-sockets"
 
-    /// The workers that fit at this distance; 0 if the usable CPUs do not have it. Except for `smtSiblings`, each
-    /// worker has a core of its own.
+    /// The number of workers that fit at this distance; 0 if no two usable CPUs are this far apart. Except for
+    /// `smtSiblings`, each worker has a core of its own.
     package func capacity(on topology: Topology) -> Int {
         let cores = cores(on: topology)
         return self == .smtSiblings ? cores.reduce(0) { $0 + $1.cpus.count } : cores.count
@@ -35,7 +35,8 @@ package enum CPUDistance: String, Sendable, CaseIterable {
         return self == .smtSiblings ? cores.flatMap(\.cpus) : UsableCore.spread(cores)
     }
 
-    /// The cores of the largest part that has this distance. Among equal parts, the one with the fewest other programs.
+    /// The cores of the largest cache, node or socket within which this distance occurs. On a tie, the least busy one
+    /// is chosen.
     private func cores(on topology: Topology) -> [UsableCore] {
         func cost(_ part: [UsableCore]) -> (Int, Int) {
             (-part.count, part.flatMap(\.cpus).reduce(0) { $0 + topology.busyCPUs[$1, default: 0] })

@@ -22,7 +22,7 @@ public enum CPUList {
             case (2, let first?, let last?) where first <= last: numbers.append(contentsOf: first...last)
             default: throw refuse()
             }
-            // Repeated ranges could otherwise fill the memory.
+            // Limits the length, because repeated ranges could otherwise fill the memory.
             if numbers.count > largest + 1 { throw refuse() }
         }
         return numbers
@@ -42,7 +42,8 @@ public enum CPUList {
             .joined(separator: ",")
     }
 
-    /// The numbers in a mask of 32-bit hexadecimal words, of which the last holds the numbers 0 to 31; nil if `text` is not a mask.
+    /// Parses a mask of 32-bit hexadecimal words. The last word holds the numbers 0 to 31. Returns nil if `text` is not
+    /// a mask.
     static func parseMask(_ text: String) -> Set<Int>? {
         var numbers: Set<Int> = []
         for (index, part) in text.split(separator: ",", omittingEmptySubsequences: false).reversed().enumerated() {

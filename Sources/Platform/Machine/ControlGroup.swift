@@ -11,16 +11,16 @@ struct ControlGroup: Equatable {
     private(set) var memoryNodes: Set<Int>?
     /// The quota of CPU time, in CPUs; nil if there is none.
     private(set) var cpuQuota: Double?
-    /// The number of bytes that the process may still take; nil if there is no limit. This is the smallest value of all
-    /// groups: a group's limit minus the memory that it holds and cannot reclaim.
+    /// The number of bytes that the process may still allocate; nil if there is no limit. Each group allows its limit
+    /// minus the memory that it cannot reclaim, and the tightest group counts.
     private(set) var availableBytes: Int?
-    /// One line for each place whose limits could not be read, and may therefore be missing here.
+    /// A warning for each limit that could not be read, and may therefore be missing here.
     private(set) var notices: [String] = []
 
     /// Reads the mounts and the process's groups from `proc`, and the limits from every mounted hierarchy.
     init(of files: MachineFiles) {
         let groups = files.text("/proc/self/cgroup")
-        // The process is in no group.
+        // An empty file means that the process is in no group.
         if groups == "" { return }
         let paths = Self.processPaths(groups ?? "", files)
         let mounts = ControlGroupMount.all(of: files)
@@ -101,8 +101,8 @@ struct ControlGroup: Equatable {
         cpuQuota = min(cpuQuota ?? .infinity, Double(quota) / Double(period))
     }
 
-    /// The entries of `memory.stat` that count what a full group can reclaim: cached files, and caches of the kernel.
-    /// They do not include files that exist only in memory (tmpfs).
+    /// The entries of `memory.stat` for memory that the kernel can reclaim: the page cache and its own caches. They
+    /// exclude files in tmpfs.
     private static let reclaimable = ["active_file", "inactive_file", "slab_reclaimable"]
 
     private mutating func limitBytes(_ limit: Int?, held: Int?, cached: Int) {
@@ -122,7 +122,8 @@ struct ControlGroup: Equatable {
         }
     }
 
-    /// The first list that exists and is not empty, from the group upwards: a group without a list inherits its parent's.
+    /// Returns the first non-empty list in the group's folder or its ancestors. A group without a list inherits its
+    /// parent's.
     private mutating func nearest(_ files: MachineFiles, _ folders: [String], _ names: [String]) -> Set<Int>? {
         for folder in folders {
             for name in names {
@@ -139,8 +140,8 @@ struct ControlGroup: Equatable {
         return nil
     }
 
-    /// Adds a notice if the group's own folder is missing. In a container, the root of the mount may be the group
-    /// itself. One of the files `names` then exists in the mount, and no notice is needed.
+    /// Adds a notice if the group's folder is missing. No notice is needed if one of the files `names` exists higher
+    /// up, as in a container where the root of the mount is the group itself.
     private mutating func noteMissing(_ files: MachineFiles, _ folders: [String], _ names: [String]) {
         guard let own = folders.first, !files.exists(own),
             !folders.contains(where: { folder in names.contains { files.exists("\(folder)/\($0)") } })

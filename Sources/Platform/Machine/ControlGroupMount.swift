@@ -11,8 +11,8 @@ struct ControlGroupMount {
     /// The path of the group that the mount point shows. A container often sees only its own group.
     private let root: String
 
-    /// The visible mounts according to `proc/self/mountinfo`. If that file is missing, they come from `proc/mounts`,
-    /// which has no roots, and each is taken to show its whole hierarchy.
+    /// The visible mounts, from `proc/self/mountinfo`. The fallback is `proc/mounts`. That file does not give a mount's
+    /// root, so each mount is assumed to show its whole hierarchy.
     static func all(of files: MachineFiles) -> [ControlGroupMount] {
         func lines(_ path: String) -> [Substring]? {
             files.text(path, maximumBytes: MachineFiles.maximumBytesOfMounts)?.split(separator: "\n")
@@ -27,7 +27,7 @@ struct ControlGroupMount {
 
     /// Parses `ID PARENT DEVICE ROOT POINT FLAGS [TAG...] - TYPE SOURCE OPTIONS`.
     private init?(mountinfo line: Substring) {
-        // The source may be empty.
+        // Keeps empty fields, because SOURCE may be empty.
         let words = line.split(separator: " ", maxSplits: 32, omittingEmptySubsequences: false)
         guard let dash = words.dropFirst(6).firstIndex(of: "-"), dash + 3 < words.count else { return nil }
         self.init(point: words[4], type: words[dash + 1], options: words[dash + 3], root: words[3])
@@ -48,7 +48,7 @@ struct ControlGroupMount {
         self.root = Self.unescape(root)
     }
 
-    /// The folder of the group at `path` and those of its parents, up to the mount point. Empty if the mount shows
+    /// The folder of the group at `path`, followed by its ancestors up to the mount point. Empty if the mount shows
     /// another branch of the hierarchy, whose limits do not apply to the group.
     func folders(ofGroup path: String?) -> [String] {
         let prefix = point == "/" ? "" : point

@@ -5,9 +5,10 @@ package enum CoreCache {
     /// The size of the first CPU's second-level cache, or 1 MiB if the kernel does not report it.
     package static let bytes = bytes(among: SysfsReader(MachineFiles(root: "/")).caches(online: [0]))
 
-    /// Whether a model of `parameters` floats is so large that prefetching its weights pays. Ask once, outside the loop.
+    /// Whether a model of `parameters` floats exceeds this cache, so that prefetching its weights pays. Call this once,
+    /// outside the loop.
     ///
-    /// The last-level cache does not count: it is so slow that prefetching pays even for a model that fits into it.
+    /// The last-level cache is ignored. It is so slow that prefetching pays even for a model that fits into it.
     package static func isExceeded(byParameters parameters: Int) -> Bool {
         parameters > bytes / MemoryLayout<Float>.stride
     }

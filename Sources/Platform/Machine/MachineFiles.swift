@@ -21,8 +21,8 @@ struct MachineFiles {
 
     /// The text of a regular file without leading and trailing blanks; nil if it cannot be read or is longer than `maximumBytes`.
     func text(_ path: String, maximumBytes: Int = Self.maximumBytes) -> String? {
-        // Opens the file without blocking, and accepts only regular files. A folder with copies from another machine
-        // may contain a pipe without a writer, or an endless device.
+        // Opens the file without blocking, and accepts only regular files. A copied folder might contain a pipe or a
+        // device, and reading those could hang.
         let file = unsafe open(root + path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard file >= 0 else { return nil }
         defer { close(file) }
@@ -48,10 +48,11 @@ struct MachineFiles {
     /// The integer in a file.
     func integer(_ path: String) -> Int? { text(path).flatMap { Int($0) } }
 
-    /// The numbers in a list file, none if it is empty; nil if it cannot be read.
+    /// The numbers in a file with a list such as `0-3,8`. An empty file gives an empty set, and an unreadable one gives
+    /// nil.
     func list(_ path: String) -> Set<Int>? { text(path).flatMap(Self.parseList) }
 
-    /// The numbers of a list, none if the text is empty; nil if it is not a list.
+    /// Parses a list such as `0-3,8`. An empty text gives an empty set, and an invalid one gives nil.
     static func parseList(_ text: String) -> Set<Int>? {
         text.isEmpty ? [] : (try? CPUList.parse(text, at: "")).map { Set($0) }
     }
@@ -61,7 +62,8 @@ struct MachineFiles {
         lists.lazy.compactMap { list($0) }.first ?? masks.lazy.compactMap { text($0).flatMap(CPUList.parseMask) }.first
     }
 
-    /// The numbers N, ascending, for which a folder has an entry named `prefix` followed by N; nil if there is no such folder.
+    /// The numbers in the names of a folder's entries, ascending: with the prefix `cpu`, the entry `cpu3` gives 3. Nil
+    /// if the folder does not exist.
     func numbers(inFolder path: String, prefix: String, upTo largest: Int = CPUList.largest) -> [Int]? {
         guard let folder = unsafe opendir(root + path) else { return nil }
         defer { unsafe closedir(folder) }

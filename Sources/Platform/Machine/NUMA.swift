@@ -8,8 +8,8 @@ internal import Glibc
 public enum NUMA {
     /// Whether this process can place memory on nodes.
     ///
-    /// The answer of libnuma is not enough: if a container's seccomp filter forbids the system calls, as Docker's does by default, some versions
-    /// still report that NUMA is available and print an error for every call that fails.
+    /// Asking libnuma is not enough. Docker's default seccomp filter forbids the system calls, but some versions of
+    /// libnuma still report that NUMA is available. They then print an error for every failed call.
     public static let isAvailable = numa_available() >= 0 && startingPolicy != nil
 
     /// Whether this program may choose the nodes. If the process was started with a memory policy (`numactl --membind` or `--interleave`), that
@@ -19,8 +19,8 @@ public enum NUMA {
     /// The nodes to which `numactl --membind` has bound the process; nil if it has not.
     static let boundNodes: Set<Int>? = startingPolicy?.mode == MPOL_BIND ? startingPolicy?.nodes : nil
 
-    /// The memory policy with which the process was started; nil if the kernel refuses to tell. It is read before this program sets any policy,
-    /// because all code that sets one checks `mayChooseNodes` first.
+    /// The memory policy with which the process was started; nil if the kernel does not report it. This is always read
+    /// before the program sets a policy, because all code that sets one checks `mayChooseNodes` first.
     private static let startingPolicy: (mode: Int32, nodes: Set<Int>)? = {
         var mode: Int32 = 0
         // The mask has room for 1024 nodes, the most that Linux supports. The kernel reads one bit fewer than the given
@@ -28,7 +28,7 @@ public enum NUMA {
         var mask = [UInt](repeating: 0, count: 16)
         guard unsafe get_mempolicy(&mode, &mask, 1_025, nil, 0) == 0 else { return nil }
         let nodes = (0..<1_024).filter { mask[$0 / UInt.bitWidth] >> ($0 % UInt.bitWidth) & 1 != 0 }
-        // The upper bits are flags.
+        // Masks out the flags in the upper bits of the mode.
         return (mode & 0xFF, Set(nodes))
     }()
 

@@ -2,7 +2,7 @@
 
 /// The CPU, memory node and replica of every worker.
 public struct Placement: Sendable, Equatable, Encodable {
-    /// One worker's place. Everything but rank and replica is nil for a worker that is not pinned.
+    /// Where one worker runs. If the worker is not pinned, everything except `rank` and `replica` is nil.
     public struct Worker: Sendable, Equatable, Codable {
         public let rank: Int
         public let cpu: Int?
@@ -12,9 +12,10 @@ public struct Placement: Sendable, Equatable, Encodable {
         public let node: Int?
         /// The number of the CPU's last-level cache, counted from 0. Nil also if the kernel lists no caches.
         public let cache: Int?
-        /// The node from which the worker gets its memory: its own, or the nearest one that has memory this process may use.
+        /// The node from which the worker gets its memory: its own node if that has usable memory, or else the nearest
+        /// one that does.
         public let memoryNode: Int?
-        /// The index in 0..<`replicaCount` of the node-local replica that it uses.
+        /// Which node-local copy of the model the worker uses, in 0..<`replicaCount`.
         public let replica: Int
 
         package init(
@@ -32,9 +33,10 @@ public struct Placement: Sendable, Equatable, Encodable {
         }
     }
 
-    /// For a placement that only the command line names, such as `spread`, this lists the CPUs.
+    /// The policy that chose the CPUs. For a rule that is no `PlacementPolicy`, such as `spread`, this is the explicit
+    /// list of CPUs.
     public let policy: PlacementPolicy
-    /// What has chosen the CPUs. Records name it.
+    /// The rule that chose the CPUs. Records store its name.
     package let rule: PlacementRule
     /// The workers by rank.
     public let workers: [Worker]
@@ -42,9 +44,10 @@ public struct Placement: Sendable, Equatable, Encodable {
     public let replicaNodes: [Int]
     /// The largest number of workers that share one CPU; 1 if each has its own.
     public let oversubscription: Int
-    /// One line for each fact that the user should know about this placement.
+    /// Warnings for the user about this placement, one line each.
     public let notices: [String]
-    /// The size of each last-level cache that has a usable CPU, or 0 where it is unknown. Empty without a machine.
+    /// The size of each last-level cache that has a usable CPU, or 0 if its size is unknown. Empty for
+    /// `unpinned(workers:)`.
     package let lastCacheBytes: [Int]
     /// Keeps other processes away from these CPUs for as long as a copy of the placement exists.
     private var claim: CPUClaims.Claim?
@@ -62,18 +65,19 @@ public struct Placement: Sendable, Equatable, Encodable {
     /// The number of node-local replicas for these workers, at least 1.
     public var replicaCount: Int { max(1, replicaNodes.count) }
 
-    /// Places `workers` threads on the usable CPUs of a machine. If they outnumber the CPUs, the CPUs are assigned again from the first.
-    /// Default: as many workers as the policy suggests.
+    /// Places `workers` threads on the usable CPUs of a machine. If they outnumber the CPUs, the assignment wraps
+    /// around. Default: as many workers as the policy suggests.
     ///
-    /// If CPUs are left over, the workers avoid those that placements of other processes have, and then those where other programs run.
-    /// An explicit list is used as it is.
+    /// If there are more CPUs than workers, the placement avoids CPUs that other processes have claimed, and then CPUs
+    /// on which other programs run. An explicit list is used as it is.
     ///
     /// Throws for fewer than one worker, and for a CPU in an explicit list that is missing, offline or not usable.
     public init(_ policy: PlacementPolicy, workers: Int? = nil, on topology: Topology) throws(InputError) {
         try self.init(.policy(policy), workers: workers, after: nil, on: topology)
     }
 
-    /// The same CPUs for work that the first worker does alone. If these are all CPUs, it gets one that others have left free.
+    /// A placement for work that only worker 0 does. If this placement has no claim, for example because it uses all
+    /// CPUs, the order is rotated so that worker 0 gets a CPU that other processes have left free.
     package func startingAtFreeCPU(on topology: Topology) throws(InputError) -> Placement {
         guard claim == nil else { return self }
         let one = try Placement(rule, workers: 1, on: topology)
@@ -83,8 +87,8 @@ public struct Placement: Sendable, Equatable, Encodable {
         return moved
     }
 
-    /// Places the workers after the `earlier` workers of other processes. These would see other programs on other CPUs,
-    /// so busy CPUs are avoided only if `earlier` is nil.
+    /// Places the workers by `rule`, skipping the CPUs of the `earlier` workers of other processes. Busy CPUs are
+    /// avoided only if `earlier` is nil, because the processes might disagree on which CPUs are busy.
     package init(_ rule: PlacementRule, workers: Int? = nil, after earlier: Int? = nil, on topology: Topology)
         throws(InputError)
     {
@@ -92,7 +96,7 @@ public struct Placement: Sendable, Equatable, Encodable {
         guard count >= 1 else {
             throw InputError(at: "the number of workers", found: "\(count)", expected: "at least 1")
         }
-        // Far more than any machine needs. Larger numbers are refused before any thread starts.
+        // This limit is far above any real need. It refuses absurd numbers before any thread starts.
         guard count <= 65_536 else {
             throw InputError(at: "the number of workers", found: "\(count)", expected: "at most 65536")
         }

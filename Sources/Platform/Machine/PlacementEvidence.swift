@@ -1,4 +1,4 @@
-// Asks the kernel where the workers of a placement really run. The thread of each worker asks for itself.
+// Asks the kernel where the workers of a placement really run. Each worker's thread makes the query itself.
 
 /// Where a running worker and its memory are, as the kernel reports.
 @_documentation(visibility: internal)
@@ -11,7 +11,7 @@ public struct PlacementEvidence: Sendable, Equatable, Codable {
     /// The node of a page that the worker touched; nil if unknown.
     public let pageNode: Int?
 
-    /// The evidence of each worker, by rank, from a team that is started for `placement` on this machine.
+    /// Starts a team for `placement` on this machine, and returns each worker's evidence, by rank.
     ///
     /// Throws if the kernel refuses to pin a worker, start a thread or allocate a page.
     public static func gather(for placement: Placement) throws(InputError) -> [PlacementEvidence] {

@@ -56,7 +56,7 @@ extension PlacementPolicy {
         case .compact: return kinds.joined().flatMap(usableCPUs)
         case .physicalFirst: return kinds.joined().map(usableCPUs).inTurn()
         case .scatter:
-            // Round 0 has the first CPU of every core, round 1 the second CPU of those that have one, and so on.
+            // Round 0 has the first CPU of every core, round 1 the second CPU of every core that has one, and so on.
             var rounds: [[[(core: Topology.Core, cpu: Int)]]] = []
             for (kind, cores) in kinds.enumerated() {
                 for core in cores {
@@ -66,7 +66,8 @@ extension PlacementPolicy {
                     }
                 }
             }
-            // Among the cores of one kind in a round, the nodes take turns, and within a node its packages.
+            // Within a round, cores of the same speed are taken round robin over the nodes, and within a node round
+            // robin over its packages.
             return rounds.joined().flatMap { round -> [Int] in
                 let nodes = Dictionary(grouping: round) { $0.core.node }.sorted { $0.key < $1.key }
                 return nodes.map { node -> [Int] in

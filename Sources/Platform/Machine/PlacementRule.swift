@@ -1,7 +1,7 @@
 // Defines all placements that a front end can name. Any thread may use these plain values.
 
-/// A policy, or one of the named placements that follow the caches. These cannot be cases of `PlacementPolicy`, because
-/// programs switch over that enum.
+/// A `PlacementPolicy`, or a placement that depends on the caches. The latter cannot be new cases of `PlacementPolicy`,
+/// because that would break existing programs that switch over it.
 package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
     case policy(PlacementPolicy)
     /// Round robin over the last-level caches of the whole machine.
@@ -33,7 +33,8 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
         }
     }
 
-    /// Whether the rule decides which CPUs are used, as a list and a distance do. The others only order all CPUs.
+    /// Whether the rule selects specific CPUs, as a list and a distance do. The other rules only put all CPUs in an
+    /// order.
     package var hasOwnCPUs: Bool {
         switch self {
         case .policy(.explicit), .distance: true
@@ -41,7 +42,7 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
         }
     }
 
-    /// The default number of workers. A distance has as many as fit, and at least 2.
+    /// The default number of workers. For a distance, it is the number that fit at that distance, and at least 2.
     package func defaultWorkerCount(on topology: Topology) -> Int {
         switch self {
         case .policy(let policy): policy.defaultWorkerCount(on: topology)
@@ -59,10 +60,11 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
         }
     }
 
-    /// The CPUs in the order in which `workers` workers are assigned to them, and a claim on theirs if CPUs are left over.
+    /// The CPUs in the order in which `workers` workers are assigned to them. If the workers do not need all CPUs, it
+    /// also claims the ones that they get.
     ///
-    /// The order is then rotated to begin where other processes claim the fewest CPUs. Among such places it begins where the
-    /// fewest threads of other programs run.
+    /// In that case the order is rotated so that the workers get the CPUs with the fewest claims of other processes.
+    /// Ties go to the CPUs that run the fewest threads of other programs.
     func order(on topology: Topology, workers: Int) throws(InputError) -> (cpus: [Int], claim: CPUClaims.Claim?) {
         var order = try order(on: topology)
         if order.isEmpty || Set(order.prefix(workers)).count == topology.usableCPUs.count { return (order, nil) }
@@ -79,8 +81,9 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
         return (order, claim)
     }
 
-    /// The sum of `counts` over every `window` consecutive CPUs of `order`. A CPU counts with its whole core, because SMT
-    /// siblings slow each other down, and once more for itself, so that a free sibling is better than a shared CPU.
+    /// The load of each run of `window` consecutive CPUs in `order`. A CPU's load is the count of its whole core,
+    /// because SMT siblings slow each other down. Its own count is added once more, so that a free sibling is preferred
+    /// to a busy CPU.
     private static func sums(of counts: [Int: Int], in order: [Int], window: Int, on topology: Topology) -> [Int] {
         var load = counts
         for core in topology.cores where !counts.isEmpty {

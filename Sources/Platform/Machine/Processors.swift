@@ -14,7 +14,8 @@ struct Processors {
         self.online = online
     }
 
-    /// Reads them again only if other CPUs are online. That takes 20 files for each CPU.
+    /// This machine's cores and caches. The result is cached until the set of online CPUs changes, because reading it
+    /// takes 20 files per CPU.
     static func ofThisMachine(online: Set<Int>, nodes: [Topology.Node]) -> Processors {
         if let last = known.withLock({ $0 }), last.online == online { return last }
         let read = Processors(SysfsReader(MachineFiles(root: "/")), online: online, nodes: nodes)

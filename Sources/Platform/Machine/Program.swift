@@ -12,6 +12,6 @@ package enum Program {
         return all
     }
 
-    /// A number that differs between builds, and that copying or stripping the program does not change.
+    /// Identifies the build. Copying or stripping the executable does not change it.
     package static var buildID: UInt64 { relaxed_build_id() }
 }

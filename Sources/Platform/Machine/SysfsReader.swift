@@ -18,7 +18,7 @@ struct SysfsReader {
         if present.isEmpty { present = Set(folders) }
         var online = files.list(Self.cpuFolder + "/online") ?? []
         if online.isEmpty { online = present }
-        // A CPU that cannot be taken offline has no such file.
+        // Also checks each CPU's own `online` file. A CPU that cannot be taken offline has none.
         online.subtract(folders.filter { files.integer("\(Self.cpuFolder)/cpu\($0)/online") == 0 })
         return (present.union(online), online)
     }
@@ -132,14 +132,16 @@ struct SysfsReader {
     /// The CPUs in groups of about equal speed, the fastest group first; nil if there is only one.
     func cpusBySpeed(online: Set<Int>) -> [[Int]]? {
         let cpus = online.sorted()
-        // Intel's hybrid processors list their efficiency cores, whose frequency can be near that of the others.
+        // Intel's hybrid processors list their efficiency cores explicitly. That is more reliable than the frequency,
+        // which can be similar for both kinds.
         let slower = ["atom", "lowpower"].map { files.list("/sys/devices/cpu_\($0)/cpus") ?? [] }
         let kinds = Dictionary(grouping: cpus) { cpu in slower.lastIndex { $0.contains(cpu) } ?? -1 }
         if kinds.count > 1 { return kinds.sorted { $0.key < $1.key }.map(\.value) }
         return groups(of: cpus, by: "cpu_capacity") ?? groups(of: cpus, by: "cpufreq/cpuinfo_max_freq")
     }
 
-    /// The CPUs grouped by the number in a file of each; nil if one lacks the file, or if there is only one group.
+    /// Groups the CPUs by the speed in their sysfs file `name`, the fastest first. Nil if a CPU lacks the file, or if
+    /// there is only one group.
     private func groups(of cpus: [Int], by name: String) -> [[Int]]? {
         var speeds: [(cpu: Int, speed: Double)] = []
         for cpu in cpus {
@@ -149,7 +151,8 @@ struct SysfsReader {
         var groups: [[Int]] = []
         var fastest = Double.infinity
         for (cpu, speed) in speeds.sorted(by: { $0.speed > $1.speed }) {
-            // Cores of one kind differ by some percent in their highest frequency.
+            // Allows a margin of 20%, because cores of the same kind differ by a few percent in their highest
+            // frequency.
             if speed < 0.8 * fastest {
                 groups.append([])
                 fastest = speed
@@ -195,7 +198,7 @@ struct SysfsReader {
         return overflow ? 0 : max(0, bytes)
     }
 
-    /// The CPUs in `online` that have a folder of their own. The kernel's lists may name far more.
+    /// The CPUs in `online` that have a folder in sysfs. The kernel's lists may name many more.
     private func described(_ online: Set<Int>) -> Set<Int> {
         online.intersection(files.numbers(inFolder: Self.cpuFolder, prefix: "cpu") ?? [])
     }

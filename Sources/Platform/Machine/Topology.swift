@@ -46,7 +46,7 @@ public struct Topology: Sendable, Equatable, Codable {
         public let level: Int
         /// `Data`, `Instruction` or `Unified`.
         public let type: String
-        /// 0 if unknown.
+        /// Its size in bytes; 0 if unknown.
         public let bytes: Int
         /// The online CPUs that share it, ascending.
         public let cpus: [Int]
@@ -59,11 +59,11 @@ public struct Topology: Sendable, Equatable, Codable {
         }
     }
 
-    /// Ordered by number.
+    /// The memory nodes, ordered by number.
     public let nodes: [Node]
-    /// Ordered by node, then package, then core number, then CPU.
+    /// The cores, ordered by node, then package, then core number, then CPU.
     public let cores: [Core]
-    /// Ordered by level, then type, then CPU.
+    /// The caches, ordered by level, then type, then CPU.
     public let caches: [Cache]
     public let onlineCPUs: [Int]
     /// CPUs that the machine has but that are offline.
@@ -82,17 +82,17 @@ public struct Topology: Sendable, Equatable, Codable {
     public let cgroupMemoryNodes: [Int]?
     /// The CPU time that its control group allows, in CPUs; nil if there is no quota.
     public let cpuQuota: Double?
-    /// The CPUs that Slurm has granted, which it need not enforce.
+    /// The number of CPUs that Slurm has granted. Slurm does not always enforce it.
     var grantedCPUs: Int?
-    /// Whether memory can be placed on nodes. For a machine that is described by copies of its files: whether it has
-    /// more than one node.
+    /// Whether memory can be placed on nodes. For a topology read from copied files, this is true if it has more than
+    /// one node.
     public let numaAvailable: Bool
-    /// One line for each fact that the user should know.
+    /// Warnings for the user, one line each.
     public let notices: [String]
     /// The number of threads of other programs on each CPU when the topology was read. CPUs without any are left out.
     /// Empty if the topology was read from copies of another machine's files. It is not encoded.
     var busyCPUs: [Int: Int] = [:]
-    /// Where placements claim their CPUs; nil for another machine. It is not encoded.
+    /// The registry in which placements claim their CPUs; nil for another machine. It is not encoded.
     var claims: CPUClaims?
 
     private enum CodingKeys: CodingKey {
@@ -107,7 +107,7 @@ public struct Topology: Sendable, Equatable, Codable {
         return topology
     }
 
-    /// The same without the busy CPUs, which take long to find on a busy machine.
+    /// Like `ofThisMachine`, but without `busyCPUs`, which is slow to compute on a busy machine.
     static func ignoringLoad() throws(InputError) -> Topology {
         var topology = try Topology(files: MachineFiles(root: "/"), isThisMachine: true, place: "/sys")
         topology.claims = .ofThisMachine
@@ -121,7 +121,7 @@ public struct Topology: Sendable, Equatable, Codable {
     /// The affinity is read from `proc/self/status` if that file exists. Throws if `sys/devices/system/cpu` cannot be read or no CPU is usable.
     public init(machineRoot: String) throws(InputError) {
         if machineRoot.isEmpty {
-            // An empty root would mean this machine.
+            // Refuses an empty path, which would silently read this machine's files.
             throw InputError(at: "the described machine", found: "an empty path", expected: Self.machineFolder)
         }
         try self.init(
@@ -133,7 +133,7 @@ public struct Topology: Sendable, Equatable, Codable {
     private init(files: MachineFiles, isThisMachine: Bool, place: String) throws(InputError) {
         let reader = SysfsReader(files)
         let status = reader.processStatus()
-        // The kernel's own answer has only CPUs that run, whatever a container shows of sysfs.
+        // Asks the kernel directly for the affinity. That is correct even in a container whose sysfs is not.
         let own = isThisMachine ? Set(Affinity.ofCallingThread()) : []
         let affinity = own.isEmpty ? status.cpus : own
         guard let cpus = reader.cpus() ?? (own.isEmpty ? nil : (present: own, online: own)) else {
@@ -141,7 +141,8 @@ public struct Topology: Sendable, Equatable, Codable {
                 at: place, found: "no readable folder sys/devices/system/cpu",
                 expected: Self.machineFolder)
         }
-        // LXC renumbers the list of online CPUs from 0, while the affinity keeps the host's numbers.
+        // Adds the CPUs that are online but missing from the list. LXC renumbers that list from 0, while the affinity
+        // keeps the host's numbers.
         let unlisted = (affinity ?? []).filter { cpu in
             cpus.present.contains(cpu) && !cpus.online.contains(cpu)
                 && files.integer("/sys/devices/system/cpu/cpu\(cpu)/online") == 1
@@ -194,8 +195,8 @@ public struct Topology: Sendable, Equatable, Codable {
         return cores.count { core in core.cpus.contains { usable.contains($0) } }
     }
 
-    /// The default number of workers: one per usable core, but at most the control group's CPU quota, rounded up,
-    /// and `SLURM_CPUS_PER_TASK`.
+    /// The default number of workers: one per usable core. It is capped by the control group's CPU quota, rounded up,
+    /// and by `SLURM_CPUS_PER_TASK`.
     public var defaultWorkerCount: Int {
         let most = min(usableCoreCount, max(1, grantedCPUs ?? .max))
         guard let cpuQuota, cpuQuota < Double(most) else { return most }

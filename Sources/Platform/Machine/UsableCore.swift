@@ -1,4 +1,4 @@
-// Orders cores so that neighbours are far apart. Any thread may use these plain values.
+// Orders cores so that consecutive workers are far apart. Any thread may use these plain values.
 
 /// A core of which this process may use at least one CPU, and the parts of the machine that it belongs to.
 struct UsableCore {
@@ -6,10 +6,10 @@ struct UsableCore {
     let node: Int
     /// The index in `Topology.lastCaches`; nil if the kernel lists no caches.
     let cache: Int?
-    /// The usable ones.
+    /// The core's CPUs that this process may use.
     let cpus: [Int]
 
-    /// Fast cores come first.
+    /// All usable cores, the fast ones first.
     static func all(on topology: Topology) -> [UsableCore] {
         let usable = Set(topology.usableCPUs)
         let cacheOf = topology.lastCacheOfCPU
@@ -19,8 +19,8 @@ struct UsableCore {
         }
     }
 
-    /// The CPUs of `cores`, round robin over the caches. Among the caches, the sockets take turns, and within a socket
-    /// its nodes. SMT siblings follow when all cores are used.
+    /// The CPUs of `cores`, round robin over the last-level caches. The caches alternate between sockets, and within a
+    /// socket between nodes. SMT siblings come last.
     static func spread(_ cores: [UsableCore]) -> [Int] {
         let cachesBySocket = cores.grouped(by: \.package).map { socket in
             socket.grouped(by: \.node).map { $0.grouped(by: \.cache) }.inTurn()

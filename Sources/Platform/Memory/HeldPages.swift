@@ -3,11 +3,11 @@
 internal import Glibc
 internal import Synchronization
 
-/// As long as this exists, the `PageBuffer` that begins at its address stays mapped, even after its own end.
+/// Keeps the `PageBuffer` at an address mapped for as long as this object exists, even after the buffer is destroyed.
 package final class HeldPages: Sendable {
-    /// For each held address: the number of holders, and the size of the buffer once it has ended.
+    /// For each held address: the number of holders, and the buffer's size if it has already been destroyed.
     private static let all = Locked<[UInt: (holders: Int, endedBytes: Int?)]>([:])
-    /// Whether `all` was ever used. Without a host, buffers take no lock.
+    /// Whether any pages were ever held. If not, destroying a buffer needs no lock.
     private static let isUsed = Atomic(false)
 
     private let address: UInt
@@ -15,7 +15,8 @@ package final class HeldPages: Sendable {
     /// `address` must be the start of a buffer that is alive during this call, and is not resized afterwards.
     package init(_ address: UInt) {
         self.address = address
-        // Relaxed: whatever keeps the buffer alive during this call also orders the store before the buffer's end.
+        // Relaxed: the caller keeps the buffer alive during this call, which orders this store before the buffer's
+        // destruction.
         Self.isUsed.store(true, ordering: .relaxed)
         Self.all.withLock { $0[address, default: (0, nil)].holders += 1 }
     }
@@ -28,7 +29,7 @@ package final class HeldPages: Sendable {
         if let bytes { unsafe munmap(UnsafeMutableRawPointer(bitPattern: address), bytes) }
     }
 
-    /// Unmaps the pages of a buffer that ends: now, or when their last holder ends.
+    /// Unmaps the pages of a destroyed buffer. If they are held, the last holder unmaps them later.
     @unsafe static func unmap(_ address: UInt, byteCount: Int) {
         let isHeld =
             isUsed.load(ordering: .relaxed)

@@ -10,19 +10,20 @@ package enum MemoryCount {
     /// The `InputError.place` of allocation failures outside `layOut`.
     static let place = "memory"
 
-    /// The bytes that the calling thread has counted, less those it has freed.
+    /// The bytes that the calling thread has allocated and not yet freed.
     package static var bytes: Int { unsafe Int(relaxed_thread_memory().pointee.bytes) }
 
     /// Runs below this size skip the check of free memory, which takes longer than a short run.
     private static let smallBytes: Int64 = 4 << 20
 
-    /// Calls `body`, which makes the buffers of a run without touching them. Also returns how many bytes they have.
+    /// Calls `body`, which creates the buffers of a run without touching them. Returns its result and the total size of
+    /// the buffers.
     ///
     /// Throws as soon as the buffers do not fit into free memory, or if the kernel refuses one.
     ///
     /// - Parameters:
     ///   - place: the option or file that requires the memory.
-    ///   - what: what needs the memory, such as `a model of 5 parameters`.
+    ///   - what: a description for the error, such as `a model of 5 parameters`.
     package static func layOut<Made>(
         at place: String, _ what: String, _ body: () throws(InputError) -> Made
     ) throws(InputError) -> (made: Made, bytes: Int) {
@@ -96,14 +97,15 @@ package enum MemoryCount {
         return true
     }
 
-    /// Replaces the provisional limit of a small run by the free memory.
+    /// Sets the thread's limit to the free memory. Until the first call, the limit is only `smallBytes`.
     private static func readFreeMemory(_ count: UnsafeMutablePointer<relaxed_memory_count>) {
         guard unsafe count.pointee.start != .min else { return }
         unsafe count.pointee.most = count.pointee.start + Int64(min(availableMemoryBytes() ?? .max, 1 << 61))
         unsafe count.pointee.start = .min
     }
 
-    /// Takes freed memory off the count. `refused` is the size of a buffer that the kernel has refused.
+    /// Subtracts freed memory from the count. If the kernel has refused a buffer, pass its size as `refused`, for the
+    /// error message.
     static func give(back bytes: Int, refusing refused: Int = 0) {
         let count = unsafe relaxed_thread_memory()!
         unsafe count.pointee.bytes -= Int64(bytes)

@@ -14,8 +14,8 @@ public struct MemoryEstimate: Sendable {
         bytes = overflow ? .max : sum
     }
 
-    /// The expected peak memory of the process: the estimate plus what it holds now, or the peak so far (such as from reading the data) if that
-    /// is higher.
+    /// The expected peak memory of the process: the estimate plus the memory in use now. If an earlier peak was higher,
+    /// for example while reading the data, it returns that peak.
     public var peakBytes: Int {
         let (sum, overflow) = bytes.addingReportingOverflow(residentMemoryBytes())
         return overflow ? .max : max(sum, peakMemoryBytes())

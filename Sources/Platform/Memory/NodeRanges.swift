@@ -26,8 +26,8 @@ public struct NodeRanges: Sendable, Equatable {
 
     /// Puts each range on its node. `wanted` holds disjoint ranges in any order.
     ///
-    /// Neighbouring ranges on one node become one piece. If more than `mostPieces` pieces remain, runs of neighbours are merged into pieces that
-    /// are interleaved over all of their nodes.
+    /// Adjacent ranges on the same node become one piece. If there are still more than `mostPieces` pieces, adjacent
+    /// pieces are merged, and their pages are interleaved over all of their nodes.
     public init(_ wanted: [(range: Range<Int>, node: Int)], mostPieces: Int = 1_024) {
         precondition(mostPieces > 0, "at most \(mostPieces) pieces")
         var merged: [Piece] = []

@@ -24,14 +24,16 @@ extension PageBuffer {
             for piece in pieces { setPolicy(of: piece.pages, to: piece.nodes, moving: true) }
             return
         }
-        // A huge page lies on a single node. Long pieces may use huge pages, because only those at the ends can lie on the wrong node.
+        // A huge page lies on a single node. So huge pages are allowed only if the pieces are long: then few of them
+        // straddle two pieces.
         let turns = pieces.reduce(0) { $0 + $1.nodes.count }
         let isLong = last.pages.upperBound - first.pages.lowerBound >= 16 * Page.hugeBytes * turns
         if !isLong { unsafe madvise(UnsafeMutableRawPointer(base), byteCount, MADV_NOHUGEPAGE) }
         for piece in pieces {
             let pages = isLong ? roundedToHugePages(piece.pages) : piece.pages
-            // If a piece has several nodes, the kernel would not move pages that already lie on one of them. If a piece
-            // is short, the kernel would move whole huge pages. `renew` copies the pages instead.
+            // The kernel can move the pages only for a long piece on one node. With several nodes, it would leave pages
+            // that already lie on one of them. For a short piece, it would move whole huge pages. In these cases
+            // `renew` copies the pages.
             let canMove = isLong && piece.nodes.count == 1
             setPolicy(of: pages, to: piece.nodes, moving: canMove)
             if !canMove { renew(pages) }
@@ -53,9 +55,10 @@ extension PageBuffer {
     /// Copies the touched pages of a range to newly allocated pages, which the kernel takes from the nodes of the current policy. Addresses do
     /// not change.
     func renew(_ pages: Range<Int>) {
-        // Blocks begin with a huge page, so that these stay whole.
+        // Aligns the blocks to huge pages, so that no huge page is split between two threads.
         let first = unsafe pages.lowerBound - (Int(bitPattern: base) + pages.lowerBound) % Page.hugeBytes
-        // Each thread holds a copy of a huge page. With four for each block, the copies take at most a quarter more memory.
+        // Each thread buffers one huge page at a time. A block has four huge pages, so the buffers add at most 25% to
+        // the memory.
         Blocks.forEach(of: pages.upperBound - first, length: 4 * Page.hugeBytes) { block in
             for start in stride(from: first + block.lowerBound, to: first + block.upperBound, by: Page.hugeBytes) {
                 renew(withinHugePage: (start..<start + Page.hugeBytes).clamped(to: pages))

@@ -100,7 +100,8 @@ internal import Glibc
         let first = Page.roundUp(range.lowerBound * MemoryLayout<Element>.stride)!
         let end = range.upperBound * MemoryLayout<Element>.stride / Page.bytes * Page.bytes
         guard first < end else { return }
-        // The kernel would otherwise join the remaining pages to huge ones again.
+        // Turns huge pages off. Otherwise the kernel would merge the remaining pages into huge ones, and so map the
+        // released memory again.
         if hugePages { unsafe madvise(base, mappedBytes, MADV_NOHUGEPAGE) }
         unsafe madvise(UnsafeMutableRawPointer(base) + first, end - first, MADV_DONTNEED)
     }

@@ -1,23 +1,24 @@
-// Names the stages of a command, and lets code say which one it is in. Only the thread that runs the command is timed.
+// Names the stages of a command, so that their times can be reported. Only the thread that runs the command is timed.
 
-/// A part of a command's time. Its name is a key of `stageSeconds` in the record.
+/// A stage of a command, such as reading or training. Its name is a key of `stageSeconds` in the record.
 package enum Stage: String, CaseIterable, Sendable {
     case reading
-    /// Statistics, scales, the checks of the runs, and setting up their memory.
+    /// Computing statistics and scales, checking the runs, and setting up their memory.
     case preparing
     case pilot
     case tuning
     case choosingWorkers
     case training
     case evaluating
-    /// The extra runs with which `staleness` tests the causes of what it has measured.
+    /// The control runs of `relaxed staleness`, which test the causes of the measured effect.
     case controls
     case predicting
     case writing
     /// The time outside all other stages.
     case other
 
-    /// Whether the stage makes runs of its own. Their preparing, training and evaluating count as this stage.
+    /// Whether the stage makes trial runs. All their time, including preparing, training and evaluating, counts towards
+    /// this stage.
     var makesTrials: Bool { [.pilot, .tuning, .choosingWorkers, .controls].contains(self) }
 
     /// Runs `body` as this stage. Stages within it get their own time, unless this stage makes trials.

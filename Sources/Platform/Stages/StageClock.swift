@@ -2,7 +2,8 @@
 
 /// Counts the real time of each stage. Every moment belongs to exactly one stage, so the times add up to the whole.
 package final class StageClock: @unchecked Sendable {
-    // Sendable: a task-local value must be, but threads do not inherit it, so only one thread sees the clock.
+    // Sendable only because task-local values must be. Other threads do not inherit the value, so only one thread uses
+    // the clock.
 
     /// How far a stage has come.
     package struct Progress: Equatable {
@@ -13,14 +14,15 @@ package final class StageClock: @unchecked Sendable {
         package let seconds: Double
     }
 
-    /// Gets the progress of the current stage, and nil when that stage ends or gives way to another.
+    /// Called with the progress of the current stage, and with nil when that stage ends or another one begins.
     package var observer: (Progress?) -> Void = { _ in }
 
     private static let bound = TaskLocal<StageClock?>(wrappedValue: nil)
     private let now: () -> UInt64
     /// The stages that have begun and not ended, with their starting times. The last one is the current one.
     private var open: [(stage: Stage, start: UInt64)]
-    /// The number of open stages within a stage that makes trials. They are not in `open`.
+    /// The depth of nested stages inside a stage that makes trial runs. These stages are not timed separately, and are
+    /// not in `open`.
     private var hidden = 0
     private var lastChange: UInt64
     private var nanoseconds: [Stage: UInt64] = [:]
@@ -35,7 +37,7 @@ package final class StageClock: @unchecked Sendable {
     /// The clock of the command that this thread runs.
     package static var current: StageClock? { bound.get() }
 
-    /// Runs `body`, whose stages on this thread count on this clock.
+    /// Runs `body`, and times the stages that it enters on this thread with this clock.
     package func serve<Value>(_ body: () -> Value) -> Value { Self.bound.withValue(self, operation: body) }
 
     /// The seconds so far of each stage that has begun, in the order of `Stage.allCases`.
@@ -68,12 +70,13 @@ package final class StageClock: @unchecked Sendable {
 
     func advance(to share: Double?) {
         let (stage, start) = innermost
-        // Output may come at any time outside the stages, and would land on the line that shows progress.
+        // Shows no progress outside a stage. Other output may come at any time there, and would land on the progress
+        // line.
         guard stage != .other else { return }
         observer(Progress(stage: stage, share: hidden > 0 ? nil : share, seconds: Double(now() - start) / 1e9))
     }
 
-    /// Gives the time since the last change to the current stage.
+    /// Adds the time since the last change to the current stage.
     private func charge() {
         let moment = now()
         nanoseconds[innermost.stage, default: 0] += moment - lastChange
