@@ -58,10 +58,12 @@ final class CodingClock {
     ///
     /// The slowest call counts only once, because a cold start or an interruption does not repeat in the other calls.
     var seconds: Double {
-        let usual =
+        guard timedFloats > 0 else { return timedSeconds }
+        let secondsPerFloat =
             timedFloats > slowest.floats
-            ? (timedSeconds - slowest.seconds, timedFloats - slowest.floats) : (timedSeconds, timedFloats)
-        return usual.1 > 0 ? timedSeconds + usual.0 * Double(floats - timedFloats) / Double(usual.1) : timedSeconds
+            ? (timedSeconds - slowest.seconds) / Double(timedFloats - slowest.floats)
+            : timedSeconds / Double(timedFloats)
+        return timedSeconds + secondsPerFloat * Double(floats - timedFloats)
     }
 
     /// Runs `body`, which encodes or decodes `count` floats, and returns its error. Sets `seconds` to the duration if the call is measured.
