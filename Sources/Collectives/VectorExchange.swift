@@ -126,9 +126,9 @@ extension Communicator {
                 continue
             }
             defer { place += 1 }
-            let isThere = faults.isNone || faults.passage(from: rank, to: peer, round: t) != .missing
+            let isSent = faults.isNone || faults.passage(from: rank, to: peer, round: t) != .missing
             let floats = unsafe UnsafeRawBufferPointer(vector(place).floats)
-            try unsafe post(isThere ? floats : UnsafeRawBufferPointer(start: nil, count: 0), to: peer)
+            try unsafe post(isSent ? floats : UnsafeRawBufferPointer(start: nil, count: 0), to: peer)
         }
         if round.awaitsLastMessage { try awaitSendPort() }
     }

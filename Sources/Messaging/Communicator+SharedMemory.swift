@@ -62,10 +62,10 @@ extension Communicator {
     package func sumAlongTree(_ floats: UnsafeMutableBufferPointer<Float>) throws(FabricError) -> Bool {
         guard let shared, 4 * floats.count <= MemoryRendezvous.mostBytes else { return false }
         enter(.transfer)
-        let meeting = unsafe shared.meetByTree(
+        let outcome = unsafe shared.meetByTree(
             UnsafeMutableRawBufferPointer(floats), summing: true, endsBefore: &endsBefore)
-        if meeting == .all { return true }
-        throw refusal(of: meeting, shared)
+        if outcome == .all { return true }
+        throw refusal(of: outcome, shared)
     }
 
     /// Receives one message from `first` and one from `second`, and calls `body` with both, without copying them. The
@@ -94,14 +94,14 @@ extension Communicator {
     ) throws(FabricError) -> MemoryRendezvous {
         guard let shared else { throw leaveRun(.needsNativeClock(operation: "\(operation)")) }
         enter(.transfer)
-        let meeting = unsafe shared.show(memory, asBytes: asBytes, endsBefore: &endsBefore)
-        if meeting == .all { return shared }
-        throw refusal(of: meeting, shared)
+        let outcome = unsafe shared.show(memory, asBytes: asBytes, endsBefore: &endsBefore)
+        if outcome == .all { return shared }
+        throw refusal(of: outcome, shared)
     }
 
-    @inline(never) private func refusal(of meeting: MemoryRendezvous.Meeting, _ shared: MemoryRendezvous) -> FabricError
+    @inline(never) private func refusal(of outcome: MemoryRendezvous.Outcome, _ shared: MemoryRendezvous) -> FabricError
     {
-        if case .misses(let rank) = meeting { return lost(rank) }
+        if case .misses(let rank) = outcome { return lost(rank) }
         // All ranks find the mismatch, so none reads or writes another's memory.
         let expected = shared.byteCount(of: 0)
         let other = (1..<count).first { shared.byteCount(of: $0) != expected }!

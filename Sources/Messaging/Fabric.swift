@@ -64,7 +64,7 @@ public final class Fabric: Sendable {
     package let threadLogs: [ThreadLog?]
     let keepsThreadTimeline: Bool
     /// The memory behind `barrier`, `sharedMemory(of:)` and `sleepers`, in this order.
-    private let meetingPlace: PageBuffer<UInt8>
+    private let synchronizationMemory: PageBuffer<UInt8>
     private let arenas: [Arena]
     /// The address of each receiver's block in `arenas`. They are stored as integers, to avoid reference counting.
     private let blocks: PageBuffer<UInt>
@@ -148,8 +148,9 @@ public final class Fabric: Sendable {
         self.meetsByTree = meetsByTree ?? (count > RankTree.span(1) && cores.mostHaveOwn)
         let barrierBytes = DisseminationBarrier.byteCount(ranks: count)
         let sharedBytes = clock.isModel ? 0 : MemoryRendezvous.byteCount(ranks: count)
-        meetingPlace = try PageBuffer(count: barrierBytes + sharedBytes + RankSleepers.byteCount(ranks: arenas.count))
-        let memory = unsafe UnsafeMutableRawPointer(meetingPlace.pointer)
+        synchronizationMemory = try PageBuffer(
+            count: barrierBytes + sharedBytes + RankSleepers.byteCount(ranks: arenas.count))
+        let memory = unsafe UnsafeMutableRawPointer(synchronizationMemory.pointer)
         sleepers = unsafe RankSleepers(cores, sleepsOften: clock.isModel, memory: memory + barrierBytes + sharedBytes)
         barrier = unsafe DisseminationBarrier(count: count, memory: memory, sleepers: sleepers)
         gate = PauseGate(count: local.count, oneStopsAll: arenas.isEmpty, resumesTogether: cores.mostHaveOwn)
@@ -297,7 +298,8 @@ public final class Fabric: Sendable {
     /// The shared-memory rendezvous, as seen by `rank`; nil on a modelled clock and across processes.
     func sharedMemory(of rank: Int) -> MemoryRendezvous? {
         if clock.isModel || processState != nil { return nil }
-        let memory = unsafe UnsafeMutableRawPointer(meetingPlace.pointer) + DisseminationBarrier.byteCount(ranks: count)
+        let memory =
+            unsafe UnsafeMutableRawPointer(synchronizationMemory.pointer) + DisseminationBarrier.byteCount(ranks: count)
         return unsafe MemoryRendezvous(
             seenBy: rank, of: count, memory: memory, sleepers: sleepers, signals: failure.signals, byTree: meetsByTree)
     }

@@ -27,7 +27,7 @@ internal import Synchronization
     private static let placeBytes = (headBytes + mostBytes + 127) & ~127
 
     /// A rank's private state, on cache lines of its own.
-    @unsafe private struct Own {
+    @unsafe private struct State {
         let rank: Int
         let count: Int
         let places: UnsafeMutableRawPointer
@@ -43,17 +43,17 @@ internal import Synchronization
         var lastAddress: UInt = 0
     }
 
-    private let own: UnsafeMutablePointer<Own>
-    private var rank: Int { unsafe own.pointee.rank }
-    private var count: Int { unsafe own.pointee.count }
+    private let state: UnsafeMutablePointer<State>
+    private var rank: Int { unsafe state.pointee.rank }
+    private var count: Int { unsafe state.pointee.count }
 
-    var tree: TreeRendezvous? { unsafe own.pointee.tree }
+    var tree: TreeRendezvous? { unsafe state.pointee.tree }
 
     /// The number of zeroed bytes that the rendezvous needs. Each rank has its private state, and either two places or
     /// its part of the tree.
-    static func byteCount(ranks: Int) -> Int { (sharedBytes + ownBytes) * ranks }
+    static func byteCount(ranks: Int) -> Int { (sharedBytes + stateBytes) * ranks }
     private static let sharedBytes = max(2 * placeBytes, TreeRendezvous.bytesPerRank)
-    private static let ownBytes = (unsafe MemoryLayout<Own>.size + 127) & ~127
+    private static let stateBytes = (unsafe MemoryLayout<State>.size + 127) & ~127
 
     /// The view that `rank` has of `memory`, which `count` ranks share.
     init(
@@ -61,15 +61,15 @@ internal import Synchronization
         signals: FailureSignals, byTree: Bool = false
     ) {
         let tree = unsafe TreeRendezvous(rank: rank, count: count, memory: memory, sleepers: sleepers, signals: signals)
-        unsafe own = (memory + Self.sharedBytes * count + Self.ownBytes * rank).assumingMemoryBound(to: Own.self)
-        unsafe own.initialize(
-            to: Own(
+        unsafe state = (memory + Self.sharedBytes * count + Self.stateBytes * rank).assumingMemoryBound(to: State.self)
+        unsafe state.initialize(
+            to: State(
                 rank: rank, count: count, places: memory, sleepers: sleepers, signals: signals,
                 tree: byTree ? tree : nil))
     }
 
     private func place(_ rank: Int, _ phase: UInt64) -> UnsafeMutableRawPointer {
-        unsafe own.pointee.places + Self.placeBytes &* (2 &* rank &+ Int(truncatingIfNeeded: phase & 1))
+        unsafe state.pointee.places + Self.placeBytes &* (2 &* rank &+ Int(truncatingIfNeeded: phase & 1))
     }
 
     /// The rank's `Communicator.endsBefore`.
@@ -84,28 +84,28 @@ internal import Synchronization
     /// The memory that `rank` shows. Valid until this rank calls `finish`.
     public func memory(of rank: Int) -> UnsafeMutableRawBufferPointer {
         if let tree { return unsafe tree.shown(by: rank).pointee }
-        if rank == self.rank { return unsafe own.pointee.memory }
-        let place = unsafe place(rank, own.pointee.phase)
-        let address = unsafe relaxed_foreseen(place.load(fromByteOffset: 8, as: UInt.self), own.pointee.lastAddress)
-        unsafe own.pointee.lastAddress = address
+        if rank == self.rank { return unsafe state.pointee.memory }
+        let place = unsafe place(rank, state.pointee.phase)
+        let address = unsafe relaxed_foreseen(place.load(fromByteOffset: 8, as: UInt.self), state.pointee.lastAddress)
+        unsafe state.pointee.lastAddress = address
         return unsafe UnsafeMutableRawBufferPointer(
             start: UnsafeMutableRawPointer(bitPattern: address), count: place.load(fromByteOffset: 16, as: Int.self))
     }
 
     /// The copied bytes of `rank`. Valid until this rank shows something again.
     func bytes(of rank: Int) -> UnsafeRawPointer {
-        unsafe UnsafeRawPointer(place(rank, own.pointee.phase) + Self.headBytes)
+        unsafe UnsafeRawPointer(place(rank, state.pointee.phase) + Self.headBytes)
     }
 
     /// The number of bytes that `rank` shows.
     func byteCount(of rank: Int) -> Int {
         if let tree { return unsafe tree.shown(by: rank).pointee.count }
         return unsafe rank == self.rank
-            ? own.pointee.memory.count : place(rank, own.pointee.phase).load(fromByteOffset: 16, as: Int.self)
+            ? state.pointee.memory.count : place(rank, state.pointee.phase).load(fromByteOffset: 16, as: Int.self)
     }
 
     /// How a rendezvous ended.
-    enum Meeting: Equatable {
+    enum Outcome: Equatable {
         /// All ranks came and showed the same number of bytes.
         case all
         /// All ranks came, but some showed another number of bytes.
@@ -121,9 +121,9 @@ internal import Synchronization
     @inline(__always) func show(
         _ memory: UnsafeMutableRawBufferPointer, asBytes: Bool, endsBefore: inout UInt64,
         or isLost: ((Int) -> Bool)? = nil
-    ) -> Meeting {
+    ) -> Outcome {
         if tree != nil { return unsafe meetByTree(memory, summing: false, endsBefore: &endsBefore) }
-        unsafe own.pointee.memory = memory
+        unsafe state.pointee.memory = memory
         let phase = beginPhase()
         let shown = unsafe place(rank, phase)
         if asBytes { unsafe (shown + Self.headBytes).copyMemory(from: memory.baseAddress!, byteCount: memory.count) }
@@ -143,7 +143,7 @@ internal import Synchronization
 
     /// See `TreeRendezvous.meet`.
     @inline(never) func meetByTree(_ memory: UnsafeMutableRawBufferPointer, summing: Bool, endsBefore: inout UInt64)
-        -> Meeting
+        -> Outcome
     {
         unsafe tree!.meet(beginPhase(), showing: memory, summing: summing, endsBefore: &endsBefore)
     }
@@ -159,8 +159,8 @@ internal import Synchronization
     }
 
     private func beginPhase() -> UInt64 {
-        let phase = unsafe own.pointee.phase &+ 1
-        unsafe own.pointee.phase = phase
+        let phase = unsafe state.pointee.phase &+ 1
+        unsafe state.pointee.phase = phase
         return phase
     }
 
@@ -168,20 +168,20 @@ internal import Synchronization
     /// rank that will never arrive.
     @inline(__always) private func meet(_ phase: UInt64, or isLost: ((Int) -> Bool)?) -> Int? {
         let (rank, count) = (rank, count)
-        // Releases what this rank shows or has written: pairs with the acquire in `hasCome`.
+        // Releases what this rank shows or has written: pairs with the acquire in `hasArrived`.
         unsafe reached(place(rank, phase)).pointee.store(phase, ordering: .releasing)
         // A rank wakes the sleepers only once it has seen all ranks arrive. Because of this fence, the last rank to
         // arrive sees every sleeper. A rank that is about to sleep after that sees all ranks itself, and stays awake.
-        unsafe own.pointee.sleepers.order.afterChange()
+        unsafe state.pointee.sleepers.order.afterChange()
         var hasWaited = false
-        for other in 0..<count where other != rank && !hasCome(other, phase) {
+        for other in 0..<count where other != rank && !hasArrived(other, phase) {
             hasWaited = true
-            if unsafe !own.pointee.sleepers.spinBriefly(rank, until: { hasCome(other, phase) }) {
+            if unsafe !state.pointee.sleepers.spinBriefly(rank, until: { hasArrived(other, phase) }) {
                 return sleep(phase, other, or: isLost)
             }
         }
         // With two ranks, a rank that had to wait need not wake its peer: the peer arrived later, so it is not asleep.
-        if count > 2 || !hasWaited { unsafe own.pointee.sleepers.wakeAll() }
+        if count > 2 || !hasWaited { unsafe state.pointee.sleepers.wakeAll() }
         return nil
     }
 
@@ -189,19 +189,19 @@ internal import Synchronization
     @inline(never) private func sleep(_ phase: UInt64, _ first: Int, or isLost: ((Int) -> Bool)?) -> Int? {
         let rank = rank
         let count = count
-        let sleepers = unsafe own.pointee.sleepers
-        let isLost = unsafe isLost ?? own.pointee.signals.isLost
+        let sleepers = unsafe state.pointee.sleepers
+        let isLost = unsafe isLost ?? state.pointee.signals.isLost
         var awaited = first
-        func allHaveCome() -> Bool {
-            while awaited < count && (awaited == rank || hasCome(awaited, phase)) { awaited += 1 }
+        func allHaveArrived() -> Bool {
+            while awaited < count && (awaited == rank || hasArrived(awaited, phase)) { awaited += 1 }
             return awaited == count
         }
         /// Whether the wait is over: all ranks have arrived, or the awaited rank never will. That rank may have arrived
         /// and left since the last check, so its phase is checked again.
         func isOver() -> Bool {
-            while !allHaveCome() {
+            while !allHaveArrived() {
                 if !isLost(awaited) { return false }
-                if !hasCome(awaited, phase) { return true }
+                if !hasArrived(awaited, phase) { return true }
             }
             return true
         }
@@ -215,7 +215,7 @@ internal import Synchronization
     ///
     /// The test is `>=`, because that rank may already be ahead. It reuses the place two phases later, but only after
     /// this rank has reached the phase in between.
-    private func hasCome(_ rank: Int, _ phase: UInt64) -> Bool {
+    private func hasArrived(_ rank: Int, _ phase: UInt64) -> Bool {
         unsafe reached(place(rank, phase)).pointee.load(ordering: .acquiring) >= phase
     }
 }

@@ -68,7 +68,7 @@ internal import Synchronization
     /// most `MemoryRendezvous.mostBytes` long.
     func meet(
         _ phase: UInt64, showing memory: UnsafeMutableRawBufferPointer, summing: Bool, endsBefore: inout UInt64
-    ) -> MemoryRendezvous.Meeting {
+    ) -> MemoryRendezvous.Outcome {
         let before = unsafe shown(by: rank).pointee
         if unsafe before.baseAddress != memory.baseAddress || before.count != memory.count {
             unsafe shown(by: rank).pointee = memory
@@ -146,15 +146,15 @@ internal import Synchronization
         _ ranks: StrideTo<Int>, _ phase: UInt64, _ isLost: (Int) -> Bool, _ head: (Int) -> UnsafeMutablePointer<Head>
     ) -> Int? {
         /// Acquires what the other rank has released: pairs with the store in `publish`.
-        func hasCome(_ other: Int) -> Bool { unsafe head(other).pointee.phase.load(ordering: .acquiring) >= phase }
+        func hasArrived(_ other: Int) -> Bool { unsafe head(other).pointee.phase.load(ordering: .acquiring) >= phase }
         var missing: Int?
         func isOver() -> Bool {
             var isComplete = true
             // Reads all heads in each pass, so that the transfers of their cache lines overlap.
-            for other in ranks where !hasCome(other) {
+            for other in ranks where !hasArrived(other) {
                 isComplete = false
                 // The rank may have come and left since the first check.
-                if isLost(other) && !hasCome(other) { missing = missing ?? other }
+                if isLost(other) && !hasArrived(other) { missing = missing ?? other }
             }
             return isComplete || missing != nil
         }

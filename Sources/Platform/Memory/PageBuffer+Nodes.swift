@@ -68,14 +68,14 @@ extension PageBuffer {
 
     private func renew(withinHugePage pages: Range<Int>) {
         let memory = unsafe UnsafeMutableRawPointer(base) + pages.lowerBound
-        var isThere = [UInt8](repeating: 0, count: pages.count / Page.bytes)
-        guard unsafe mincore(memory, isThere.count * Page.bytes, &isThere) == 0 else { return }
+        var residency = [UInt8](repeating: 0, count: pages.count / Page.bytes)
+        guard unsafe mincore(memory, residency.count * Page.bytes, &residency) == 0 else { return }
         let copy = UnsafeMutableRawPointer.allocate(byteCount: pages.count, alignment: 64)
         defer { unsafe copy.deallocate() }
         var page = 0
-        while page < isThere.count {
+        while page < residency.count {
             // Skips pages that are not in memory: untouched ones take no space, and swapped-out ones must not be dropped.
-            let run = isThere[page...].prefix { ($0 & 1 != 0) == (isThere[page] & 1 != 0) }
+            let run = residency[page...].prefix { ($0 & 1 != 0) == (residency[page] & 1 != 0) }
             defer { page = run.endIndex }
             if run[page] & 1 == 0 { continue }
             let (from, bytes) = unsafe (memory + page * Page.bytes, run.count * Page.bytes)
