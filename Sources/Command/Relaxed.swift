@@ -62,7 +62,7 @@ struct Relaxed: ParsableCommand {
         }
         do {
             command = try self.command(words)
-            if let command = command as? any VerbCommand { try command.meetOtherProcesses() }
+            if let command = command as? any VerbCommand { try command.joinOtherProcesses() }
         } catch {
             return end(error, code: 2, words)
         }

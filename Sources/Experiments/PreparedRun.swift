@@ -25,7 +25,7 @@ public struct PreparedRun: Sendable {
         package var notes: [Note] = []
         /// Defaults that apply only if the user gives no step size. To repeat a pilot's result, the user must give them
         /// explicitly.
-        package var defaultsOfPilot: [(setting: Setting, value: String)] = []
+        package var pilotOnlyDefaults: [(setting: Setting, value: String)] = []
     }
 
     public private(set) var problem: any MinibatchProblem
@@ -74,7 +74,7 @@ public struct PreparedRun: Sendable {
     private var pilot: PilotResult?
     /// The first step size without a pilot; nil for `auto`.
     private let safeStepSize: Double?
-    private let shareOfPilot: Double?
+    private let pilotStepFactor: Double?
 
     // MARK: Preparing
 
@@ -96,7 +96,7 @@ public struct PreparedRun: Sendable {
                 "needs a built-in model; for your own, use \(Setting("tune")) step-size")
         }
         // All seeds have the same number of workers.
-        let trial = try request.coresToChooseFrom.flatMap {
+        let trial = try request.coresForWorkerTrial.flatMap {
             try WorkerCountTrial(for: request.problem, options: request.options(seed: first), cores: $0, place: place)
         }
         let choice = try trial.map { trial in try Stage.choosingWorkers.time { try trial.choose(timesLayouts: false) } }
@@ -155,7 +155,7 @@ public struct PreparedRun: Sendable {
         placement = team
         isTuned = request.tunesStepSize
         (safeStepSize, pilotsMomentum) = (options.stepSize.start, request.pilotsMomentum)
-        shareOfPilot = request.shareOfPilot
+        pilotStepFactor = request.pilotStepFactor
         label = request.label ?? options.algorithm.description
         (swept, varied) = (request.swept, request.swept.merging(request.ownOptions) { swept, _ in swept })
     }
@@ -194,7 +194,7 @@ public struct PreparedRun: Sendable {
     func trial(with stepSize: StepSize) -> PreparedRun {
         var trial = self
         trial.problem = tuner?.heldOut ?? problem
-        (trial.options, trial.tuner) = (options.watchingAllTheWay(on: trial.problem), nil)
+        (trial.options, trial.tuner) = (options.forTuningTrial(on: trial.problem), nil)
         trial.options.stepSize = stepSize
         trial.needsControlRuns = false
         return trial
@@ -222,14 +222,14 @@ public struct PreparedRun: Sendable {
     /// have been trained on the rows that the pilot holds out.
     var forPilot: PreparedRun {
         var run = self
-        if shareOfPilot != nil { run.options.startParameters = nil }
+        if pilotStepFactor != nil { run.options.startParameters = nil }
         return run
     }
 
     /// The initial step size of the run, given the pilot's result `piloted`. For both, nil means `auto`.
     private func firstStepSize(piloted: Double?) -> Double? {
-        guard let shareOfPilot else { return piloted ?? safeStepSize }
-        return StepSize.rounded(shareOfPilot * (piloted ?? needs.stepSize))
+        guard let pilotStepFactor else { return piloted ?? safeStepSize }
+        return StepSize.rounded(pilotStepFactor * (piloted ?? needs.stepSize))
     }
 
     mutating func use(_ result: PilotResult) {
@@ -261,7 +261,7 @@ public struct PreparedRun: Sendable {
             }
             let start = options.startParameters ?? problem.initialParameters(seed: options.seed)
             // A saved model may be at the optimum already, and then the noise of the steps raises its loss a little.
-            guard try loss(result.parameters) > loss(start) * (shareOfPilot == nil ? 1 : 1.1) else { return nil }
+            guard try loss(result.parameters) > loss(start) * (pilotStepFactor == nil ? 1 : 1.1) else { return nil }
         }
         var run = starting(at: firstStepSize(piloted: nil))
         run.pilot?.wasDiscarded = true
@@ -314,13 +314,13 @@ public struct PreparedRun: Sendable {
     private func completed(_ record: RunRecord) -> RunRecord {
         var record = labelled(record)
         (record.theory, record.defaults) = (theory, origin.defaults)
-        var repeating = ([(Setting.stepSize, "'\(record.settings.stepSize)'")] + origin.defaultsOfPilot).map {
+        var repeating = ([(Setting.stepSize, "'\(record.settings.stepSize)'")] + origin.pilotOnlyDefaults).map {
             "\($0.0) \($0.1)"
         }
         if let momentum = pilot?.momentum { repeating.append("\(Setting.momentum) \(momentum) \(Setting.nesterov)") }
         let figures = [
             workerChoice?.figure, tuning?.figure,
-            pilot?.figure(repeatedBy: repeating.joined(separator: " "), share: shareOfPilot ?? 1),
+            pilot?.figure(repeatedBy: repeating.joined(separator: " "), share: pilotStepFactor ?? 1),
         ]
         for case let figure? in figures { record.add(figure) }
         if tuner != nil || awaitsPilot { record.status = .interrupted }

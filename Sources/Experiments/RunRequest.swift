@@ -53,13 +53,13 @@ public struct RunRequest {
     /// Whether tuning must keep the schedule in `options`. If nil, it is kept unless it is the algorithm's default.
     package var namesSchedule: Bool?
     /// The upper limit for a timing trial that chooses N for a shared-memory algorithm; nil to keep `workers`.
-    package var coresToChooseFrom: Int?
+    package var coresForWorkerTrial: Int?
     /// Replaces the clock of a trial of layouts, in tests.
     var trialTiming: WorkerCountTrial.Timing?
     /// Whether the pilot also tries Nesterov momentum. The options must have plain SGD.
     package var pilotsMomentum = false
     /// When continuing a saved model: the factor on the step size that the pilot finds for a new model.
-    package var shareOfPilot: Double?
+    package var pilotStepFactor: Double?
     /// The problem with held-out training rows, if several requests share it.
     package var heldOut: (any MinibatchProblem)?
 
@@ -115,7 +115,7 @@ public struct RunRequest {
             identity[.stepSize] =
                 (options.stepSize.start == nil ? "" : "pilot from ") + options.stepSize.description(calling: "pilot")
         }
-        if hasPilot, let shareOfPilot { identity[.stepSize]? += " x \(StepSize.rounded(shareOfPilot))" }
+        if hasPilot, let pilotStepFactor { identity[.stepSize]? += " x \(StepSize.rounded(pilotStepFactor))" }
         if pilotsMomentum { identity[.optimizer] = "pilot" }
         if survey != nil { identity[.stepSize] = "theory" }
         return identity

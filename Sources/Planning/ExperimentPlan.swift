@@ -40,7 +40,7 @@ package struct ExperimentPlan {
         }
         var requests = requests
         for index in requests.indices {
-            requests[index].data.hasFormerDefaults = bases[0].isVersion03
+            requests[index].data.hasVersion03Defaults = bases[0].isVersion03
             requests[index].hasVersion04Defaults = isVersion04
         }
         (self.machine, team) = (machine, try WorkerTeam(placement: Self.readerPlacement(of: first, on: machine)))

@@ -25,7 +25,7 @@ extension LoadedVariant {
             notes.append(
                 "on sparse rows, \(Setting.weightDecay) is applied as \(Setting.l2), which spares the intercept")
         }
-        if runs.contains(where: { $0.options.order == .blocks }), rows.problem.liesByLabel {
+        if runs.contains(where: { $0.options.order == .blocks }), rows.problem.isSortedByLabel {
             notes.append(
                 "\(rows.name) is sorted by label, so most blocks of rows have a single class; \(Setting.order) shuffled trains better"
             )

@@ -76,7 +76,8 @@ package struct LoadedVariant {
     }
 
     private mutating func updateProblemIdentity() {
-        problemIdentity = RunIdentity(of: rows.problem, groups: groups?.checksum ?? 0, checksRows: request.checksRows)
+        problemIdentity = RunIdentity(
+            of: rows.problem, groups: groups?.checksum ?? 0, needsDataChecksum: request.needsDataChecksum)
         // The checksum already covers these two. Listing them makes error messages and series names more specific.
         problemIdentity[.label] = rows.format == .csv ? rows.networkRecord?.label : nil
         problemIdentity[.holdOut] = request.data.holdOut.map {
@@ -195,7 +196,7 @@ package struct LoadedVariant {
         var run = RunRequest(problem: rows.problem, workers: workers, options: options, seeds: request.seeds)
         run.options.files = rowsByProcess
         run.options.rowGroups = groups
-        run.options.mostComparedWorkers = largestWorkerCount ?? 1
+        run.options.maxComparedWorkers = largestWorkerCount ?? 1
         if request.purpose == .staleness, request.workers?.contains(1) ?? true { run.options.probing = .forSpeedUp }
         run.options.isOnlyRun =
             algorithms.count == 1 && request.seeds.count == 1 && request.purpose == .training
@@ -203,14 +204,14 @@ package struct LoadedVariant {
         run.problemIdentity = problemIdentity
         run.problemIdentity?["code"] = request.parts.fingerprint(of: options)
         (run.namedPlacement, run.placeOwnRanks) = (request.placement, request.placeOwnRanks)
-        (run.team, run.coresToChooseFrom) = (team, coresToChooseFrom)
+        (run.team, run.coresForWorkerTrial) = (team, coresForWorkerTrial)
         (run.tunesStepSize, run.tuningTrials) = (request.tuning != nil, request.tuning?.trials)
         (run.tunesByHeldOutRows, run.heldOut) = (request.tuning?.byHeldOutRows == true, heldOut)
         run.namesSchedule = request.stepSizeChoice != nil
         run.pilotsStepSize = hasPilot
         run.pilotsMomentum = pilotsMomentum
         run.survey = request.usesTheoreticalStepSize ? survey : nil
-        run.shareOfPilot = pilotedContinuation?.stepShare
+        run.pilotStepFactor = pilotedContinuation?.stepShare
         if let start { run.startParameters = { start.parameters(for: rows, seed: $0) } }
         run.label = request.names.label
         run.swept = request.names.swept
@@ -228,13 +229,13 @@ package struct LoadedVariant {
         guard automatic != nil else { return }
         if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs
         {
-            run.origin.defaultsOfPilot.append((.epochs, "\(run.options.epochs)"))
+            run.origin.pilotOnlyDefaults.append((.epochs, "\(run.options.epochs)"))
         }
         // A saved model brings its own scales.
         if rows.format == .libsvm, kind == .sparse, request.data.scaling == nil, start == nil,
             let scaling = (rows as? PreparedData)?.preparation.scaling, scaling != .unscaled
         {
-            run.origin.defaultsOfPilot.append((.standardise, scaling.rawValue))
+            run.origin.pilotOnlyDefaults.append((.standardise, scaling.rawValue))
         }
     }
 }

@@ -71,7 +71,7 @@ package struct VariantRequest {
     package var hasOtherVariants = false
     /// Whether a run's identity needs the checksum of the rows, because the run may be compared with runs on other
     /// data.
-    package var checksRows = true
+    package var needsDataChecksum = true
     /// Variants with equal `rows` keys share their data. Variants with equal `model` keys also share their problem.
     package var keys: (rows: AnyHashable, model: AnyHashable) = (0, 0)
     /// For tables: the name of the series, its swept values, and the settings given to this series alone.
@@ -105,7 +105,7 @@ package struct VariantRequest {
     /// Weight decay changes all parameters in every step. For plain SGD it is equivalent to the L2 penalty, which
     /// `hogwild` applies only to the features of a row.
     var withWeightDecayAsPenalty: VariantRequest? {
-        guard algorithms.onlyWeightDecayExcludesHogwild, purpose == .training, !data.hasFormerDefaults,
+        guard algorithms.onlyWeightDecayExcludesHogwild, purpose == .training, !data.hasVersion03Defaults,
             !hasVersion04Defaults
         else {
             return nil
@@ -145,7 +145,7 @@ package struct VariantRequest {
         options.stepSize = schedule ?? algorithm.facts.stepSize
         if purpose == .staleness {
             options.needsStaleness = !algorithm.asksForFastestLayout
-            options.countsStalenessTogether = epochs == nil
+            options.countsTauWhileAllTrain = epochs == nil
         }
         options.exchange = commonOptions.exchange.applying(
             to: algorithm, among: algorithms.named ?? [], own: algorithms.focus?.own ?? [])

@@ -45,7 +45,7 @@ extension LoadedVariant {
     }
 
     /// The upper limit for a timing trial that chooses N for a shared-memory algorithm; nil if N is decided otherwise.
-    var coresToChooseFrom: Int? {
+    var coresForWorkerTrial: Int? {
         let isUnconstrained =
             request.workers == nil && request.purpose == .training && listedCPUs == nil && groups == nil
             && request.clock == .native

@@ -48,7 +48,7 @@ public struct DataPlan: Sendable {
     package var hasOwnFile = false
 
     /// Whether to use the default scaling of version 0.3, in order to resume a sweep that this version began.
-    package var hasFormerDefaults = false
+    package var hasVersion03Defaults = false
 
     public init(path: String?) { self.path = path }
 

@@ -128,9 +128,9 @@ package final class DataReader {
         if let encoding = known?.encoding { return try reader.read(input, as: .like(encoding)) }
         if known != nil { return .dense(try DenseReader(team: team, options: options).read(input)) }
         (reader.scaling, reader.positive) = (
-            plan.scaling ?? (plan.hasFormerDefaults ? .logarithmic : nil), plan.positive
+            plan.scaling ?? (plan.hasVersion03Defaults ? .logarithmic : nil), plan.positive
         )
-        reader.joinsSpellings = !plan.hasFormerDefaults
+        reader.joinsSpellings = !plan.hasVersion03Defaults
         reader.hasClasses = plan.positive != nil ? true : plan.loss.map { $0 != .squared }
         (reader.needsSparseRows, reader.needsLabels) = (plan.loss == .hinge, purpose == .training)
         let isSparse = plan.isSparse || plan.hashedFeatures != nil

@@ -67,7 +67,7 @@ struct RatingsTrainingData: TrainingRows {
             test: test)
         if let model { problem = try problem.keepingScale(of: model) }
         // An explicit `l2` defines the objective, so the problem is rescaled only with the default penalty.
-        return plan.l2 == nil && !plan.hasFormerDefaults ? problem.followingScale(within: range) : problem
+        return plan.l2 == nil && !plan.hasVersion03Defaults ? problem.followingScale(within: range) : problem
     }
 
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {

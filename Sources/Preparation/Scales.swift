@@ -42,7 +42,7 @@ extension Scales {
             features = try FeatureScales(
                 fitting: rows, scaling, except: columns.encoding?.scaledFeatures ?? [],
                 hasIntercept: plan.intercept ?? true,
-                centresTargets: loss == .squared && plan.scaling != .unscaled && !plan.hasFormerDefaults)
+                centresTargets: loss == .squared && plan.scaling != .unscaled && !plan.hasVersion03Defaults)
             if let mean = features?.targetOffset, mean != 0 {
                 let note =
                     "training starts from the mean target, \(Float(mean)); \(Setting.standardise) none starts from 0"
@@ -55,7 +55,7 @@ extension Scales {
     /// features already.
     private static func usualScaling(of rows: SparseDataset, _ reader: DataReader) throws -> ColumnScaling {
         let warning = try rows.scaleWarning()
-        guard reader.plan.scalesAsNeeded, !reader.plan.hasFormerDefaults, try warning != nil || rows.hasMixedUnits()
+        guard reader.plan.scalesAsNeeded, !reader.plan.hasVersion03Defaults, try warning != nil || rows.hasMixedUnits()
         else {
             if let warning { reader.notes.append(warning) }
             return .unscaled

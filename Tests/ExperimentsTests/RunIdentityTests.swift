@@ -53,7 +53,7 @@ import Testing
 
     /// Options that only decide what is kept, measured or refused, or that another part of the identity covers.
     private static let others: Set = [
-        "seed", "rowGroups", "countsStalenessTogether", "mostComparedWorkers", "probing", "usualStepSize", "isTrial",
+        "seed", "rowGroups", "countsTauWhileAllTrain", "maxComparedWorkers", "probing", "usualStepSize", "isTrial",
         "comparesStalenessMethods", "gradientProbe", "controlModels", "chosenLayout", "isCheck",
         "recordingCost", "keepsUpdateLog", "recordsOrder", "keepsComputeTrace", "keptEvents", "files", "isOnlyRun",
         "former", "allowsBias", "computeWasMeasured", "messageScale", "processes", "exchange", "stepRule", "clock",

@@ -36,7 +36,7 @@ import Training
                 options.targetLoss = 0.6
                 options.stepSize = StepSize(stepSize)
                 var request = RunRequest(problem: problem, workers: 2, options: options, seeds: seeds)
-                (request.placement, request.coresToChooseFrom) = (.none, 2)
+                (request.placement, request.coresForWorkerTrial) = (.none, 2)
                 request.trialTiming = { clock.speed(workers: $0, layout: $1) }
                 return request
             })

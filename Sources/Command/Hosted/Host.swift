@@ -85,7 +85,7 @@ package final class Host: Console {
             words = try ArgumentFile.expanding(words)
             var command = try Relaxed.command(words)
             try check(command)
-            if spansProcesses { try (command as? any VerbCommand)?.meetOtherProcesses() }
+            if spansProcesses { try (command as? any VerbCommand)?.joinOtherProcesses() }
             hasStarted = true
             try command.run()
         } catch is ExitCode {

@@ -31,7 +31,7 @@ extension VariantRequest {
         hasGivenOptimizer = given.optimizer != nil || given.momentum != nil
         (modelIn, replay) = (given.modelIn, given.replay)
         try fillWorkers(from: given)
-        checksRows = given.json != nil || console.host != nil || hasOtherVariants
+        needsDataChecksum = given.json != nil || console.host != nil || hasOtherVariants
         let texts = given.texts(without: [])
         var rows = texts.filter { Self.dataOptions.contains($0.key) }
         // The reader groups the rows by this column.

@@ -29,7 +29,7 @@ extension VerbCommand {
 
     /// Coordinates with the other processes of `--clock mpi`. Throws if they run a different command, and otherwise
     /// finds out which of them share this process's CPUs.
-    func meetOtherProcesses() throws {
+    func joinOtherProcesses() throws {
         guard let group = Processes.group else { return Processes.warnIfAlone(Self.verb) }
         try Processes.requireSameCommand(Self.verb, arguments.grid().variants.map(\.given))
         try SharedCPUs.find(in: group, given.placementPolicy())

@@ -129,7 +129,7 @@ final class InPlaceRunner: Runner {
         segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
     ) throws -> SegmentEnd {
         let (epoch, index, count) = place(of: segment, perEpoch: count)
-        var gamma: EpochStepSize { (trainer.ownStep?.size ?? run.stepSize).during(epoch: epoch) }
+        var gamma: EpochStepSize { (trainer.stepSizeOverride?.size ?? run.stepSize).during(epoch: epoch) }
         if index == 0 {
             let preparation = try trainer.prepare(epoch: epoch, stepSize: gamma)
             state.orderSeconds += preparation
@@ -178,7 +178,7 @@ final class InPlaceRunner: Runner {
             batchSize: 1, samples: trainer.rowsDone,
             variesBy: run.plan.options.algorithm.facts.isRacing && team.count > 1 ? .threads : nil,
             hasExactTime: false, staleness: .serial(updates: state.updates), updateLog: [])
-        (result.places, result.step) = (team.placement.workers, trainer.ownStep)
+        (result.places, result.step) = (team.placement.workers, trainer.stepSizeOverride)
         try trainer.complete(&result, seconds: state.seconds, status: status)
         result.parameters = run.kept.values
         return result

@@ -43,7 +43,7 @@
     /// Prefetches the first rows of later blocks, whose addresses the hardware cannot predict. Within a block, the
     /// hardware prefetcher takes over.
     @inline(__always) private func prefetch(_ step: some RowStep) {
-        if block &+ 8 < endBlock { unsafe step.prefetchPlace(of: Int(starts[block &+ 8])) }
+        if block &+ 8 < endBlock { unsafe step.prefetchRowOffset(of: Int(starts[block &+ 8])) }
         let ahead = blockLength == 1 ? block &+ 3 : block
         if ahead < endBlock {
             let later = unsafe Int(starts[ahead])

@@ -26,7 +26,7 @@ protocol RowStep {
     func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float)
 
     /// How many of the coordinates that `apply` changes can be checked for lost updates.
-    func watchableCount(_ row: Int) -> Int
+    func checkableCoordinates(_ row: Int) -> Int
     /// As `apply`, with the same result, but also checks one coordinate for lost updates. Returns the sum of other workers' updates that were
     /// overwritten, or nil if there were none.
     func applyCheckingLostWrite(
@@ -38,7 +38,7 @@ protocol RowStep {
     func shrink(by share: Float)
 
     /// Prefetches the position of a row, which `prefetch` reads.
-    func prefetchPlace(of row: Int)
+    func prefetchRowOffset(of row: Int)
     /// Prefetches rows that will be visited soon.
     func prefetch(_ rows: Range<Int>)
     /// Whether a loop should call `prefetchWeights` for the row after the current one. Default: false.

@@ -26,13 +26,13 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     var sampler: StalenessSampler?
     /// The copies that workers update instead of the model; nil if they update the model itself.
     private(set) var copies: (any ModelCopies)?
-    var ownStep: ResolvedStepSize?
+    var stepSizeOverride: ResolvedStepSize?
     private(set) var settlingSeconds = 0.0
     private var overTime = StalenessOverTime()
     /// Rows visited by each worker; `updateCounts` has their updates.
     private let rowsVisited: WorkerCounters
     /// The barrier at which all workers wait at the start of `work`; nil if they need none.
-    let startLine: StartLine?
+    let startBarrier: StartBarrier?
     /// Logs what the workers do, and slows down stragglers; nil if the run needs neither.
     private let activities: TeamActivities?
 
@@ -64,12 +64,12 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
             problem.place(
                 Self.places(ofRows: problem.rowCount, options.order, run.team.placement.workers.prefix(count)))
         }
-        if run.team.placement.oversubscription > 1 { options.countsStalenessTogether = false }
+        if run.team.placement.oversubscription > 1 { options.countsTauWhileAllTrain = false }
         self.workers = workers
         sampler = try StalenessSampler(of: problem, workers: workers, options)
         rowsVisited = WorkerCounters(workers: count)
         updateCounts = WorkerCounters(workers: count)
-        startLine = StartLine(workers: count, on: run.team.placement)
+        startBarrier = StartBarrier(workers: count, on: run.team.placement)
         activities = TeamActivities(workers, run.plan)
         makeStep = if let algorithm { try problem.makeSteps(spreadsPenalty: algorithm.spreadsPenalty) } else { nil }
         if let makeStep { for worker in workers { worker.step = makeStep(worker, run.model(of: worker.rank)) } }
@@ -152,7 +152,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
                     worker.log?.enter(.waiting)
                 },
                 whileWaiting: whileWaiting, every: 0.1)
-            stretchSeconds = startLine?.seconds ?? stretchSeconds
+            stretchSeconds = startBarrier?.seconds ?? stretchSeconds
             activities?.pause()
             if let copies { settlingSeconds = runTogether(.transfer) { copies.settle(team: team) } }
             stretchSeconds += settlingSeconds
@@ -175,14 +175,14 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         let schedule = worker.schedule
         let blocksPerPiece = max(1, Self.rowsPerClockCheck / schedule.blockLength)
         let clock = StampClock.best
-        startLine?.begin(rank: worker.rank)
+        startBarrier?.begin(rank: worker.rank)
         worker.log?.enter(.computing)
         if let windows { worker.probe?.begin(windows, at: clock.now(), completed: worker.updates) }
         worker.copy?.begin(stepSize: worker.stepSizePerRow(segment.stepSize))
         defer {
             worker.probe?.finish(at: clock.now(), completed: worker.updates)
             worker.copy?.finish(updates: worker.updates)
-            startLine?.end(rank: worker.rank)
+            startBarrier?.end(rank: worker.rank)
         }
         var block = range.lowerBound
         while block < range.upperBound {

@@ -43,7 +43,7 @@ protocol SharedTrainer: AnyObject {
     /// The number of rows whose gradients were computed. Like `updates`, it may lag while workers run.
     var rowsDone: UInt64 { get }
     /// The step size that replaces the plan's, once the first epoch is prepared. Default: none.
-    var ownStep: ResolvedStepSize? { get }
+    var stepSizeOverride: ResolvedStepSize? { get }
     /// The time that the latest segment spent on merging the workers' copies into the model after its last row.
     /// Default: 0.
     var settlingSeconds: Double { get }
@@ -59,7 +59,7 @@ protocol SharedTrainer: AnyObject {
 }
 
 extension SharedTrainer {
-    var ownStep: ResolvedStepSize? { nil }
+    var stepSizeOverride: ResolvedStepSize? { nil }
     var settlingSeconds: Double { 0 }
     func fill() {}
     func prepare(epoch: Int, stepSize: EpochStepSize) -> Double { 0 }

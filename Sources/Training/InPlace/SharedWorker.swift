@@ -23,7 +23,7 @@ final class SharedWorker: @unchecked Sendable {
     /// smaller. A short last batch uses the same divisor, so all rows have the same weight.
     let fullBatch: Float
     /// The share by which the penalty still has to shrink the weights.
-    var owedShrinkage = 0.0
+    var pendingShrinkage = 0.0
     /// Updates made so far by this worker.
     var updates: UInt64 = 0
     /// The staleness of this worker's updates.

@@ -70,7 +70,7 @@ extension RunPlan {
     var halvingsOfFirstSegment: Int {
         guard probing == .forSpeedUp, workers == 1, !options.clock.sendsMessages else { return 0 }
         // A host's evaluations may be slow, so it gets probes only if a time limit may end the other runs early.
-        return options.maxSeconds != nil || options.mostComparedWorkers > 1 && !capabilities.isHosted ? 5 : 0
+        return options.maxSeconds != nil || options.maxComparedWorkers > 1 && !capabilities.isHosted ? 5 : 0
     }
 
     /// The steps after which a run of `total` steps makes probes. In virtual time they do not depend on the regular

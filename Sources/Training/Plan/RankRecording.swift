@@ -11,7 +11,7 @@ struct RankRecording: Sendable {
     let isOn: Bool
     /// Whether the ranks detect that the kernel interrupted them. They cannot on a modelled clock, where a rank waits
     /// in the middle of a computation and other threads record its updates.
-    let seesInterruptions: Bool
+    let detectsInterruptions: Bool
     /// Whether a thread that went to sleep counts as interrupted. A fair lock keeps a sleeping thread's turn, so the
     /// thread only falls behind if it wakes late. With a mutex and across processes, sleeping is a normal way to wait.
     let countsSleep: Bool
@@ -51,8 +51,8 @@ struct RankRecording: Sendable {
         let (options, clock) = (run.options, run.options.clock)
         let (facts, holdsBack) = (options.algorithm.facts, (exchange.servers?.pipelined ?? 1) > 1)
         isOn = options.staleness != .off
-        seesInterruptions = run.workers > 1 && isOn && !clock.kind.isModel
-        samplesLockWaits = seesInterruptions && !clock.sendsMessages
+        detectsInterruptions = run.workers > 1 && isOn && !clock.kind.isModel
+        samplesLockWaits = detectsInterruptions && !clock.sendsMessages
         countsSleep = samplesLockWaits && !hasMutex
         workers = run.workers
         hasModelledTimes = clock.kind.isModel

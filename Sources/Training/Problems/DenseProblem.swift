@@ -220,17 +220,17 @@ extension DenseProblem: InPlaceProblem {
     /// to within 1 percent.
     private func shrinkWhereDue(_ stepSize: Float) {
         guard ownL2 > 0 else { return }
-        worker.owedShrinkage += Double(stepSize) * ownL2
-        guard worker.owedShrinkage >= 0x1p-17 else { return }
-        shrink(by: Float(worker.owedShrinkage / (1 + worker.owedShrinkage)))
-        worker.owedShrinkage = 0
+        worker.pendingShrinkage += Double(stepSize) * ownL2
+        guard worker.pendingShrinkage >= 0x1p-17 else { return }
+        shrink(by: Float(worker.pendingShrinkage / (1 + worker.pendingShrinkage)))
+        worker.pendingShrinkage = 0
     }
 
     private func applyBiases(_ derivatives: UnsafePointer<Float>, _ stepSize: Float) {
         for k in 0..<outputs { unsafe addProduct(-stepSize, derivatives[k], to: biases + k) }
     }
 
-    func watchableCount(_ row: Int) -> Int { inputs &* outputs }
+    func checkableCoordinates(_ row: Int) -> Int { inputs &* outputs }
 
     func applyCheckingLostWrite(
         _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
@@ -261,7 +261,7 @@ extension DenseProblem: InPlaceProblem {
 
     func shrink(by share: Float) { unsafe Kernels.shrink(model, by: share, count: inputs &* outputs) }
 
-    func prefetchPlace(of row: Int) {}
+    func prefetchRowOffset(of row: Int) {}
 
     func prefetch(_ range: Range<Int>) {
         guard let rows = unsafe rows else { return }

@@ -143,10 +143,10 @@ private final class WeightedGradients: MinibatchGradients {
     func differentiate(_ row: Int, _ outputs: UnsafeMutablePointer<Float>) -> Bool {
         unsafe step.differentiate(row, outputs)
     }
-    func watchableCount(_ row: Int) -> Int { step.watchableCount(row) }
+    func checkableCoordinates(_ row: Int) -> Int { step.checkableCoordinates(row) }
     func mark(_ row: Int, in marks: LineMarks) { unsafe step.mark(row, in: marks) }
     func shrink(by share: Float) { step.shrink(by: share) }
-    func prefetchPlace(of row: Int) { step.prefetchPlace(of: row) }
+    func prefetchRowOffset(of row: Int) { step.prefetchRowOffset(of: row) }
     func prefetch(_ rows: Range<Int>) { step.prefetch(rows) }
     var prefetchesByRow: Bool { step.prefetchesByRow }
     func prefetchWeights(of row: Int) { step.prefetchWeights(of: row) }

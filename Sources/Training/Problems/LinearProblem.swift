@@ -202,7 +202,7 @@ extension LinearStep: @unsafe RowStep {
         unsafe apply(row, derivative: derivatives.pointee, stepSize: stepSize)
     }
 
-    func watchableCount(_ row: Int) -> Int { unsafe rows.rowOffsets[row &+ 1] &- rows.rowOffsets[row] }
+    func checkableCoordinates(_ row: Int) -> Int { unsafe rows.rowOffsets[row &+ 1] &- rows.rowOffsets[row] }
 
     func applyCheckingLostWrite(
         _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
@@ -212,7 +212,7 @@ extension LinearStep: @unsafe RowStep {
 
     func shrink(by share: Float) { unsafe Kernels.shrink(model, by: share, count: features) }
 
-    @inline(__always) func prefetchPlace(of row: Int) { unsafe prefetchForReading(rows.rowOffsets + row) }
+    @inline(__always) func prefetchRowOffset(of row: Int) { unsafe prefetchForReading(rows.rowOffsets + row) }
 
     @inline(__always) func prefetch(_ range: Range<Int>) { unsafe rows.prefetch(range) }
 

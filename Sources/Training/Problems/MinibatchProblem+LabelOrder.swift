@@ -3,7 +3,7 @@
 extension MinibatchProblem {
     /// Whether neighbouring rows have equal labels much more often than by chance. A block of such rows is not a random
     /// sample. Always false for fewer than 1,000 rows.
-    package var liesByLabel: Bool {
+    package var isSortedByLabel: Bool {
         guard let labels = try? values(ofColumn: nil), labels.count >= 1_000 else { return false }
         /// The number of rows with the same label as the row `distance` places later, wrapping around at the end.
         func alike(_ distance: Int) -> Int {

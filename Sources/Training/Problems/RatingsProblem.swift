@@ -295,7 +295,7 @@ extension RatingsProblem: InPlaceProblem {
     }
 
     /// The number of coordinates that can be checked for lost updates: all factors of the user and the item.
-    func watchableCount(_ row: Int) -> Int { 2 &* shape.factors }
+    func checkableCoordinates(_ row: Int) -> Int { 2 &* shape.factors }
 
     func applyCheckingLostWrite(
         _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
@@ -337,7 +337,7 @@ extension RatingsProblem: InPlaceProblem {
 
     func shrink(by share: Float) { preconditionFailure("each rating's step applies its share of the penalty") }
 
-    @inline(__always) func prefetchPlace(of row: Int) { unsafe prefetchForReading(step.ratings + row) }
+    @inline(__always) func prefetchRowOffset(of row: Int) { unsafe prefetchForReading(step.ratings + row) }
 
     @inline(__always) func prefetch(_ rows: Range<Int>) {
         for row in rows {

@@ -241,7 +241,7 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
         for k in 0..<classes { unsafe addProduct(-stepSize, derivatives[k], to: biases + k) }
     }
 
-    func watchableCount(_ row: Int) -> Int { nonzeros(row).count &* classes }
+    func checkableCoordinates(_ row: Int) -> Int { nonzeros(row).count &* classes }
 
     func applyCheckingLostWrite(
         _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
@@ -277,7 +277,7 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
 
     func shrink(by share: Float) { unsafe Kernels.shrink(model, by: share, count: features &* classes) }
 
-    func prefetchPlace(of row: Int) { unsafe prefetchForReading(rows.rowOffsets + row) }
+    func prefetchRowOffset(of row: Int) { unsafe prefetchForReading(rows.rowOffsets + row) }
 
     func prefetch(_ range: Range<Int>) { unsafe rows.prefetch(range) }
 

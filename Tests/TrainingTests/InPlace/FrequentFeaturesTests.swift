@@ -81,7 +81,7 @@ enum SkewedProblem: CaseIterable {
         let alone = try takingTurns(problem, workers: 1, "layout=shared", epochs: epochs, stepSize: step).loss
         let (loss, _, trainer) = try takingTurns(
             problem, workers: workers, "layout=frequent", epochs: epochs, stepSize: step)
-        #expect(trainer.ownStep?.limit == nil && trainer.workers.allSatisfy { $0.copy!.tally.merges > 0 })
+        #expect(trainer.stepSizeOverride?.limit == nil && trainer.workers.allSatisfy { $0.copy!.tally.merges > 0 })
         #expect(loss - alone < (workers == 3 ? 0.03 : 0.25) * (start - alone), "\(start), \(alone), \(loss)")
     }
 

@@ -4,10 +4,10 @@ import Testing
 
 @testable import Training
 
-@Suite struct StartLineConcurrencyTests {
+@Suite struct StartBarrierConcurrencyTests {
     @Test func `no worker begins a segment before all are ready`() throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 12))
-        let line = StartLine(workers: 12)
+        let line = StartBarrier(workers: 12)
         let ready = Atomic(0)
         let early = Atomic(0)
         for segment in 1...3 {

@@ -19,7 +19,7 @@ func takingTurns(
     let trainer = runner.trainer as! RowStepTrainer
     for epoch in 0..<epochs {
         _ = try trainer.prepare(epoch: epoch, stepSize: runner.run.stepSize.during(epoch: epoch))
-        let step = (trainer.ownStep?.size ?? runner.run.stepSize).during(epoch: epoch)
+        let step = (trainer.stepSizeOverride?.size ?? runner.run.stepSize).during(epoch: epoch)
         for worker in trainer.workers { worker.copy?.begin(stepSize: worker.stepSizePerRow(step)) }
         for block in 0..<trainer.workers.map(\.schedule.blockCount).max()! {
             for worker in trainer.workers where block < worker.schedule.blockCount {

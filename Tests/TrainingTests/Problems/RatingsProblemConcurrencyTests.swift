@@ -51,7 +51,7 @@ import Testing
         #expect(moved != start)
         for coordinate in 0..<18 {
             let watched = step {
-                #expect($0.watchableCount(5) == 18)
+                #expect($0.checkableCoordinates(5) == 18)
                 #expect($0.applyCheckingLostWrite(5, $1, stepSize: 0.5, coordinate: coordinate) == nil)
             }
             #expect(watched == moved)

@@ -48,7 +48,7 @@ import Testing
                 let step = step(atomics(memory.baseAddress!))
                 #expect(step.outputCount <= 64 && step.read(5, into: &outputs))
                 step.apply(5, outputs, stepSize: 0.5)
-                return step.watchableCount(5)
+                return step.checkableCoordinates(5)
             }
             #expect(model != start && count > 0)
             for coordinate in 0..<count {

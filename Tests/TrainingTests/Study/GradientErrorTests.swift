@@ -81,13 +81,13 @@ import Testing
         var l2: Float { 0 }
         func predict(_ row: Int, into outputs: UnsafeMutablePointer<Float>) { step.predict(row, into: outputs) }
         func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) { model[model.count - 1] = 0 }
-        func watchableCount(_ row: Int) -> Int { 0 }
+        func checkableCoordinates(_ row: Int) -> Int { 0 }
         func applyCheckingLostWrite(_ row: Int, _: UnsafePointer<Float>, stepSize: Float, coordinate: Int) -> Float? {
             nil
         }
         func mark(_ row: Int, in marks: LineMarks) {}
         func shrink(by share: Float) {}
-        func prefetchPlace(of row: Int) {}
+        func prefetchRowOffset(of row: Int) {}
         func prefetch(_ rows: Range<Int>) {}
     }
 

@@ -38,7 +38,7 @@ public struct ChocoSGD: StatefulAlgorithm {
         let copies: [Vector]
         let change: Vector
         /// How far steps and mixing have moved the model, up to the last completed step.
-        var watch = MixingWatch()
+        var watch = MixingMonitor()
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
@@ -48,12 +48,12 @@ public struct ChocoSGD: StatefulAlgorithm {
     public func report(of state: State) -> (bySteps: Double, byMixing: Double)? { state.watch.distances }
 
     public func figures(from reports: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
-        consensusStep.figures + MixingWatch.figures(from: reports)
+        consensusStep.figures + MixingMonitor.figures(from: reports)
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let replicas = NeighbourReplicas(worker, compressed, in: state.copies)
-        var watch = MixingWatch()
+        var watch = MixingMonitor()
         let change = state.change
         while let step = try worker.nextStep() {
             try worker.computeGradient()

@@ -36,7 +36,7 @@ public struct DeepSqueeze: StatefulAlgorithm {
     public struct State {
         let scratch: Vector
         /// How far steps and mixing have moved the model, up to the last completed step.
-        var watch = MixingWatch()
+        var watch = MixingMonitor()
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
@@ -47,14 +47,14 @@ public struct DeepSqueeze: StatefulAlgorithm {
     public func report(of state: State) -> (bySteps: Double, byMixing: Double)? { state.watch.distances }
 
     public func figures(from reports: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
-        consensusStep.figures + MixingWatch.figures(from: reports)
+        consensusStep.figures + MixingMonitor.figures(from: reports)
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(compressed.graph.mixing, rank: communicator.rank)
         let messages = compressed.messages(of: worker)
         let scratch = state.scratch
-        var watch = MixingWatch()
+        var watch = MixingMonitor()
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             watch.step(step.t, worker.x, scratch: scratch) { worker.descend(step.size) }

@@ -39,10 +39,10 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, AdjustsAutomatic
             let gamma = stepSize.value(t)
             // The penalty shrinks every weight by a tiny factor. Accumulate that shrinkage until a float can represent
             // it to within 1 percent, and only then apply it.
-            worker.owedShrinkage += Double(gamma) * Double(step.l2) * Double(count) / Double(worker.fullBatch)
-            if worker.owedShrinkage >= 0x1p-17 {
-                step.shrink(by: Float(worker.owedShrinkage))
-                worker.owedShrinkage = 0
+            worker.pendingShrinkage += Double(gamma) * Double(step.l2) * Double(count) / Double(worker.fullBatch)
+            if worker.pendingShrinkage >= 0x1p-17 {
+                step.shrink(by: Float(worker.pendingShrinkage))
+                worker.pendingShrinkage = 0
             }
             applyBatch(worker, step, count: count, stepSize: gamma)
             t &+= 1

@@ -56,10 +56,10 @@ final class StalenessSampler {
         rowsPerUpdate = batch
         let maxLogBytes = options.comparesStalenessMethods ? 8 * maxLogBytes : maxLogBytes
         let seconds = Double(batch) * (2e-8 + 3e-9 * problem.parametersPerRow)
-        let share = min(1, Double(workers.count) / Double(options.mostComparedWorkers))
+        let share = min(1, Double(workers.count) / Double(options.maxComparedWorkers))
         period = Self.samplingPeriod(
             options, updates: share * Double(updatesPerEpoch) * Double(options.epochs), seconds: seconds)
-        countsOnlyOverlap = options.countsStalenessTogether
+        countsOnlyOverlap = options.countsTauWhileAllTrain
         capacity = Self.capacity(
             every: period, updates: updatesPerEpoch, rowsPerUpdate: batch, maxLogBytes: maxLogBytes / workers.count)
         ticksPerSecond = StampClock.best.ticksPerSecond

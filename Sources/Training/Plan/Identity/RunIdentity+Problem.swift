@@ -10,7 +10,7 @@ extension RunIdentity {
     ///
     /// The checksum of the rows takes a pass over them. Turn it off if the run will not be compared with runs on other
     /// data.
-    package init(of problem: any MinibatchProblem, groups: UInt64 = 0, checksRows: Bool = true) {
+    package init(of problem: any MinibatchProblem, groups: UInt64 = 0, needsDataChecksum: Bool = true) {
         self.init()
         let summary = problem.summary
         self[.objective] = summary.objective
@@ -34,7 +34,7 @@ extension RunIdentity {
             // A host program's problem may have no checksum, so its size is included, too.
             self["size"] = "\(problem.rowCount) + \(summary.test?.rows ?? 0) rows, \(problem.parameterCount) parameters"
         }
-        guard checksRows else { return }
+        guard needsDataChecksum else { return }
         self[Self.data] = String(problem.dataChecksum &* 3 &+ (testChecksum() ?? 0) &+ groups, radix: 16)
     }
 }

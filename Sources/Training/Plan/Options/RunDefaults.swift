@@ -85,7 +85,7 @@ package struct RunDefaults: Sendable {
                     ? work : Double(summary.train.nonzeros) / Double(problem.rowCount) * work,
                 startsAtZero: options.startParameters == nil && problem.startsAtZero)
             options.epochsPerEvaluation = budget.epochsPerEvaluation
-            if options.probing == .forSpeedUp, options.mostComparedWorkers > 1, !problem.capabilities.isHosted {
+            if options.probing == .forSpeedUp, options.maxComparedWorkers > 1, !problem.capabilities.isHosted {
                 // Evaluate about five times, to find when a loss is reached. Workers pause after each epoch anyway, so
                 // this does not change tau.
                 options.epochsPerEvaluation = min(budget.epochsPerEvaluation, max(1, options.epochs / 5))

@@ -12,7 +12,7 @@ extension TrainingOptions {
 
     /// The options for a tuning trial: no stop rules, and enough evaluations of the training loss to show its curve. If
     /// the user asked for more evaluations, they are kept.
-    package func watchingAllTheWay(on problem: any MinibatchProblem) -> TrainingOptions {
+    package func forTuningTrial(on problem: any MinibatchProblem) -> TrainingOptions {
         var trial = self
         trial.probing = hasTarget ? .forTrial : .off
         trial.targetLoss = nil

@@ -133,10 +133,10 @@ public struct TrainingOptions: Sendable {
     public var needsStaleness = false
     /// Whether `hogwild` and `buckwild` count tau only while all workers train, ignoring the time in which some are
     /// starting or have finished.
-    package var countsStalenessTogether = false
+    package var countsTauWhileAllTrain = false
     /// The largest N among the runs that this one is compared with. All of them record staleness with the method chosen
     /// for that N.
-    package var mostComparedWorkers = 1
+    package var maxComparedWorkers = 1
     /// Whether the run only measures the speed of its steps. It then does not shuffle the rows, and makes no other
     /// passes over them.
     var isTrial = false

@@ -131,7 +131,7 @@ package struct WorkerCountTrial {
             // With few replicas, large steps cause frequent merges. So this uses the step size from the middle of the
             // run, which is more typical than the first.
             let segment = Segment(
-                index: 0, count: 1, stepSize: (trainer.ownStep?.size ?? stepSize).during(epoch: epochs / 2),
+                index: 0, count: 1, stepSize: (trainer.stepSizeOverride?.size ?? stepSize).during(epoch: epochs / 2),
                 deadline: monotonicNanoseconds(in: passSeconds), stop: stop)
             let before = trainer.rowsDone
             let taken = try trainer.train(segment) {}.seconds - trainer.settlingSeconds

@@ -50,8 +50,8 @@ final class StalenessTally {
         if !recording.isOn || sawNone && isMean {
             return StalenessSummary(method: .off, every: 0, recorders: recorders)
         }
-        let secondsUnderWay = computing.flatMap(\.observers).reduce(0) { $0 + $1.secondsUnderWay }
-        let meanSecondsUnderWay = secondsUnderWay / Double(recorders.reduce(0) { $0 + $1.count })
+        let secondsInFlight = computing.flatMap(\.observers).reduce(0) { $0 + $1.secondsInFlight }
+        let meanSecondsUnderWay = secondsInFlight / Double(recorders.reduce(0) { $0 + $1.count })
         // Exclude gradients that were collected for an unfinished update.
         for (worker, recorder) in zip(computing, recorders) { recorder.forget(worker.recorder.collected(at: updates)) }
         var summary = StalenessSummary(method: .exact, every: 1, recorders: recorders)

@@ -29,9 +29,9 @@ final class UpdateRecorder: @unchecked Sendable {
 
     private let rank: Int
     private let recordsStaleness: Bool
-    private let seesInterruptions: Bool
+    private let detectsInterruptions: Bool
     /// Whether the times of updates are recorded.
-    let notesTimes: Bool
+    let recordsTimes: Bool
     private let keepsLog: Bool
     private let keepsEvents: Bool
     /// Whether steps are discarded if their modelled delay was cut short.
@@ -52,13 +52,13 @@ final class UpdateRecorder: @unchecked Sendable {
         }
         discardsSteps = recording.discardsSteps && !isServer
         recordsStaleness = recording.isOn
-        seesInterruptions = recording.seesInterruptions
+        detectsInterruptions = recording.detectsInterruptions
         keepsLog = recording.keepsLog
         // The workers' samples are staggered, so that short runs have some.
         updatesUntilWaitSample =
             recording.samplesLockWaits ? 1 + (LockWaits.period / 2 + 37 * rank) % LockWaits.period : .max
         keepsEvents = recording.keptEvents > 0
-        notesTimes = recording.hasModelledTimes || keepsLog
+        recordsTimes = recording.hasModelledTimes || keepsLog
         let traceCapacity = isServer ? 0 : recording.traceCapacity
         var observers: [WindowObserver] = []
         for _ in 0..<max(1, windows) {
@@ -74,7 +74,7 @@ final class UpdateRecorder: @unchecked Sendable {
     /// Call this on the rank's thread before its first step.
     func begin(_ run: RunHandle) {
         self.run = run
-        if seesInterruptions { interrupted.begin() }
+        if detectsInterruptions { interrupted.begin() }
     }
 
     /// See `RankWorker.readsFollowUpdates`.
@@ -121,7 +121,7 @@ final class UpdateRecorder: @unchecked Sendable {
     @inline(__always) func recordUpdate(read: UInt64, t: UInt64) {
         let tau = t - read
         record(staleness: tau)
-        if seesInterruptions { interrupted.record(tau) }
+        if detectsInterruptions { interrupted.record(tau) }
         trace?.append(t: t, tau: tau)
         if waitedTicks != 0 { recordWait(t: t, tau: tau) }
     }
@@ -131,17 +131,17 @@ final class UpdateRecorder: @unchecked Sendable {
         let tau = t - read
         let isLast = chunk == observers.count - 1
         if recordsStaleness { observers[chunk].staleness.record(tau) }
-        if seesInterruptions { interrupted.record(tau, isLastPart: isLast) }
+        if detectsInterruptions { interrupted.record(tau, isLastPart: isLast) }
         observers[chunk].trace?.append(t: t, tau: tau)
         if waitedTicks != 0 { recordWait(t: t, tau: tau) }
     }
 
-    /// Records the times of an update if `notesTimes`, and adds it to the log if there is one.
+    /// Records the times of an update if `recordsTimes`, and adds it to the log if there is one.
     func recordTimes(
         chunk: Int = 0, minibatch: UInt64, read: UInt64, t: UInt64, part: Int = 0, stepSize: @autoclosure () -> Float,
         readSeconds: Double, seconds: Double
     ) {
-        observers[chunk].note(secondsUnderWay: seconds - readSeconds)
+        observers[chunk].note(secondsInFlight: seconds - readSeconds)
         if keepsEvents && chunk == observers.count - 1 { run.note(staleness: t - read) }
         if !keepsLog { return }
         observers[chunk].log.append(

@@ -16,9 +16,9 @@ final class WindowObserver: @unchecked Sendable {
     var log: [UpdateLogEntry] = []
 
     /// On a modelled clock: the sum of the times from each read to its update.
-    private(set) var secondsUnderWay = 0.0
+    private(set) var secondsInFlight = 0.0
 
-    func note(secondsUnderWay seconds: Double) { secondsUnderWay += seconds }
+    func note(secondsInFlight seconds: Double) { secondsInFlight += seconds }
 
     /// `capacity` is the number of updates that fit into the trace of a segment; 0 for no trace.
     init(capacity: Int, staleness: StalenessRecorder = StalenessRecorder()) throws(InputError) {

@@ -283,7 +283,7 @@ public final class RankWorker: @unchecked Sendable {
     /// stores old models itself passes `readSeconds`, the time at which the model reached version `read`.
     @inline(__always) func recordUpdate(read: UInt64, t: UInt64, part: Int = 0, readSeconds: Double? = nil) {
         recorder.recordUpdate(read: read, t: t)
-        if recorder.notesTimes { recordTimes(read: read, t: t, part: part, readSeconds: readSeconds) }
+        if recorder.recordsTimes { recordTimes(read: read, t: t, part: part, readSeconds: readSeconds) }
     }
 
     @inline(never) private func recordTimes(read: UInt64, t: UInt64, part: Int, readSeconds: Double?) {
@@ -298,7 +298,7 @@ public final class RankWorker: @unchecked Sendable {
     /// Under the virtual clock, the worker that makes the last update of a segment pauses the run here, wherever its loop is.
     func recordUpdate(chunk: Int, minibatch: UInt64, read: UInt64, readSeconds: Double, t: UInt64, seconds: Double) {
         recorder.recordUpdate(chunk: chunk, read: read, t: t)
-        if recorder.notesTimes {
+        if recorder.recordsTimes {
             recorder.recordTimes(
                 chunk: chunk, minibatch: minibatch, read: read, t: t, stepSize: run.schedule.stepSize(ofUpdate: t),
                 readSeconds: readSeconds, seconds: seconds)

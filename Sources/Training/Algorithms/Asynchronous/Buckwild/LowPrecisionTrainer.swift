@@ -216,7 +216,7 @@ extension LowPrecisionStep: @unsafe RowStep {
         unsafe apply(row, derivative: derivatives.pointee, stepSize: stepSize)
     }
 
-    func watchableCount(_ row: Int) -> Int { 0 }
+    func checkableCoordinates(_ row: Int) -> Int { 0 }
 
     func applyCheckingLostWrite(
         _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
@@ -227,6 +227,6 @@ extension LowPrecisionStep: @unsafe RowStep {
     func mark(_ row: Int, in marks: LineMarks) { preconditionFailure("low-precision models have no replicas") }
     func shrink(by share: Float) { preconditionFailure("each row's step applies its share of the penalty") }
 
-    @inline(__always) func prefetchPlace(of row: Int) { unsafe floats.prefetchPlace(of: row) }
+    @inline(__always) func prefetchRowOffset(of row: Int) { unsafe floats.prefetchRowOffset(of: row) }
     @inline(__always) func prefetch(_ rows: Range<Int>) { unsafe floats.prefetch(rows) }
 }

@@ -27,9 +27,9 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
         let clock = StampClock.best
         let interruption = InterruptionMark()
         loop.begin(range)
-        startLine?.begin(rank: worker.rank)
+        startBarrier?.begin(rank: worker.rank)
         worker.log?.enter(.computing)
-        defer { startLine?.end(rank: worker.rank) }
+        defer { startBarrier?.end(rank: worker.rank) }
         func nextUpdate() -> GradientLoop.Update? {
             guard !segment.isOver, let update = loop.update(segment.stepSize, clock, interruption) else { return nil }
             reportRows(update.rows)

@@ -129,7 +129,7 @@ private func applyBatchCheckingLostWrites(_ worker: SharedWorker, _ step: some R
     for i in 0..<count {
         let row = unsafe worker.batchRows.pointer[i]
         let derivatives = unsafe worker.derivatives(i, step)
-        let coordinates = i == checkedRow ? step.watchableCount(row) : 0
+        let coordinates = i == checkedRow ? step.checkableCoordinates(row) : 0
         if coordinates > 0 {
             let coordinate = Int(random.next(upperBound: UInt64(coordinates)))
             let overwritten = unsafe step.applyCheckingLostWrite(

@@ -60,7 +60,7 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
             layout.frequentFeatures = features.features.count
             // In this layout only the rare features are stale, and their curvature is small. So choose the step size
             // for a staleness of 0.
-            ownStep = try run.plan.resolvedStepSize(staleness: 0)
+            stepSizeOverride = try run.plan.resolvedStepSize(staleness: 0)
             return try seconds + use(frequent!)
         case nil: return seconds
         }
@@ -81,7 +81,7 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
         let step = try run.plan.resolvedStepSize(staleness: hogwild.stepFacts(workers: members.max() ?? 1).staleness)
         let rows = period.rows(stepSize: workers[0].stepSizePerRow(step.size.during(epoch: 0)), costlyRows: .infinity)
         if hogwild.layout == .auto && rows < LayoutChoice.fewestDenseRows { return nil }
-        ownStep = step
+        stepSizeOverride = step
         return try Replicas(
             plan, of: run.model, period: period, epochs: run.plan.options.epochs, fixedRows: hogwild.mergeRows,
             recordsStaleness: recording != .off)

@@ -8,7 +8,7 @@ internal import Messaging
 /// Mixing undoes the differences that gradient steps create. If workers agree as far as they can, it moves x about as
 /// far as the steps do, at most. If the consensus step is too large for the codec's error, mixing overshoots and moves
 /// x much farther.
-struct MixingWatch {
+struct MixingMonitor {
     private static let period: UInt64 = 16
 
     /// Sums of distances.

@@ -7,7 +7,7 @@ internal import Platform
 /// A team starts its threads together, but they then contend for the reference counts of shared objects. With 128
 /// threads that takes milliseconds. Without the barrier, the first workers could finish a short segment before the last
 /// ones begin.
-final class StartLine: Sendable {
+final class StartBarrier: Sendable {
     /// The barrier is used from this many workers on. Fewer workers get ready within microseconds.
     private static let fewestWorkers = 9
 
