@@ -1,4 +1,4 @@
-// Holds the workers of `relaxed bench codecs` and their vectors. The main thread uses it.
+// Holds the workers of `relaxed bench codecs` and their vectors. The main thread uses this code.
 
 package import Datasets
 package import Platform

@@ -1,4 +1,5 @@
-// Makes the vectors that `relaxed bench codecs` encodes. They are random or read from a file. Any thread may use it.
+// Makes the vectors that `relaxed bench codecs` encodes. They are random or read from a file. Any thread may use this
+// code.
 
 import Kernels
 

@@ -1,5 +1,5 @@
 // Measures how long writes to a latest-value mailbox take while a slow reader holds a vector. Two worker threads run
-// it.
+// this code.
 
 import Glibc
 import Messaging

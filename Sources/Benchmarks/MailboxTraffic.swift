@@ -1,4 +1,4 @@
-// Passes messages through the standalone mailboxes, for `relaxed bench mailboxes`. Two worker threads run it.
+// Passes messages through the standalone mailboxes, for `relaxed bench mailboxes`. Two worker threads run this code.
 
 import Messaging
 import Platform

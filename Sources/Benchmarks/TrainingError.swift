@@ -1,4 +1,4 @@
-// Measures the error of codecs as training uses them, for `relaxed bench codecs`. The main thread uses it.
+// Measures the error of codecs as training uses them, for `relaxed bench codecs`. The main thread uses this code.
 
 internal import Collectives
 package import Compression

@@ -1,4 +1,4 @@
-// Checks the arguments of the C functions, and converts them. Any thread may use it.
+// Checks the arguments of the C functions, and converts them. Any thread may use this code.
 
 import Platform
 

@@ -1,4 +1,4 @@
-// Defines what a command needs from the process that runs it. The thread that runs the command uses it.
+// Defines what a command needs from the process that runs it. The thread that runs the command uses this code.
 
 import Measurement
 import Platform

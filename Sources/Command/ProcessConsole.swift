@@ -1,4 +1,4 @@
-// Connects the command to the standard streams and the signals of this process. The main thread uses it.
+// Connects the command to the standard streams and the signals of this process. The main thread uses this code.
 
 // `stdout` is a mutable variable of the C library. This program never assigns it.
 @unsafe @preconcurrency import Glibc

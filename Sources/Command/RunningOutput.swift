@@ -1,4 +1,4 @@
-// Prints to standard output while runs are in progress. The main thread uses it.
+// Prints to standard output while runs are in progress. The main thread uses this code.
 
 import Glibc
 

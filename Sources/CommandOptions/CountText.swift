@@ -1,4 +1,4 @@
-// Parses counts as people write them, such as `25M`. Any thread may use it.
+// Parses counts as people write them, such as `25M`. Any thread may use this code.
 
 public import Platform
 

@@ -1,4 +1,4 @@
-// Writes and checks the eight-byte header of every encoded vector. Any thread may use it.
+// Writes and checks the eight-byte header of every encoded vector. Any thread may use this code.
 
 /// The header of every message, little-endian:
 ///

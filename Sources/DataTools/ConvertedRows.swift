@@ -1,4 +1,4 @@
-// Writes the rows of `relaxed data convert`. The main thread uses it.
+// Writes the rows of `relaxed data convert`. The main thread uses this code.
 
 package import Datasets
 import Platform

@@ -1,4 +1,4 @@
-// Computes what `relaxed data info` shows, as text and as JSON. The main thread uses it.
+// Computes what `relaxed data info` shows, as text and as JSON. The main thread uses this code.
 
 package import Datasets
 package import Platform

@@ -1,4 +1,4 @@
-// Writes the ratings of `relaxed data generate ratings`. The main thread uses it.
+// Writes the ratings of `relaxed data generate ratings`. The main thread uses this code.
 
 package import Datasets
 import Glibc

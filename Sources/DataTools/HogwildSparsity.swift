@@ -1,4 +1,4 @@
-// Computes the three measures of sparsity of the Hogwild paper. The main thread uses it.
+// Computes the three measures of sparsity of the Hogwild paper. The main thread uses this code.
 
 import Datasets
 import Reporting

@@ -1,4 +1,4 @@
-// Writes the rows of `relaxed data generate quadratic`. The main thread uses it.
+// Writes the rows of `relaxed data generate quadratic`. The main thread uses this code.
 
 package import Datasets
 package import Platform

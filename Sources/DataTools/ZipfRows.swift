@@ -1,4 +1,4 @@
-// Writes the rows of `relaxed data generate sparse`. The main thread uses it.
+// Writes the rows of `relaxed data generate sparse`. The main thread uses this code.
 
 package import Datasets
 import Glibc

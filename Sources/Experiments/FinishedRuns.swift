@@ -1,5 +1,5 @@
 // Finds the runs of an experiment that an earlier record already has, for `--resume`. It prints nothing. The main
-// thread uses it.
+// thread uses this code.
 
 internal import Measurement
 internal import Platform

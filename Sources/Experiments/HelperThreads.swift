@@ -1,4 +1,4 @@
-// Decides how many threads read data and evaluate models. Any thread may use it.
+// Decides how many threads read data and evaluate models. Any thread may use this code.
 
 internal import Glibc
 package import Platform

@@ -1,4 +1,4 @@
-// Saves the records of an experiment while it runs, so that they survive the process. The main thread uses it.
+// Saves the records of an experiment while it runs, so that they survive the process. The main thread uses this code.
 
 package import Measurement
 internal import Platform

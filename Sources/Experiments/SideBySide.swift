@@ -1,4 +1,4 @@
-// Executes several runs concurrently, each on its own thread. The main thread uses it.
+// Executes several runs concurrently, each on its own thread. The main thread uses this code.
 
 internal import Platform
 internal import Training

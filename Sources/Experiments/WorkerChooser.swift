@@ -1,4 +1,4 @@
-// Chooses hogwild's worker count and layout just before a series runs. The main thread uses it.
+// Chooses hogwild's worker count and layout just before a series runs. The main thread uses this code.
 
 internal import Measurement
 internal import Platform

@@ -1,4 +1,4 @@
-// Sorts values by 32-bit keys, to rank scores. Only the coordinator's thread uses it.
+// Sorts values by 32-bit keys, to rank scores. Only the coordinator's thread uses this code.
 
 /// Sorts by bits 1 ... 32 with three passes of counting sort. Higher bits must be 0, and bit 0 is not part of the key.
 @_documentation(visibility: internal)

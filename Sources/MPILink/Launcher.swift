@@ -1,4 +1,4 @@
-// Recognises mpirun and srun by the variables that they set. The main thread uses it.
+// Recognises mpirun and srun by the variables that they set. The main thread uses this code.
 
 import FoundationEssentials
 import Glibc

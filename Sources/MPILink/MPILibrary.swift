@@ -1,4 +1,4 @@
-// Finds and loads the MPI library that matches the launcher. One thread at a time uses it.
+// Finds and loads the MPI library that matches the launcher. One thread at a time uses this code.
 
 import CBundledData
 import CMPI

@@ -1,4 +1,4 @@
-// Decides which algorithms run, and checks that they can use the settings. Any thread may use it.
+// Decides which algorithms run, and checks that they can use the settings. Any thread may use this code.
 
 package import Platform
 internal import Reporting

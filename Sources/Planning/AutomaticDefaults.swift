@@ -1,4 +1,4 @@
-// Chooses how a built-in model is trained if no algorithm is named. Any thread may use it.
+// Chooses how a built-in model is trained if no algorithm is named. Any thread may use this code.
 
 internal import Training
 

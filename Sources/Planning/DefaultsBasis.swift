@@ -1,4 +1,4 @@
-// Defines the inputs of the defaults, so that a sweep can be resumed on another machine. Any thread may use it.
+// Defines the inputs of the defaults, so that a sweep can be resumed on another machine. Any thread may use this code.
 
 internal import Measurement
 internal import Messaging

@@ -1,4 +1,4 @@
-// Reads the data of an experiment, and shares them among its variants. The main thread uses it.
+// Reads the data of an experiment, and shares them among its variants. The main thread uses this code.
 
 internal import Datasets
 internal import Experiments

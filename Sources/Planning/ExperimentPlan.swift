@@ -1,4 +1,4 @@
-// Turns the requests of `train` or `staleness` into checked runs. It prints nothing. The main thread uses it.
+// Turns the requests of `train` or `staleness` into checked runs. It prints nothing. The main thread uses this code.
 
 internal import Datasets
 package import Experiments

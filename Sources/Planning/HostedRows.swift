@@ -1,4 +1,5 @@
-// Presents a host program's problem as the data of `train` and `staleness`. The thread that runs the command uses it.
+// Presents a host program's problem as the data of `train` and `staleness`. The thread that runs the command uses this
+// code.
 
 internal import Datasets
 internal import Measurement

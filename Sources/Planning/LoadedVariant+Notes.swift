@@ -1,4 +1,4 @@
-// Writes the notes on the data and the defaults of a variant. The main thread uses it.
+// Writes the notes on the data and the defaults of a variant. The main thread uses this code.
 
 internal import Datasets
 package import Experiments

@@ -1,4 +1,4 @@
-// The part of planning that only runs with `--clock mpi`. The main thread of each process uses it.
+// The part of planning that only runs with `--clock mpi`. The main thread of each process uses this code.
 
 internal import Datasets
 internal import Glibc

@@ -1,4 +1,4 @@
-// Reads the data of a variant and prepares its runs. The main thread uses it.
+// Reads the data of a variant and prepares its runs. The main thread uses this code.
 
 internal import Datasets
 package import Experiments

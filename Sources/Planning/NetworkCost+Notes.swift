@@ -1,4 +1,4 @@
-// Describes a modelled network in words. Any thread may use it.
+// Describes a modelled network in words. Any thread may use this code.
 
 internal import Platform
 package import Reporting

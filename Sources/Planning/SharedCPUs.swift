@@ -1,4 +1,4 @@
-// Finds the processes that would pin their ranks to the same CPUs. The main thread uses it.
+// Finds the processes that would pin their ranks to the same CPUs. The main thread uses this code.
 
 package import Messaging
 package import Platform

@@ -1,4 +1,4 @@
-// Defines the typed request that the command passes to the planning. The main thread uses it.
+// Defines the typed request that the command passes to the planning. The main thread uses this code.
 
 package import Datasets
 package import Messaging

@@ -1,4 +1,4 @@
-// Chooses N, the number of workers, and says why. The main thread uses it.
+// Chooses N, the number of workers, and says why. The main thread uses this code.
 
 internal import Datasets
 internal import Experiments

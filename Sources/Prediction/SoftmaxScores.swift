@@ -1,4 +1,5 @@
-// Evaluates the scores that a softmax model gives to sparse rows, for `relaxed predict`. The main thread uses it.
+// Evaluates the scores that a softmax model gives to sparse rows, for `relaxed predict`. The main thread uses this
+// code.
 
 package import Datasets
 import Glibc

@@ -1,4 +1,5 @@
-// Holds the preprocessing that was fitted to the training rows, and stores it in a model's file. Any thread may use it.
+// Holds the preprocessing that was fitted to the training rows, and stores it in a model's file. Any thread may use
+// this code.
 
 public import Datasets
 public import Objectives

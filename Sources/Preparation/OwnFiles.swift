@@ -1,5 +1,5 @@
 // Makes processes that each read their own file agree on features, classes and scales. The main thread of each process
-// uses it.
+// uses this code.
 
 internal import Datasets
 internal import FoundationEssentials

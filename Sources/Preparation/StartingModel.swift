@@ -1,5 +1,5 @@
 // Reads the saved model that `train --model-in` continues, and checks that it fits the options and the data. The main
-// thread uses it.
+// thread uses this code.
 
 package import Datasets
 internal import Measurement

@@ -1,4 +1,4 @@
-// Defines what `train` needs to know about its data, whatever their kind. The main thread uses it.
+// Defines what `train` needs to know about its data, whatever their kind. The main thread uses this code.
 
 package import Datasets
 package import Measurement

@@ -1,4 +1,4 @@
-// Prepares the events of `relaxed simulate --events`. The main thread uses it.
+// Prepares the events of `relaxed simulate --events`. The main thread uses this code.
 
 extension [Posting] {
     /// The same messages, with their sizes divided by `factor`.

@@ -1,4 +1,4 @@
-// Searches a geometric ladder of step sizes for the best one. Any thread may use it.
+// Searches a geometric ladder of step sizes for the best one. Any thread may use this code.
 
 /// The step size search that pilot runs, `--tune` and `advise` share. It widens its range until the best step size is
 /// not at an edge.

@@ -1,4 +1,4 @@
-// Turns numbers into digits. Any thread may use it.
+// Turns numbers into digits. Any thread may use this code.
 
 import Glibc
 

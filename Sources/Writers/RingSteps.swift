@@ -1,4 +1,4 @@
-// Names the messages of a ring AllReduce, for its timeline. Any thread may use it.
+// Names the messages of a ring AllReduce, for its timeline. Any thread may use this code.
 
 import SwitchModel
 

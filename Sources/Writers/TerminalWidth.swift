@@ -1,4 +1,4 @@
-// Measures text for terminals. Any thread may use it.
+// Measures text for terminals. Any thread may use this code.
 
 extension String {
     /// The text without spaces at its end.

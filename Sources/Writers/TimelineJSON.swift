@@ -1,4 +1,4 @@
-// Writes the messages of a timeline as JSON. Any thread may use it.
+// Writes the messages of a timeline as JSON. Any thread may use this code.
 
 package import SwitchModel
 

@@ -1,4 +1,5 @@
-// Divides a timeline into lanes for ports and processors. All drawings of timelines use it. Any thread may use it.
+// Divides a timeline into lanes for ports and processors. All drawings of timelines use it. Any thread may use this
+// code.
 
 internal import SwitchModel
 

@@ -1,4 +1,4 @@
-// Draws timelines on a terminal, with one line per port or processor. Any thread may use it.
+// Draws timelines on a terminal, with one line per port or processor. Any thread may use this code.
 
 package import SwitchModel
 

@@ -1,4 +1,4 @@
-// Stores the measurements of one collective at one size. Any thread may use it.
+// Stores the measurements of one collective at one size. Any thread may use this code.
 
 package import Platform
 import SwitchModel

@@ -1,4 +1,5 @@
-// Measures one collective over a sweep of sizes. The main thread creates a sweep, and the workers' threads run it.
+// Measures one collective over a sweep of sizes. The main thread creates a sweep, and the workers' threads run this
+// code.
 
 package import Collectives
 import Compression

@@ -1,4 +1,4 @@
-// Chooses the groups of the hierarchical AllReduce from the places of the workers. Any thread may use it.
+// Chooses the groups of the hierarchical AllReduce from the places of the workers. Any thread may use this code.
 
 package import Platform
 package import SwitchModel

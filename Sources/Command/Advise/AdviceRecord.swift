@@ -1,4 +1,4 @@
-// Formats the advice of `relaxed advise` for one network as JSON, CSV and text. The main thread uses it.
+// Formats the advice of `relaxed advise` for one network as JSON, CSV and text. The main thread uses this code.
 
 import CommandOptions
 import Planning

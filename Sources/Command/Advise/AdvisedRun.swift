@@ -1,4 +1,5 @@
-// Builds the `relaxed train` command that `relaxed advise` recommends, and measures its time. The main thread uses it.
+// Builds the `relaxed train` command that `relaxed advise` recommends, and measures its time. The main thread uses this
+// code.
 
 import CommandOptions
 import Compression

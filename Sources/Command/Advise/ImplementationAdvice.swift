@@ -1,4 +1,4 @@
-// The advice of `relaxed advise` when the gradient and the model differ in size. The main thread uses it.
+// The advice of `relaxed advise` when the gradient and the model differ in size. The main thread uses this code.
 
 import Planning
 import Reporting

@@ -1,5 +1,5 @@
 // Formats the best relaxation for each network and number of workers as JSON, CSV, a map and a table. The main thread
-// uses it.
+// uses this code.
 
 import Planning
 import Reporting

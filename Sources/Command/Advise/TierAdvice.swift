@@ -1,4 +1,4 @@
-// Chooses a candidate in each tier for `relaxed advise`, and formats the choice. The main thread uses it.
+// Chooses a candidate in each tier for `relaxed advise`, and formats the choice. The main thread uses this code.
 
 import Reporting
 import Theory

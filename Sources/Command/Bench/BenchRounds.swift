@@ -1,4 +1,4 @@
-// Repeats a benchmark in rounds. The main thread uses it.
+// Repeats a benchmark in rounds. The main thread uses this code.
 
 import Benchmarks
 import CommandOptions

@@ -1,4 +1,4 @@
-// Recommends a codec for each network, for `relaxed bench codecs`. The main thread uses it.
+// Recommends a codec for each network, for `relaxed bench codecs`. The main thread uses this code.
 
 import CommandOptions
 import Compression

@@ -1,4 +1,4 @@
-// Checks the options of `relaxed bench codecs` that apply to every input. The main thread uses it.
+// Checks the options of `relaxed bench codecs` that apply to every input. The main thread uses this code.
 
 import Benchmarks
 import CommandOptions

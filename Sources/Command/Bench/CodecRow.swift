@@ -1,4 +1,4 @@
-// Formats the result of `relaxed bench codecs` for one codec and one vector or tensor. The main thread uses it.
+// Formats the result of `relaxed bench codecs` for one codec and one vector or tensor. The main thread uses this code.
 
 import Benchmarks
 import Compression

@@ -1,4 +1,4 @@
-// Adds up the results of one codec over tensors, for `relaxed bench codecs`. The main thread uses it.
+// Adds up the results of one codec over tensors, for `relaxed bench codecs`. The main thread uses this code.
 
 import Benchmarks
 import Compression

@@ -1,4 +1,4 @@
-// Formats the default output of a benchmark with `--placement distances`. The main thread uses it.
+// Formats the default output of a benchmark with `--placement distances`. The main thread uses this code.
 
 import Platform
 import Reporting

@@ -1,4 +1,4 @@
-// Formats the default output of `relaxed bench mailboxes`. The main thread uses it.
+// Formats the default output of `relaxed bench mailboxes`. The main thread uses this code.
 
 import Benchmarks
 import Platform

@@ -1,4 +1,4 @@
-// Formats the results of `relaxed bench mailboxes` as a table and as JSON. The main thread uses it.
+// Formats the results of `relaxed bench mailboxes` as a table and as JSON. The main thread uses this code.
 
 import Benchmarks
 import Platform

@@ -1,4 +1,4 @@
-// Compares codecs on the tensors of a file, for `relaxed bench codecs`. The main thread uses it.
+// Compares codecs on the tensors of a file, for `relaxed bench codecs`. The main thread uses this code.
 
 import Benchmarks
 import CommandOptions

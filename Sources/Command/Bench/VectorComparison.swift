@@ -1,4 +1,4 @@
-// Compares codecs on vectors of one or more sizes, for `relaxed bench codecs`. The main thread uses it.
+// Compares codecs on vectors of one or more sizes, for `relaxed bench codecs`. The main thread uses this code.
 
 import Benchmarks
 import CommandOptions

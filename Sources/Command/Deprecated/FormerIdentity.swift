@@ -1,5 +1,5 @@
 // Builds a run's identity in the old format, from before `identity.version`, so that `--resume` finds runs in old
-// records. The main thread uses it.
+// records. The main thread uses this code.
 
 import CommandOptions
 import Compression

@@ -1,4 +1,4 @@
-// Replaces `@FILE` on a command line by the arguments in that file. The main thread uses it.
+// Replaces `@FILE` on a command line by the arguments in that file. The main thread uses this code.
 
 import CommandOptions
 import Glibc

@@ -1,4 +1,5 @@
-// Runs the experiment of `train` or `staleness`, shows its progress and delivers its results. The main thread uses it.
+// Runs the experiment of `train` or `staleness`, shows its progress and delivers its results. The main thread uses this
+// code.
 
 import CommandOptions
 import Experiments

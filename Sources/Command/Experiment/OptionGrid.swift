@@ -1,5 +1,5 @@
-// Expands the sweeps of a command line into ordinary command lines. It reads no files and prints nothing. Any thread may
-// use it.
+// Expands the sweeps of a command line into ordinary command lines. It reads no files and prints nothing. Any thread
+// may use this code.
 
 import CommandOptions
 import Planning

@@ -1,4 +1,4 @@
-// Lets a host program supply finished runs, and tells it of each new one. The thread of the command uses it.
+// Lets a host program supply finished runs, and tells it of each new one. The thread of the command uses this code.
 
 import Experiments
 import Measurement

@@ -1,4 +1,4 @@
-// Formats the table of `relaxed machine --measure-latency`. The main thread uses it.
+// Formats the table of `relaxed machine --measure-latency`. The main thread uses this code.
 
 import Reporting
 

@@ -1,5 +1,5 @@
 // Formats the tables of `relaxed machine`, which describe the machine and the placement of workers on it. The main
-// thread uses it.
+// thread uses this code.
 
 import Platform
 import Reporting

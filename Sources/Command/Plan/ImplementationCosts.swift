@@ -1,4 +1,5 @@
-// Compares the three implementations of section 2.1.2, for `simulate`, `advise` and `theory`. The main thread uses it.
+// Compares the three implementations of section 2.1.2, for `simulate`, `advise` and `theory`. The main thread uses this
+// code.
 
 import Reporting
 import SwitchModel

@@ -1,4 +1,5 @@
-// Keeps the network that `bench collectives --clock mpi --fit` has measured, for `--network measured`. The main thread uses it.
+// Keeps the network that `bench collectives --clock mpi --fit` has measured, for `--network measured`. The main thread
+// uses this code.
 
 import CommandOptions
 import FoundationEssentials

@@ -1,4 +1,4 @@
-// Checks that the processes of `--clock mpi` agree. The main thread uses it.
+// Checks that the processes of `--clock mpi` agree. The main thread uses this code.
 
 import CommandOptions
 import MPILink

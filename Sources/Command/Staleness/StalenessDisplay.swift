@@ -1,4 +1,4 @@
-// Prints the results of `relaxed staleness` while its runs are made. The main thread uses it.
+// Prints the results of `relaxed staleness` while its runs are made. The main thread uses this code.
 
 import CommandOptions
 import Measurement

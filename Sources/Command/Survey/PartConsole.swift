@@ -1,4 +1,4 @@
-// Runs one verb as a part of another, and returns its record. The main thread uses it.
+// Runs one verb as a part of another, and returns its record. The main thread uses this code.
 
 import ArgumentParser
 import FoundationEssentials

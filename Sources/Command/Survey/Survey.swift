@@ -1,4 +1,4 @@
-// Divides the budget of `relaxed survey` among its parts, and runs them. The main thread uses it.
+// Divides the budget of `relaxed survey` among its parts, and runs them. The main thread uses this code.
 
 import Benchmarks
 import CommandOptions

@@ -1,4 +1,4 @@
-// Describes the figure of `relaxed theory --figure descent`. The main thread uses it.
+// Describes the figure of `relaxed theory --figure descent`. The main thread uses this code.
 
 import Reporting
 import Theory

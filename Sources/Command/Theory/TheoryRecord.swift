@@ -1,4 +1,4 @@
-// Stores the results of `relaxed theory` for the tables and the JSON record. The main thread uses it.
+// Stores the results of `relaxed theory` for the tables and the JSON record. The main thread uses this code.
 
 import CommandOptions
 import Measurement

@@ -1,4 +1,5 @@
-// Computes the metrics of a graph for the tables and the JSON record of `relaxed topology`. The main thread uses it.
+// Computes the metrics of a graph for the tables and the JSON record of `relaxed topology`. The main thread uses this
+// code.
 
 import Graphs
 import Platform

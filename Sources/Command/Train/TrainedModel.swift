@@ -1,4 +1,4 @@
-// Writes the result of a run to the files that the options name. The main thread uses it.
+// Writes the result of a run to the files that the options name. The main thread uses this code.
 
 import CommandOptions
 import Datasets

@@ -1,4 +1,4 @@
-// Prints the tables of `train`, during and after the runs. The main thread uses it.
+// Prints the tables of `train`, during and after the runs. The main thread uses this code.
 
 import CommandOptions
 import Experiments

@@ -1,4 +1,4 @@
-// Decodes bzip2, xz and zstd with libarchive. The thread that reads ahead in the file uses it.
+// Decodes bzip2, xz and zstd with libarchive. The thread that reads ahead in the file uses this code.
 
 internal import CArchive
 internal import Platform

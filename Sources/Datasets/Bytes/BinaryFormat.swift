@@ -1,4 +1,4 @@
-// Recognises well-known file formats that could otherwise be mistaken for raw numbers. Any thread may use it.
+// Recognises well-known file formats that could otherwise be mistaken for raw numbers. Any thread may use this code.
 
 internal import Platform
 

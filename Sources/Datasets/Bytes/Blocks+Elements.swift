@@ -1,4 +1,4 @@
-// Builds, searches and compacts arrays on all cores. Any thread may use it.
+// Builds, searches and compacts arrays on all cores. Any thread may use this code.
 
 internal import Platform
 internal import Synchronization

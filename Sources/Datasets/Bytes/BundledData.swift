@@ -1,4 +1,4 @@
-// Finds the real data set that ships with the project. Any thread may use it.
+// Finds the real data set that ships with the project. Any thread may use this code.
 
 internal import CBundledData
 internal import FoundationEssentials

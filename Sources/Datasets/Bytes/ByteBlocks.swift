@@ -1,5 +1,5 @@
 // Reads a file, pipe or terminal in blocks, as the kernel delivers them. The thread that reads ahead in the file uses
-// it.
+// this code.
 
 internal import Glibc
 internal import Platform

@@ -1,4 +1,4 @@
-// Makes copies of a text with records left out or added. The reading thread uses it.
+// Makes copies of a text with records left out or added. The reading thread uses this code.
 
 internal import Platform
 

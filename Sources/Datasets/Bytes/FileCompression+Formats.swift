@@ -1,4 +1,5 @@
-// Recognises files in formats that are not supported, and skips empty zstd frames. The thread that opens a file uses it.
+// Recognises files in formats that are not supported, and skips empty zstd frames. The thread that opens a file uses
+// this code.
 
 internal import Platform
 

@@ -1,5 +1,5 @@
 // Converts text whose lines end with a carriage return, as from old Mac programs. The thread that reads ahead in the
-// file uses it.
+// file uses this code.
 
 internal import Platform
 

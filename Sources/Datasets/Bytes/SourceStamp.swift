@@ -1,4 +1,4 @@
-// Tells whether a file has changed. Any thread may use it.
+// Tells whether a file has changed. Any thread may use this code.
 
 internal import Glibc
 

@@ -1,4 +1,5 @@
-// Matches categories and classes despite the different spellings that other programs give them. Any thread may use it.
+// Matches categories and classes despite the different spellings that other programs give them. Any thread may use this
+// code.
 
 /// Looks up the index of a string in a list, ignoring differences of spelling. No-break spaces count as spaces, and
 /// `true` and `false` may have any case.

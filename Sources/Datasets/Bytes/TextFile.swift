@@ -1,4 +1,4 @@
-// Opens the file that the user named, and decides how to read it. The reading thread uses it.
+// Opens the file that the user named, and decides how to read it. The reading thread uses this code.
 
 internal import Glibc
 package import Platform

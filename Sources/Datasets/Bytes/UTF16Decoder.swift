@@ -1,5 +1,5 @@
 // Converts UTF-16, which spreadsheets save as "Unicode text", to UTF-8. The thread that reads ahead in the file uses
-// it.
+// this code.
 
 internal import Platform
 

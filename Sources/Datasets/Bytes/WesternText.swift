@@ -1,4 +1,5 @@
-// Converts text from Windows-1252, in which spreadsheets in Europe and America save "CSV". The reading thread uses it.
+// Converts text from Windows-1252, in which spreadsheets in Europe and America save "CSV". The reading thread uses this
+// code.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Divides chunks of work among the workers of a team. The reading thread calls it.
+// Divides chunks of work among the workers of a team. The reading thread calls this code.
 
 internal import Platform
 internal import Synchronization

@@ -1,5 +1,5 @@
 // Parses numbers as people and spreadsheets write them: 1,036 · 1.036,5 · $215.00 · 12.5% · (3.2) · −3.2 · 1.2D+01. Any
-// thread may use it.
+// thread may use this code.
 
 /// The character before the fraction of a number.
 @_documentation(visibility: internal)

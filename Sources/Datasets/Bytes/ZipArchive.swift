@@ -1,4 +1,4 @@
-// Reads the files in a zip file: the arrays of NumPy's NPZ, or a single table. The reading thread uses it.
+// Reads the files in a zip file: the arrays of NumPy's NPZ, or a single table. The reading thread uses this code.
 
 internal import CArchive
 internal import Glibc

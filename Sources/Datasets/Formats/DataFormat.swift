@@ -1,4 +1,4 @@
-// Recognises the format of data from their first bytes. Any thread may use it.
+// Recognises the format of data from their first bytes. Any thread may use this code.
 
 internal import Platform
 

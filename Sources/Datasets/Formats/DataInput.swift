@@ -1,5 +1,5 @@
 // Opens data and recognises their format from the first bytes, even on standard input and pipes. The reading thread
-// uses it.
+// uses this code.
 
 public import Platform
 

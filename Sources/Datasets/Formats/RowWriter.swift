@@ -1,4 +1,4 @@
-// Writes data sets as text. The main thread uses it.
+// Writes data sets as text. The main thread uses this code.
 
 package import Platform
 

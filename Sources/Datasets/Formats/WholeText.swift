@@ -1,4 +1,4 @@
-// Provides the whole text of a file at once. The reading thread uses it.
+// Provides the whole text of a file at once. The reading thread uses this code.
 
 internal import Platform
 

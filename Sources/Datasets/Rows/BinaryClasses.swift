@@ -1,5 +1,5 @@
 // Maps the labels of a binary objective to -1 and +1, and records which labels became -1 and which +1. Any thread may
-// use it.
+// use this code.
 
 public import Platform
 

@@ -1,4 +1,4 @@
-// Describes a data set, and how often its rows collide under Hogwild. One thread at a time uses it.
+// Describes a data set, and how often its rows collide under Hogwild. One thread at a time uses this code.
 
 public import Platform
 

@@ -1,4 +1,4 @@
-// Counts the labels of a data set. Any thread may use it.
+// Counts the labels of a data set. Any thread may use this code.
 
 internal import Platform
 

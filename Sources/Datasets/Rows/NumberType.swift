@@ -1,4 +1,4 @@
-// Converts the numbers in IDX and NPY arrays, which have different types, to floats. The reading thread uses it.
+// Converts the numbers in IDX and NPY arrays, which have different types, to floats. The reading thread uses this code.
 
 /// A type of number in a file.
 struct NumberType: Equatable {

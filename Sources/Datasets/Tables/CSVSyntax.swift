@@ -1,5 +1,5 @@
 // Implements the syntax of CSV files: separator, decimal mark, missing values and quotes (RFC 4180). Any thread may use
-// it.
+// this code.
 
 internal import Glibc
 internal import Platform

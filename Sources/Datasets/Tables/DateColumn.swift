@@ -1,5 +1,5 @@
 // Decides whether the strings of a column are dates, and whether the day or the month comes first. Any thread may use
-// it.
+// this code.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Finds the rows of a table in a text, for all formats that are tables. The reading thread uses it.
+// Finds the rows of a table in a text, for all formats that are tables. The reading thread uses this code.
 
 internal import Platform
 

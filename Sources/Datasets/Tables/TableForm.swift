@@ -1,4 +1,4 @@
-// Determines the separator and the decimal mark of a table. The reading thread uses it.
+// Determines the separator and the decimal mark of a table. The reading thread uses this code.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Finds the rows of a table and the names of its columns. The reading thread uses it.
+// Finds the rows of a table and the names of its columns. The reading thread uses this code.
 
 internal import Platform
 

@@ -1,4 +1,5 @@
-// Holds the options for parsing a table, which come from the file format and from the user. Any thread may use it.
+// Holds the options for parsing a table, which come from the file format and from the user. Any thread may use this
+// code.
 
 /// What is known about a table before it is read. `Table` detects the rest.
 struct TableOptions {

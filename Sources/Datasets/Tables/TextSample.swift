@@ -1,4 +1,4 @@
-// Examines the first lines of a text to find what separates their fields. The reading thread uses it.
+// Examines the first lines of a text to find what separates their fields. The reading thread uses this code.
 
 internal import Platform
 

@@ -1,5 +1,5 @@
 // Parses and writes the header of a safetensors file (https://github.com/huggingface/safetensors). Any thread may use
-// it.
+// this code.
 
 internal import FoundationEssentials
 package import Platform

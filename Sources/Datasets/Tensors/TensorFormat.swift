@@ -1,4 +1,4 @@
-// Writes the headers of tensor files. Any thread may use it.
+// Writes the headers of tensor files. Any thread may use this code.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Selects tensors by their names. Any thread may use it.
+// Selects tensors by their names. Any thread may use this code.
 
 internal import Glibc
 package import Platform

@@ -1,4 +1,4 @@
-// The pilot's rule for dense rows, and for all runs without a rule of their own. The main thread uses it.
+// The pilot's rule for dense rows, and for all runs without a rule of their own. The main thread uses this code.
 
 internal import Measurement
 internal import Theory

@@ -1,4 +1,4 @@
-// Finds a step size by short runs on a sample of the training rows. The main thread uses it.
+// Finds a step size by short runs on a sample of the training rows. The main thread uses this code.
 
 package import Measurement
 internal import Messaging

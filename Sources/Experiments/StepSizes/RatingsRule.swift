@@ -1,4 +1,4 @@
-// The pilot's rule for single ratings. The main thread uses it.
+// The pilot's rule for single ratings. The main thread uses this code.
 
 internal import Measurement
 internal import Training

@@ -1,4 +1,4 @@
-// The pilot's rule for single sparse rows with a falling step size. The main thread uses it.
+// The pilot's rule for single sparse rows with a falling step size. The main thread uses this code.
 
 internal import Measurement
 internal import Training

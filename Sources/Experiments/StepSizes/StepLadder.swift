@@ -1,4 +1,4 @@
-// Makes the trials of a pilot on one sample. The main thread uses it.
+// Makes the trials of a pilot on one sample. The main thread uses this code.
 
 internal import Datasets
 internal import Measurement

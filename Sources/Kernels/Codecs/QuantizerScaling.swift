@@ -1,5 +1,5 @@
 // Defines the values that the codes of a quantized bucket represent, and computes the constants for signed levels (QSGD
-// and TernGrad). The thread that uses the quantizer runs it.
+// and TernGrad). The thread that uses the quantizer runs this code.
 
 internal import CPlatformShims
 

@@ -1,4 +1,4 @@
-// Merges a worker's copy of the frequent features without a lock. The worker's thread runs it.
+// Merges a worker's copy of the frequent features without a lock. The worker's thread runs this code.
 
 internal import CPlatformShims
 

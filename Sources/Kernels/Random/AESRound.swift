@@ -1,5 +1,5 @@
 // Computes one round of AES encryption, with the processor's instruction if it has one, otherwise in plain Swift. Any
-// thread may call it.
+// thread may call this code.
 
 public import CPlatformShims
 

@@ -1,4 +1,4 @@
-// Detects the format of a file with delays. Any thread may use it.
+// Detects the format of a file with delays. Any thread may use this code.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Fits a probability distribution to a histogram of the staleness tau. Any thread may use it.
+// Fits a probability distribution to a histogram of the staleness tau. Any thread may use this code.
 
 internal import Glibc
 internal import Platform

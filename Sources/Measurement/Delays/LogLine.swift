@@ -1,5 +1,5 @@
 // Splits the lines of logs into fields. It works on bytes, because a log can have a hundred million lines. Any thread
-// may use it.
+// may use this code.
 
 internal import Platform
 

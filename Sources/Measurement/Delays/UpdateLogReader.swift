@@ -1,4 +1,4 @@
-// Parses the logs of updates that other programs write. Any thread may use it.
+// Parses the logs of updates that other programs write. Any thread may use this code.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Joins the distributions of tau of several seeds. Any thread may use it.
+// Joins the distributions of tau of several seeds. Any thread may use this code.
 
 extension StalenessSummary {
     /// Pools several seeds: copies the first summary, replaces its histogram with that of all seeds, and fits a

@@ -1,4 +1,4 @@
-// Decides which thread of a process polls the link. All threads use it.
+// Decides which thread of a process polls the link. All threads use this code.
 
 internal import Platform
 internal import Synchronization

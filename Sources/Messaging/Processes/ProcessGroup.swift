@@ -1,4 +1,4 @@
-// Connects this process with the others of its group. The coordinator's thread uses it.
+// Connects this process with the others of its group. The coordinator's thread uses this code.
 
 internal import DequeModule
 internal import Glibc

@@ -1,5 +1,5 @@
 // Lets a rank send arbitrary bytes to a window, whose owner applies them with a handler. The sender's thread and the
-// owner's polling thread use it.
+// owner's polling thread use this code.
 
 /// A message from `Window.submit`, together with the state of the window that it has reached.
 @safe package struct Submission {

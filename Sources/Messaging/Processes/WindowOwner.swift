@@ -1,4 +1,5 @@
-// Serves the requests that other processes send to this process's windows. The thread that polls the link uses it.
+// Serves the requests that other processes send to this process's windows. The thread that polls the link uses this
+// code.
 
 internal import DequeModule
 internal import Platform

@@ -1,4 +1,4 @@
-// Parses the weights of a model in LIBLINEAR's text format, on all cores. The reading thread uses it.
+// Parses the weights of a model in LIBLINEAR's text format, on all cores. The reading thread uses this code.
 
 internal import Datasets
 internal import Platform

@@ -1,4 +1,4 @@
-// Caches the small files that options and settings name, so that each is read once. Any thread may use it.
+// Caches the small files that options and settings name, so that each is read once. Any thread may use this code.
 
 /// The contents of files, by path. A pipe can be read only once, and all runs must see the same graph or trace.
 package final class InputFiles: Sendable {

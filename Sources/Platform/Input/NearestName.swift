@@ -1,4 +1,4 @@
-// Suggests the intended name for a misspelt one. Any thread may use it.
+// Suggests the intended name for a misspelt one. Any thread may use this code.
 
 extension Sequence where Element: StringProtocol {
     /// The name most similar to `text`; nil if every name differs in more than a third of its letters.

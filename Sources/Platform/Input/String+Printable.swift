@@ -1,4 +1,5 @@
-// Escapes characters from files that would control the terminal instead of being shown on it. Any thread may use it.
+// Escapes characters from files that would control the terminal instead of being shown on it. Any thread may use this
+// code.
 
 extension String {
     /// The text with every control character, line break, invisible character and mark of writing direction escaped as `\x1b` or `\u{202e}`. The

@@ -1,4 +1,4 @@
-// Splits small tables of numbers, as people and spreadsheets save them, into fields. Any thread may use it.
+// Splits small tables of numbers, as people and spreadsheets save them, into fields. Any thread may use this code.
 
 extension TextLines {
     /// A line of a table and its fields.

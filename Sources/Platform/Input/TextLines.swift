@@ -1,4 +1,4 @@
-// Reads small text files with one record per line. Any thread may use it.
+// Reads small text files with one record per line. Any thread may use this code.
 
 internal import Glibc
 

@@ -1,4 +1,4 @@
-// Splits lists into groups, and merges them. Any thread may use it.
+// Splits lists into groups, and merges them. Any thread may use this code.
 
 extension Array {
     /// Groups the elements by key. The groups are in the order in which their keys first occur.

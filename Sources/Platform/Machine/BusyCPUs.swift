@@ -1,5 +1,5 @@
 // Finds the CPUs that other programs use, so that two runs with few workers do not share them. The thread that places a
-// run uses it.
+// run uses this code.
 
 internal import Glibc
 

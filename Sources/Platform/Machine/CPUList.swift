@@ -1,5 +1,5 @@
 // Parses and formats the kernel's notations for sets of CPUs or memory nodes: lists ("0-3,8") and masks
-// ("00000000,0000010f"). Any thread may use it.
+// ("00000000,0000010f"). Any thread may use this code.
 
 /// Lists of CPU or memory node numbers as text.
 @_documentation(visibility: internal)

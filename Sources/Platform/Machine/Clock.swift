@@ -1,4 +1,4 @@
-// Reads the clock with which all durations are measured. Any thread may use it.
+// Reads the clock with which all durations are measured. Any thread may use this code.
 
 internal import Glibc
 

@@ -1,4 +1,4 @@
-// Reads the limits that control groups (versions 1 and 2) set for a process. Any thread may use it.
+// Reads the limits that control groups (versions 1 and 2) set for a process. Any thread may use this code.
 
 /// The CPUs, memory nodes, CPU time and memory that control groups allow a process.
 struct ControlGroup: Equatable {

@@ -1,4 +1,4 @@
-// Finds where control groups are mounted, and the folders of a group there. Any thread may use it.
+// Finds where control groups are mounted, and the folders of a group there. Any thread may use this code.
 
 /// A mounted hierarchy of control groups, or a mounted part of one.
 struct ControlGroupMount {

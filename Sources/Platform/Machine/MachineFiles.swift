@@ -1,4 +1,5 @@
-// Reads the kernel's small text files, either those of this machine or copies from another one. Any thread may use it.
+// Reads the kernel's small text files, either those of this machine or copies from another one. Any thread may use this
+// code.
 
 internal import Glibc
 

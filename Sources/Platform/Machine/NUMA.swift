@@ -1,4 +1,4 @@
-// Reads and sets the kernel's policies for memory nodes. Any thread may use it.
+// Reads and sets the kernel's policies for memory nodes. Any thread may use this code.
 
 internal import CNUMA
 internal import Glibc

@@ -1,4 +1,4 @@
-// Reads the cores and caches of a machine, and remembers those of this one. Any thread may use it.
+// Reads the cores and caches of a machine, and remembers those of this one. Any thread may use this code.
 
 /// The cores and caches of the CPUs that are online.
 struct Processors {

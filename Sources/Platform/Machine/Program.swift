@@ -1,4 +1,4 @@
-// Describes the running program. Any thread may use it.
+// Describes the running program. Any thread may use this code.
 
 internal import CPlatformShims
 

@@ -1,5 +1,5 @@
 // Provides the clock for timestamps of updates: the cheapest one that is consistent across this machine's cores. Any
-// thread may use it.
+// thread may use this code.
 
 public import CPlatformShims
 

@@ -1,5 +1,5 @@
 // Reads CPUs, nodes, cores and caches from sysfs, with defaults for files that a kernel lacks. The thread that asks for
-// the topology uses it.
+// the topology uses this code.
 
 /// Reads `/sys/devices/system` and `/proc/self/status`.
 struct SysfsReader {

@@ -1,4 +1,5 @@
-// Keeps the pages of a buffer mapped while a host program still has arrays that point to them. Any thread may use it.
+// Keeps the pages of a buffer mapped while a host program still has arrays that point to them. Any thread may use this
+// code.
 
 internal import Glibc
 internal import Synchronization

@@ -1,4 +1,4 @@
-// Asks the kernel for huge pages in memory from malloc. Any thread may use it.
+// Asks the kernel for huge pages in memory from malloc. Any thread may use this code.
 
 internal import Glibc
 

@@ -1,4 +1,4 @@
-// Divides the time of a command among its stages. Only the thread that runs the command uses it.
+// Divides the time of a command among its stages. Only the thread that runs the command uses this code.
 
 /// Counts the real time of each stage. Every moment belongs to exactly one stage, so the times add up to the whole.
 package final class StageClock: @unchecked Sendable {

@@ -1,4 +1,4 @@
-// Runs a loop over rows or features on all cores. Any thread may use it.
+// Runs a loop over rows or features on all cores. Any thread may use this code.
 
 internal import Synchronization
 

@@ -1,4 +1,4 @@
-// Lets threads sleep until a word of memory changes. Any thread may use it.
+// Lets threads sleep until a word of memory changes. Any thread may use this code.
 
 internal import CPlatformShims
 internal import Glibc

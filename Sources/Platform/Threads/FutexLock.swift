@@ -1,4 +1,4 @@
-// Implements a lock for very short critical sections. Any thread may use it.
+// Implements a lock for very short critical sections. Any thread may use this code.
 
 public import Synchronization
 

@@ -1,4 +1,4 @@
-// Defines a counter that has cache lines of its own, to avoid false sharing. Any thread may use it.
+// Defines a counter that has cache lines of its own, to avoid false sharing. Any thread may use this code.
 
 public import Synchronization
 

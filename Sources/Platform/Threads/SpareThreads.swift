@@ -1,4 +1,4 @@
-// Keeps the threads that help with the loops of `Blocks`. Any thread may use it.
+// Keeps the threads that help with the loops of `Blocks`. Any thread may use this code.
 
 internal import CPlatformShims
 internal import Glibc

@@ -1,4 +1,4 @@
-// Compares the times of two runs of a benchmark, row by row. Any thread may use it.
+// Compares the times of two runs of a benchmark, row by row. Any thread may use this code.
 
 import Glibc
 package import Platform

@@ -1,4 +1,4 @@
-// Estimates how much the times of two runs of a benchmark differ by chance. Any thread may use it.
+// Estimates how much the times of two runs of a benchmark differ by chance. Any thread may use this code.
 
 import Glibc
 

@@ -1,5 +1,5 @@
-// Reads the times in a record of `relaxed bench`, in one form for codecs, collectives and mailboxes. Any thread may
-// use it.
+// Reads the times in a record of `relaxed bench`, in one form for codecs, collectives and mailboxes. Any thread may use
+// this code.
 
 /// The timed operations of one run of a benchmark, and the circumstances of the run.
 struct BenchTimes: Decodable, Sendable {

@@ -1,5 +1,5 @@
 // Decides which of several methods is the best, or that the noise between seeds is too large to tell. Any thread may
-// use it.
+// use this code.
 
 package import Measurement
 internal import Platform

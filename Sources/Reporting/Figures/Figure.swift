@@ -1,4 +1,4 @@
-// Describes the content of a figure, independent of colours and file formats. Any thread may use it.
+// Describes the content of a figure, independent of colours and file formats. Any thread may use this code.
 
 import Platform
 import Writers

@@ -1,4 +1,5 @@
-// Defines the colours of figures. Colour-blind readers can distinguish them (Okabe, Ito 2008). Any thread may use it.
+// Defines the colours of figures. Colour-blind readers can distinguish them (Okabe, Ito 2008). Any thread may use this
+// code.
 
 /// The background of a figure or page.
 @_documentation(visibility: internal)

@@ -1,4 +1,4 @@
-// Draws figures with gnuplot. Any thread may use it.
+// Draws figures with gnuplot. Any thread may use this code.
 
 import Glibc
 import Platform

@@ -1,4 +1,4 @@
-// Collects the edges of a graph for `relaxed topology`. The main thread uses it.
+// Collects the edges of a graph for `relaxed topology`. The main thread uses this code.
 
 package import Graphs
 

@@ -1,4 +1,4 @@
-// Draws communication graphs as text and as SVG. Any thread may use it.
+// Draws communication graphs as text and as SVG. Any thread may use this code.
 
 internal import Glibc
 internal import Platform

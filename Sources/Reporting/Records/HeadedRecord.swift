@@ -1,4 +1,4 @@
-// Adds the environment and the elapsed time to a record. Any thread may use it.
+// Adds the environment and the elapsed time to a record. Any thread may use this code.
 
 internal import FoundationEssentials
 internal import Glibc

@@ -1,4 +1,4 @@
-// Writes records as JSON to standard output or to a file. Any thread may use it.
+// Writes records as JSON to standard output or to a file. Any thread may use this code.
 
 import FoundationEssentials
 public import Platform

@@ -1,4 +1,4 @@
-// Checks that no two outputs of one command go to the same place. The thread that reads the arguments uses it.
+// Checks that no two outputs of one command go to the same place. The thread that reads the arguments uses this code.
 
 internal import Glibc
 public import Platform

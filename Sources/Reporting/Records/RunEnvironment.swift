@@ -1,4 +1,5 @@
-// Describes where a record comes from: command line, seed, machine, toolchain and version. Any thread may use it.
+// Describes where a record comes from: command line, seed, machine, toolchain and version. Any thread may use this
+// code.
 
 import CPlatformShims
 import FoundationEssentials

@@ -1,4 +1,4 @@
-// Writes training runs as JSON: one record, or a list of records. Any thread may use it.
+// Writes training runs as JSON: one record, or a list of records. Any thread may use this code.
 
 public import Measurement
 public import Platform

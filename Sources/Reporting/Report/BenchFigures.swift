@@ -1,4 +1,5 @@
-// Makes the figures of benchmarks, which show time and bandwidth against the size of a vector. Any thread may use it.
+// Makes the figures of benchmarks, which show time and bandwidth against the size of a vector. Any thread may use this
+// code.
 
 extension ReportFigures {
     /// The non-empty figures for `bench collectives`, `bench codecs` and `bench mailboxes`.

@@ -1,4 +1,5 @@
-// Makes the figure of the histograms of the staleness tau, with their fitted distributions. Any thread may use it.
+// Makes the figure of the histograms of the staleness tau, with their fitted distributions. Any thread may use this
+// code.
 
 import Measurement
 import Platform

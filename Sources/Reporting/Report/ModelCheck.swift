@@ -1,4 +1,5 @@
-// Compares the modelled time of runs with the time that they really took across processes. Any thread may use it.
+// Compares the modelled time of runs with the time that they really took across processes. Any thread may use this
+// code.
 
 import Measurement
 import Platform

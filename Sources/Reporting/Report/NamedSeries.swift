@@ -1,4 +1,4 @@
-// Tells a host program how a report groups and names runs. Any thread may use it.
+// Tells a host program how a report groups and names runs. Any thread may use this code.
 
 import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Chooses the figures of the page, and their order. Any thread may use it.
+// Chooses the figures of the page, and their order. Any thread may use this code.
 
 import Measurement
 import Platform

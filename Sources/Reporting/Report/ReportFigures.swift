@@ -1,4 +1,4 @@
-// Chooses the figures that `relaxed report` draws. Any thread may use it.
+// Chooses the figures that `relaxed report` draws. Any thread may use this code.
 
 internal import Measurement
 public import Platform

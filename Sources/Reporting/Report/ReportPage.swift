@@ -1,4 +1,5 @@
-// Makes the HTML page of `relaxed report`, one file that needs no network, scripts or fonts. Any thread may use it.
+// Makes the HTML page of `relaxed report`, one file that needs no network, scripts or fonts. Any thread may use this
+// code.
 
 internal import Measurement
 internal import Platform

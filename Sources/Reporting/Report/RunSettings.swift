@@ -1,4 +1,4 @@
-// Lists the settings of a run that can appear in the name of its series. Any thread may use it.
+// Lists the settings of a run that can appear in the name of its series. Any thread may use this code.
 
 import Measurement
 import Platform

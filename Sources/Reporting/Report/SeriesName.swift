@@ -1,4 +1,4 @@
-// Names runs by the settings that distinguish them from the other runs of a report. Any thread may use it.
+// Names runs by the settings that distinguish them from the other runs of a report. Any thread may use this code.
 
 import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Makes the figures on staleness. A figure without points is not shown. Any thread may use it.
+// Makes the figures on staleness. A figure without points is not shown. Any thread may use this code.
 
 import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Makes the figures of sweeps: a result against one swept setting, and heat maps for two. Any thread may use it.
+// Makes the figures of sweeps: a result against one swept setting, and heat maps for two. Any thread may use this code.
 
 import Measurement
 import Platform

@@ -1,5 +1,5 @@
 // Makes the figures of training runs, except those on staleness. A figure without points is not shown. Any thread may
-// use it.
+// use this code.
 
 import Measurement
 

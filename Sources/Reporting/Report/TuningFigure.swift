@@ -1,4 +1,4 @@
-// Draws the trials of the searches for step sizes. Any thread may use it.
+// Draws the trials of the searches for step sizes. Any thread may use this code.
 
 internal import Measurement
 internal import Platform

@@ -1,5 +1,5 @@
 // Says where the time of a staleness study went, and what staleness cost. The terminal, the record, the page and the
-// survey all use these sentences. Any thread may use it.
+// survey all use these sentences. Any thread may use this code.
 
 package import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Explains in sentences what the control runs of one algorithm have shown. Any thread may use it.
+// Explains in sentences what the control runs of one algorithm have shown. Any thread may use this code.
 
 import Measurement
 

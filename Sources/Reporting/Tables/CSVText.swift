@@ -1,4 +1,4 @@
-// Converts records to CSV for other programs. Any thread may use it.
+// Converts records to CSV for other programs. Any thread may use this code.
 
 import FoundationEssentials
 import Platform

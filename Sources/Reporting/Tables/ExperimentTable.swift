@@ -1,4 +1,4 @@
-// Formats the one table that compares algorithms and the points of a sweep. Any thread may use it.
+// Formats the one table that compares algorithms and the points of a sweep. Any thread may use this code.
 
 package import Measurement
 import Platform

@@ -1,5 +1,5 @@
 // Formats numbers for people: significant digits, counts, bytes and durations. JSON does not use it, because it keeps
-// full precision. Any thread may use it.
+// full precision. Any thread may use this code.
 
 import Glibc
 import Writers

@@ -1,4 +1,4 @@
-// Prints a table row by row, while a command runs. Any thread may use it.
+// Prints a table row by row, while a command runs. Any thread may use this code.
 
 internal import Platform
 import Writers

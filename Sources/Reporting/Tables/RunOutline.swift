@@ -1,4 +1,4 @@
-// Formats the labelled lines with which `train` ends. Any thread may use it.
+// Formats the labelled lines with which `train` ends. Any thread may use this code.
 
 import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Turns training runs into rows of a CSV file, for `CSVText`. Any thread may use it.
+// Turns training runs into rows of a CSV file, for `CSVText`. Any thread may use this code.
 
 public import Measurement
 

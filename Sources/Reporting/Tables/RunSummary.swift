@@ -1,4 +1,4 @@
-// Computes means and standard deviations of runs that differ only in their seeds. Any thread may use it.
+// Computes means and standard deviations of runs that differ only in their seeds. Any thread may use this code.
 
 public import Measurement
 

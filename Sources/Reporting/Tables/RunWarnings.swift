@@ -1,4 +1,4 @@
-// Makes the warnings that say why the results of some runs cannot support a conclusion. Any thread may use it.
+// Makes the warnings that say why the results of some runs cannot support a conclusion. Any thread may use this code.
 
 package import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Shortens long names of algorithms in a table. Any thread may use it.
+// Shortens long names of algorithms in a table. Any thread may use this code.
 
 internal import Platform
 

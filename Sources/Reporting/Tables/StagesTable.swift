@@ -1,4 +1,4 @@
-// Formats where a command has spent its time. The thread that runs the command uses it.
+// Formats where a command has spent its time. The thread that runs the command uses this code.
 
 package import Platform
 

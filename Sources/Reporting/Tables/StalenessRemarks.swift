@@ -1,4 +1,4 @@
-// Explains the values of a staleness table that a reader could misread. Any thread may use it.
+// Explains the values of a staleness table that a reader could misread. Any thread may use this code.
 
 package import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Compares runs with the run of one worker, to show what staleness costs. Any thread may use it.
+// Compares runs with the run of one worker, to show what staleness costs. Any thread may use this code.
 
 package import Measurement
 import Platform

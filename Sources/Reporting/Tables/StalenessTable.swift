@@ -1,5 +1,5 @@
 // Formats the table of staleness against the number of workers. It is at most 80 characters wide. Any thread may use
-// it.
+// this code.
 
 public import Measurement
 

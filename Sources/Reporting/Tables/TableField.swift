@@ -1,4 +1,4 @@
-// Formats tables whose lines all have the same type. Any thread may use it.
+// Formats tables whose lines all have the same type. Any thread may use this code.
 
 internal import Platform
 

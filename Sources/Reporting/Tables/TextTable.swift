@@ -1,4 +1,4 @@
-// Formats tables as text. Any thread may use it.
+// Formats tables as text. Any thread may use this code.
 
 internal import Platform
 import Writers

@@ -1,4 +1,4 @@
-// Formats what the workers of a run exchanged and how long an iteration took. Any thread may use it.
+// Formats what the workers of a run exchanged and how long an iteration took. Any thread may use this code.
 
 public import Measurement
 import Platform

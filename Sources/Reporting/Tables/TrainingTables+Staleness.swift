@@ -1,4 +1,4 @@
-// Formats everything that was recorded on the staleness of a run. Any thread may use it.
+// Formats everything that was recorded on the staleness of a run. Any thread may use this code.
 
 public import Measurement
 

@@ -1,4 +1,4 @@
-// Shows a progress line on standard error, and rewrites it in place. Only the main thread uses it.
+// Shows a progress line on standard error, and rewrites it in place. Only the main thread uses this code.
 
 import Glibc
 import Platform

@@ -1,4 +1,4 @@
-// Shows the progress of a long stage, such as reading. Only the thread that runs the command uses it.
+// Shows the progress of a long stage, such as reading. Only the thread that runs the command uses this code.
 
 package import Platform
 

@@ -1,4 +1,4 @@
-// Finds the terminal's width, and fits text into it. Any thread may use it.
+// Finds the terminal's width, and fits text into it. Any thread may use this code.
 
 internal import Glibc
 import Writers

@@ -1,4 +1,4 @@
-// Draws the distributions of tau of several algorithms over one axis, on a terminal. Any thread may use it.
+// Draws the distributions of tau of several algorithms over one axis, on a terminal. Any thread may use this code.
 
 package import Measurement
 import Writers

@@ -1,4 +1,4 @@
-// Draws the empirical distribution function of whole numbers on a terminal. Any thread may use it.
+// Draws the empirical distribution function of whole numbers on a terminal. Any thread may use this code.
 
 internal import Glibc
 import Writers

@@ -1,4 +1,4 @@
-// Draws a histogram of whole numbers with horizontal bars on a terminal. Any thread may use it.
+// Draws a histogram of whole numbers with horizontal bars on a terminal. Any thread may use this code.
 
 import Writers
 

@@ -1,4 +1,4 @@
-// Prints a table with shades that shows which workers delayed which. Any thread may use it.
+// Prints a table with shades that shows which workers delayed which. Any thread may use this code.
 
 /// A table with a row and a column for each worker. Cell (i, j) shows how many updates worker j made, on average,
 /// between the read and the write of an update by worker i.

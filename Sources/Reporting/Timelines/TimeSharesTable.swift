@@ -1,4 +1,4 @@
-// Formats where the workers of a run spent their time. Any thread may use it.
+// Formats where the workers of a run spent their time. Any thread may use this code.
 
 package import Measurement
 import SwitchModel

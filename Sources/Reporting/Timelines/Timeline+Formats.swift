@@ -1,4 +1,4 @@
-// The formats in which a timeline is shown or saved. Their loops are in Writers. Any thread may use it.
+// The formats in which a timeline is shown or saved. Their loops are in Writers. Any thread may use this code.
 
 public import Platform
 public import SwitchModel

@@ -1,4 +1,4 @@
-// Predicts the time of many iterations from a simulation of the first ones. Any thread may use it.
+// Predicts the time of many iterations from a simulation of the first ones. Any thread may use this code.
 
 internal import SwitchModel
 

@@ -1,5 +1,5 @@
 // Predicts without a run how long a step of an algorithm takes on a modelled clock, and what it sends. Any thread may
-// use it.
+// use this code.
 
 internal import Collectives
 internal import Datasets

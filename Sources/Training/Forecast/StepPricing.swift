@@ -1,5 +1,5 @@
 // Predicts with the switch model how long a step takes, for comparison with runs and for forecasts. Any thread may use
-// it.
+// this code.
 
 internal import Collectives
 internal import Messaging

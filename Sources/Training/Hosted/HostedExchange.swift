@@ -1,4 +1,5 @@
-// Sends and receives messages for a host program's algorithm. The thread of a rank or of one of its tasks uses it.
+// Sends and receives messages for a host program's algorithm. The thread of a rank or of one of its tasks uses this
+// code.
 
 internal import Collectives
 internal import Graphs

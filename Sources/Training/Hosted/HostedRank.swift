@@ -1,4 +1,4 @@
-// Performs the operations that a host program's algorithm requests for one rank. The rank's thread uses it.
+// Performs the operations that a host program's algorithm requests for one rank. The rank's thread uses this code.
 
 internal import Messaging
 internal import Platform

@@ -1,4 +1,4 @@
-// Defines the operations of a hosted rank that differ between virtual time and MPI. The rank's thread uses it.
+// Defines the operations of a hosted rank that differ between virtual time and MPI. The rank's thread uses this code.
 
 internal import Messaging
 

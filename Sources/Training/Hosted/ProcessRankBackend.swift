@@ -1,4 +1,4 @@
-// Runs one rank of a host program's algorithm in an MPI process. The rank's thread uses it.
+// Runs one rank of a host program's algorithm in an MPI process. The rank's thread uses this code.
 
 internal import Messaging
 internal import Platform

@@ -1,4 +1,4 @@
-// Finds the options that a host's algorithm has never read. Any thread may use it.
+// Finds the options that a host's algorithm has never read. Any thread may use this code.
 
 internal import Measurement
 internal import Platform

@@ -1,4 +1,4 @@
-// Walks through one worker's rows, and prefetches the next ones. That worker's thread uses it.
+// Walks through one worker's rows, and prefetches the next ones. That worker's thread uses this code.
 
 /// The rows of a range of blocks, in the order of an epoch.
 @safe struct RowCursor {

@@ -1,4 +1,4 @@
-// Computes the step size `auto` for a problem, an algorithm and N workers. The coordinator's thread uses it.
+// Computes the step size `auto` for a problem, an algorithm and N workers. The coordinator's thread uses this code.
 
 public import Measurement
 internal import Platform

@@ -1,4 +1,5 @@
-// Chooses the default evaluation schedule, which takes at most a fifth of the training time. Any thread may use it.
+// Chooses the default evaluation schedule, which takes at most a fifth of the training time. Any thread may use this
+// code.
 
 internal import Objectives
 

@@ -1,4 +1,4 @@
-// Builds the algorithm of a run, and chooses its execution mode. The coordinator's thread uses it.
+// Builds the algorithm of a run, and chooses its execution mode. The coordinator's thread uses this code.
 
 internal import Measurement
 internal import Messaging

@@ -1,4 +1,5 @@
-// Describes a round of communication on a graph, so that the switch model can predict its time. Any thread may use it.
+// Describes a round of communication on a graph, so that the switch model can predict its time. Any thread may use this
+// code.
 
 internal import Graphs
 internal import SwitchModel

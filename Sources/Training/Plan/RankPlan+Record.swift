@@ -1,4 +1,4 @@
-// Builds the part of the record that describes how ranks exchange messages. The coordinator's thread uses it.
+// Builds the part of the record that describes how ranks exchange messages. The coordinator's thread uses this code.
 
 internal import Collectives
 internal import Measurement

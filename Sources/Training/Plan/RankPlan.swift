@@ -1,4 +1,4 @@
-// Chooses the parts of a run whose workers exchange messages. Any thread may use it.
+// Chooses the parts of a run whose workers exchange messages. Any thread may use this code.
 
 internal import Measurement
 internal import Messaging

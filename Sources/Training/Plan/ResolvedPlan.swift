@@ -1,4 +1,4 @@
-// Makes all decisions about a run before it starts. The coordinator's thread uses it.
+// Makes all decisions about a run before it starts. The coordinator's thread uses this code.
 
 internal import Datasets
 internal import Messaging

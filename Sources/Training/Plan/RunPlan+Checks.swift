@@ -1,4 +1,4 @@
-// Refuses runs that cannot work. The coordinator's thread uses it.
+// Refuses runs that cannot work. The coordinator's thread uses this code.
 
 internal import Measurement
 internal import Messaging

@@ -1,4 +1,4 @@
-// Applies `--order flip-flop` and `--order importance` to a run. The coordinator's thread uses it.
+// Applies `--order flip-flop` and `--order importance` to a run. The coordinator's thread uses this code.
 
 internal import Datasets
 internal import Platform

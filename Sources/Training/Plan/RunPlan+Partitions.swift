@@ -1,4 +1,5 @@
-// Divides the rows as `--partition` says, and decides the weight of each worker. The coordinator's thread uses it.
+// Divides the rows as `--partition` says, and decides the weight of each worker. The coordinator's thread uses this
+// code.
 
 internal import Datasets
 internal import Measurement

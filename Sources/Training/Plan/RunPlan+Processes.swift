@@ -1,4 +1,5 @@
-// Adapts the plan of a run to several processes: its checks, and the rows of each process. The coordinator's thread uses it.
+// Adapts the plan of a run to several processes: its checks, and the rows of each process. The coordinator's thread
+// uses this code.
 
 internal import Datasets
 internal import Graphs

@@ -1,4 +1,4 @@
-// Chooses how the workers' vectors are combined. The coordinator's thread uses it.
+// Chooses how the workers' vectors are combined. The coordinator's thread uses this code.
 
 public import Collectives
 internal import Compression

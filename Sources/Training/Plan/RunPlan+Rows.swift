@@ -1,4 +1,4 @@
-// Creates each worker's row sampler and gradient buffers. The coordinator's thread uses it.
+// Creates each worker's row sampler and gradient buffers. The coordinator's thread uses this code.
 
 internal import Datasets
 internal import Measurement

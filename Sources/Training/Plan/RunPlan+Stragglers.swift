@@ -1,4 +1,4 @@
-// Decides whether real threads can have the requested timeline and stragglers. The coordinator's thread uses it.
+// Decides whether real threads can have the requested timeline and stragglers. The coordinator's thread uses this code.
 
 internal import Messaging
 internal import Platform

@@ -1,4 +1,4 @@
-// Defines what an algorithm knows about its run. Any thread may use it.
+// Defines what an algorithm knows about its run. Any thread may use this code.
 
 internal import Datasets
 internal import Measurement

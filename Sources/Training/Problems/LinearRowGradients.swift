@@ -1,4 +1,4 @@
-// Keeps the pending gradients of a linear model on single sparse rows. The worker's thread uses it.
+// Keeps the pending gradients of a linear model on single sparse rows. The worker's thread uses this code.
 
 internal import Datasets
 internal import Kernels

@@ -1,4 +1,4 @@
-// Estimates the curvature of a neural network with the squared loss. The coordinator's thread uses it.
+// Estimates the curvature of a neural network with the squared loss. The coordinator's thread uses this code.
 
 internal import Objectives
 internal import Platform

@@ -1,4 +1,4 @@
-// Defines what the library's problems offer beyond gradients and evaluations. Any thread may use it.
+// Defines what the library's problems offer beyond gradients and evaluations. Any thread may use this code.
 
 internal import Datasets
 internal import Measurement

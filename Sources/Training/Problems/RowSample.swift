@@ -1,4 +1,4 @@
-// Estimates the largest curvature of a linear model from a sample of its rows. The coordinator's thread uses it.
+// Estimates the largest curvature of a linear model from a sample of its rows. The coordinator's thread uses this code.
 
 internal import Kernels
 internal import Objectives

@@ -1,4 +1,5 @@
-// Makes smaller problems from samples of the training rows, for trying step sizes. The coordinator's thread uses it.
+// Makes smaller problems from samples of the training rows, for trying step sizes. The coordinator's thread uses this
+// code.
 
 internal import Datasets
 internal import Objectives

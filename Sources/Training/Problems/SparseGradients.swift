@@ -1,5 +1,5 @@
 // Computes gradients that are 0 except at the coordinates of a few rows, and takes steps along them. The worker's
-// thread uses it.
+// thread uses this code.
 
 internal import Datasets
 internal import Kernels

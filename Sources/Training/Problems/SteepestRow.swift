@@ -1,4 +1,5 @@
-// Finds the row with the largest curvature, which is the first to make a large step overshoot. Any thread may use it.
+// Finds the row with the largest curvature, which is the first to make a large step overshoot. Any thread may use this
+// code.
 
 internal import Objectives
 internal import Platform

@@ -1,4 +1,4 @@
-// Joins the ranks of several processes into one group. The coordinator's thread of each process uses it.
+// Joins the ranks of several processes into one group. The coordinator's thread of each process uses this code.
 
 internal import Measurement
 internal import Messaging

@@ -1,5 +1,5 @@
 // The protocol of algorithms whose clients train alone and send their changes to a server. The coordinator's thread
-// uses it.
+// uses this code.
 
 /// An algorithm whose step is a round: the server combines what some clients have learnt, and moves its model.
 ///

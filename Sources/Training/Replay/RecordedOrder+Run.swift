@@ -1,5 +1,5 @@
 // Records the order of a run's updates together with the run's data and options, and checks that a replay has the same
-// data and options. The coordinator's thread uses it.
+// data and options. The coordinator's thread uses this code.
 
 public import Datasets
 internal import Messaging

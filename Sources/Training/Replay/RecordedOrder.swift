@@ -1,5 +1,5 @@
 // Defines the order of a run's updates, and reads and writes the file that stores it. A replay needs only this file and
-// the data. Any thread may use it.
+// the data. Any thread may use this code.
 
 internal import Datasets
 public import Platform

@@ -1,4 +1,4 @@
-// Makes a worker read and update the model as a recorded order prescribes. The worker's thread uses it.
+// Makes a worker read and update the model as a recorded order prescribes. The worker's thread uses this code.
 
 internal import Messaging
 

@@ -1,4 +1,4 @@
-// Replays the updates of a recorded run in their order. The coordinator's thread uses it.
+// Replays the updates of a recorded run in their order. The coordinator's thread uses this code.
 
 internal import Measurement
 internal import Objectives

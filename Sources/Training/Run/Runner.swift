@@ -1,5 +1,5 @@
 // Defines the interface through which a run trains segment by segment, in shared memory or over messages. The
-// coordinator's thread uses it.
+// coordinator's thread uses this code.
 
 internal import Measurement
 internal import Objectives

@@ -1,4 +1,4 @@
-// Slows a real thread down to make it a straggler. Only that thread uses it.
+// Slows a real thread down to make it a straggler. Only that thread uses this code.
 
 internal import SwitchModel
 

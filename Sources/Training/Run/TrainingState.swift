@@ -1,5 +1,5 @@
 // Keeps the evaluations of a run and applies the rules that stop it, in the same way for all runners. The coordinator's
-// thread uses it.
+// thread uses this code.
 
 internal import Measurement
 internal import Objectives

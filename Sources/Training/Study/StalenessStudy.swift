@@ -1,5 +1,5 @@
 // Explains a finished run with short extra passes. They measure the gradient error, and time control runs to find what
-// limits the speed. The coordinator's thread uses it.
+// limits the speed. The coordinator's thread uses this code.
 
 package import Measurement
 internal import Messaging

@@ -1,4 +1,4 @@
-// Parses the header of an IDX file, the format of the MNIST family. The reading thread uses it.
+// Parses the header of an IDX file, the format of the MNIST family. The reading thread uses this code.
 
 internal import Platform
 

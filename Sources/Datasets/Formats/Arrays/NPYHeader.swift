@@ -1,4 +1,4 @@
-// Parses the header of a NumPy array, versions 1 to 3. The reading thread uses it.
+// Parses the header of a NumPy array, versions 1 to 3. The reading thread uses this code.
 
 internal import Platform
 

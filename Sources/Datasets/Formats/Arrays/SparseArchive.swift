@@ -1,4 +1,4 @@
-// Reads sparse matrices from files that `scipy.sparse.save_npz` has written. The reading thread uses it.
+// Reads sparse matrices from files that `scipy.sparse.save_npz` has written. The reading thread uses this code.
 
 internal import Platform
 

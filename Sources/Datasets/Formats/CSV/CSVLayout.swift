@@ -1,5 +1,5 @@
 // Determines the columns of a CSV file from its first lines, and which of them are features or the label. The reading
-// thread uses it.
+// thread uses this code.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Finds the integer columns of a table that may really be categories, such as IDs. The reading thread uses it.
+// Finds the integer columns of a table that may really be categories, such as IDs. The reading thread uses this code.
 
 internal import Platform
 

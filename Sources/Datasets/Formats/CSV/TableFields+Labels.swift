@@ -1,4 +1,4 @@
-// Judges the labels of a table, and suggests a column if it has none. The reading thread uses it.
+// Judges the labels of a table, and suggests a column if it has none. The reading thread uses this code.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Holds the parsed fields of a table until they become dense or sparse rows. The reading thread uses it.
+// Holds the parsed fields of a table until they become dense or sparse rows. The reading thread uses this code.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Detects libffm files in which different fields use the same indices. The reading thread uses it.
+// Detects libffm files in which different fields use the same indices. The reading thread uses this code.
 
 extension DataInput {
     /// Returns a note if the first rows have the form `FIELD:INDEX:VALUE` and each field restarts its indices;

@@ -1,4 +1,4 @@
-// Loads a data set from text or from its binary cache. The reading thread uses it.
+// Loads a data set from text or from its binary cache. The reading thread uses this code.
 
 internal import Glibc
 public import Platform

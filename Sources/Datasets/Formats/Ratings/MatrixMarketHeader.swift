@@ -1,4 +1,4 @@
-// Reads and checks the header of a Matrix Market file. The reading thread uses it.
+// Reads and checks the header of a Matrix Market file. The reading thread uses this code.
 
 internal import Platform
 

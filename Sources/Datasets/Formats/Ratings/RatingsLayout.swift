@@ -1,4 +1,4 @@
-// Determines which columns of a table have the users, the items and the ratings. The reading thread uses it.
+// Determines which columns of a table have the users, the items and the ratings. The reading thread uses this code.
 
 internal import Platform
 

@@ -1,4 +1,5 @@
-// asgd: asynchronous SGD with a parameter server and atomic updates (section 4.1). The thread of each worker runs it.
+// asgd: asynchronous SGD with a parameter server and atomic updates (section 4.1). The thread of each worker runs this
+// code.
 
 public import Messaging
 public import Platform

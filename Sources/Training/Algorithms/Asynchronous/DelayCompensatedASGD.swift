@@ -1,4 +1,5 @@
-// dc-asgd: asynchronous SGD that corrects gradients for their delay (Zheng et al. 2017). The thread of each worker runs it.
+// dc-asgd: asynchronous SGD that corrects gradients for their delay (Zheng et al. 2017). The thread of each worker runs
+// this code.
 
 public import Messaging
 public import Platform

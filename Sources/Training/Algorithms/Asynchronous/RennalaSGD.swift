@@ -1,4 +1,5 @@
-// rennala-sgd: minibatches of the first gradients that arrive (Tyurin and Richtarik 2023). The thread of each worker runs it.
+// rennala-sgd: minibatches of the first gradients that arrive (Tyurin and Richtarik 2023). The thread of each worker
+// runs this code.
 
 public import Messaging
 public import Platform

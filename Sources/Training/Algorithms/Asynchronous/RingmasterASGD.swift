@@ -1,4 +1,5 @@
-// ringmaster-asgd: asynchronous SGD that drops gradients which are too stale (arXiv 2501.16168). The thread of each worker runs it.
+// ringmaster-asgd: asynchronous SGD that drops gradients which are too stale (arXiv 2501.16168). The thread of each
+// worker runs this code.
 
 public import Messaging
 public import Platform

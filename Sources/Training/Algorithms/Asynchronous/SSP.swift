@@ -1,4 +1,4 @@
-// ssp: asynchronous SGD with bounded staleness (Ho et al. 2013). The thread of each worker runs it.
+// ssp: asynchronous SGD with bounded staleness (Ho et al. 2013). The thread of each worker runs this code.
 
 public import Messaging
 public import Platform

@@ -1,4 +1,4 @@
-// ad-psgd: asynchronous decentralized SGD (Lian et al. 2018). The thread of each worker runs it.
+// ad-psgd: asynchronous decentralized SGD (Lian et al. 2018). The thread of each worker runs this code.
 
 internal import Collectives
 internal import Graphs

@@ -1,4 +1,4 @@
-// choco-sgd: gossip of compressed differences (Koloskova et al. 2019). The thread of each rank runs it.
+// choco-sgd: gossip of compressed differences (Koloskova et al. 2019). The thread of each rank runs this code.
 
 internal import Collectives
 public import Measurement

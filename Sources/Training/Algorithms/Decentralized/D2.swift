@@ -1,4 +1,4 @@
-// d2: decentralized SGD for workers with different data (Tang et al. 2018). The thread of each rank runs it.
+// d2: decentralized SGD for workers with different data (Tang et al. 2018). The thread of each rank runs this code.
 
 internal import Collectives
 public import Graphs

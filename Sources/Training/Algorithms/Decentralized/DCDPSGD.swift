@@ -1,4 +1,5 @@
-// dcd-psgd: dsgd that sends compressed changes of the models (Tang et al. 2018a). The thread of each rank runs it.
+// dcd-psgd: dsgd that sends compressed changes of the models (Tang et al. 2018a). The thread of each rank runs this
+// code.
 
 internal import Collectives
 public import Messaging

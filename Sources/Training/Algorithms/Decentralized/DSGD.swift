@@ -1,4 +1,4 @@
-// dsgd: decentralized SGD (section 5.1). The thread of each rank runs it.
+// dsgd: decentralized SGD (section 5.1). The thread of each rank runs this code.
 
 public import Graphs
 public import Messaging

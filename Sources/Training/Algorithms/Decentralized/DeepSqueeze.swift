@@ -1,4 +1,5 @@
-// deep-squeeze: gossip of compressed models with error feedback (Tang et al. 2019). The thread of each rank runs it.
+// deep-squeeze: gossip of compressed models with error feedback (Tang et al. 2019). The thread of each rank runs this
+// code.
 
 internal import Collectives
 internal import Compression

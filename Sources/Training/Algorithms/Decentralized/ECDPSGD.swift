@@ -1,4 +1,5 @@
-// ecd-psgd: dsgd that sends compressed extrapolations of the models (Tang et al. 2018a). The thread of each rank runs it.
+// ecd-psgd: dsgd that sends compressed extrapolations of the models (Tang et al. 2018a). The thread of each rank runs
+// this code.
 
 internal import Collectives
 public import Messaging

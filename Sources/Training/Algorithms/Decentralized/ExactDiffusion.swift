@@ -1,4 +1,5 @@
-// exact-diffusion: decentralized SGD with a correction of its bias (Yuan et al. 2019). The thread of each rank runs it.
+// exact-diffusion: decentralized SGD with a correction of its bias (Yuan et al. 2019). The thread of each rank runs
+// this code.
 
 internal import Collectives
 public import Graphs

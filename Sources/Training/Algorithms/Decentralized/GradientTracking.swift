@@ -1,4 +1,5 @@
-// gradient-tracking: every worker tracks an estimate of the mean gradient (Pu and Nedic 2021). The thread of each rank runs it.
+// gradient-tracking: every worker tracks an estimate of the mean gradient (Pu and Nedic 2021). The thread of each rank
+// runs this code.
 
 internal import Collectives
 public import Graphs

@@ -1,4 +1,4 @@
-// moniqua: gossip of models modulo a number (Lu, De Sa 2020). The thread of each rank runs it.
+// moniqua: gossip of models modulo a number (Lu, De Sa 2020). The thread of each rank runs this code.
 
 internal import Collectives
 internal import Compression

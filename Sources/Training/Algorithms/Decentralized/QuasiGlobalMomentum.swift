@@ -1,4 +1,5 @@
-// quasi-global-momentum: dsgd with momentum from the averaged models (Lin et al. 2021). The thread of each rank runs it.
+// quasi-global-momentum: dsgd with momentum from the averaged models (Lin et al. 2021). The thread of each rank runs
+// this code.
 
 internal import Collectives
 internal import Graphs

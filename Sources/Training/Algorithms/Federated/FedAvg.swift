@@ -1,5 +1,5 @@
 // fedavg: randomly sampled clients train locally, and a server averages their changes (McMahan et al. 2017). The thread
-// of each rank runs it.
+// of each rank runs this code.
 
 public import Measurement
 public import Messaging

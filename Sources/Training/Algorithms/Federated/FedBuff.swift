@@ -1,5 +1,5 @@
-// fedbuff: clients never wait, and the server steps after some of their changes (Nguyen et al. 2022). The thread of each
-// client runs it.
+// fedbuff: clients never wait, and the server steps after some of their changes (Nguyen et al. 2022). The thread of
+// each client runs this code.
 
 public import Measurement
 public import Messaging

@@ -1,5 +1,5 @@
-// scaffold: fedavg with control variates against the drift of clients (Karimireddy et al. 2020). The thread of each rank
-// runs it.
+// scaffold: fedavg with control variates against the drift of clients (Karimireddy et al. 2020). The thread of each
+// rank runs this code.
 
 public import Measurement
 public import Messaging

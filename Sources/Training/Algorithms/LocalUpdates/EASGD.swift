@@ -1,4 +1,4 @@
-// easgd: elastic averaging SGD (Zhang et al. 2015). The thread of each worker runs it.
+// easgd: elastic averaging SGD (Zhang et al. 2015). The thread of each worker runs this code.
 
 internal import Collectives
 public import Messaging

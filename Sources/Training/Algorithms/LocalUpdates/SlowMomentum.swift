@@ -1,4 +1,5 @@
-// slow-momentum: local-sgd with momentum at each average (SlowMo, Wang et al. 2020). The thread of each rank runs it.
+// slow-momentum: local-sgd with momentum at each average (SlowMo, Wang et al. 2020). The thread of each rank runs this
+// code.
 
 public import Messaging
 public import Platform

@@ -1,4 +1,5 @@
-// serial-reference: data-parallel SGD by a single worker (section 1.2.3 with batches of N B rows). The thread of its one rank runs it.
+// serial-reference: data-parallel SGD by a single worker (section 1.2.3 with batches of N B rows). The thread of its
+// one rank runs this code.
 
 public import Messaging
 public import Platform

@@ -1,4 +1,4 @@
-// adam: data-parallel Adam (Kingma and Ba 2015). The thread of each rank runs it.
+// adam: data-parallel Adam (Kingma and Ba 2015). The thread of each rank runs this code.
 
 public import Measurement
 public import Messaging

@@ -1,4 +1,5 @@
-// backup-workers: synchronous SGD that uses only the fastest workers (Chen et al. 2016). The thread of each rank runs it.
+// backup-workers: synchronous SGD that uses only the fastest workers (Chen et al. 2016). The thread of each rank runs
+// this code.
 
 public import Messaging
 public import Platform

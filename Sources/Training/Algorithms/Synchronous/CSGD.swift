@@ -1,4 +1,4 @@
-// csgd: SGD with compressed gradients (section 3.1.2). The thread of each rank runs it.
+// csgd: SGD with compressed gradients (section 3.1.2). The thread of each rank runs this code.
 
 internal import Collectives
 internal import Compression

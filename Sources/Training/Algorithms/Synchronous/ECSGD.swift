@@ -1,4 +1,4 @@
-// ec-sgd: error-compensated SGD (section 3.3). The thread of each rank runs it.
+// ec-sgd: error-compensated SGD (section 3.3). The thread of each rank runs this code.
 
 internal import Collectives
 public import Measurement

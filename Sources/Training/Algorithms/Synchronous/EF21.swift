@@ -1,4 +1,5 @@
-// ef21: error feedback by compressed differences (section 6.1; Richtárik et al. 2021). The thread of each rank runs it.
+// ef21: error feedback by compressed differences (section 6.1; Richtárik et al. 2021). The thread of each rank runs
+// this code.
 
 internal import Collectives
 internal import Compression

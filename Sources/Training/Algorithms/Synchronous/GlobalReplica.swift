@@ -1,4 +1,5 @@
-// global-replica: the model is on servers, which get gradients (section 2.1.2, third implementation). The thread of each rank runs it.
+// global-replica: the model is on servers, which get gradients (section 2.1.2, third implementation). The thread of
+// each rank runs this code.
 
 internal import Collectives
 public import Messaging

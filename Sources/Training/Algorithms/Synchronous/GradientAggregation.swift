@@ -1,4 +1,5 @@
-// gradient-aggregation: replicated models, summed gradients (section 2.1.2, first implementation). The thread of each rank runs it.
+// gradient-aggregation: replicated models, summed gradients (section 2.1.2, first implementation). The thread of each
+// rank runs this code.
 
 internal import Collectives
 public import Messaging

@@ -1,5 +1,5 @@
 // lars: layer-wise adaptive rate scaling for large batches (section 6.6; You et al. 2017). The thread of each rank runs
-// it.
+// this code.
 
 internal import Kernels
 public import Messaging

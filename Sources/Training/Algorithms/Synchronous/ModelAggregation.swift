@@ -1,4 +1,5 @@
-// model-aggregation: workers step alone, then average their models (section 2.1.2, second implementation). The thread of each rank runs it.
+// model-aggregation: workers step alone, then average their models (section 2.1.2, second implementation). The thread
+// of each rank runs this code.
 
 internal import Collectives
 internal import Compression

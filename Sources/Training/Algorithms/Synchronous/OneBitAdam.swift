@@ -1,4 +1,4 @@
-// one-bit-adam: Adam with compressed momentum (section 6.1; Tang et al. 2021). The thread of each rank runs it.
+// one-bit-adam: Adam with compressed momentum (section 6.1; Tang et al. 2021). The thread of each rank runs this code.
 
 internal import Collectives
 internal import Compression

@@ -1,4 +1,4 @@
-// Compares the sampled measurement of staleness with the exact one. The coordinator's thread runs it.
+// Compares the sampled measurement of staleness with the exact one. The coordinator's thread runs this code.
 
 internal import Measurement
 internal import Platform

@@ -1,4 +1,4 @@
-// Carries the changes of clients to the server, through a codec if the run has one. The threads of both use it.
+// Carries the changes of clients to the server, through a codec if the run has one. The threads of both use this code.
 
 internal import Collectives
 internal import Compression

@@ -1,4 +1,4 @@
-// Chooses how far compressed gossip moves a model towards its neighbours'. The coordinator's thread uses it.
+// Chooses how far compressed gossip moves a model towards its neighbours'. The coordinator's thread uses this code.
 
 internal import Graphs
 internal import Measurement

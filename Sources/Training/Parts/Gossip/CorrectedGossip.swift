@@ -1,4 +1,4 @@
-// Contains the loop that d2 and exact-diffusion share. The thread of each rank runs it.
+// Contains the loop that d2 and exact-diffusion share. The thread of each rank runs this code.
 
 internal import Messaging
 internal import Platform

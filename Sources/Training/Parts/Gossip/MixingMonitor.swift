@@ -1,4 +1,5 @@
-// Measures how far steps and mixing move a model, to detect a consensus step that is too large. The thread of its rank uses it.
+// Measures how far steps and mixing move a model, to detect a consensus step that is too large. The thread of its rank
+// uses this code.
 
 internal import Measurement
 internal import Messaging

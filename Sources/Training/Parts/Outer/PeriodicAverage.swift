@@ -1,5 +1,5 @@
 // Contains the loop of local-sgd, slow-momentum and diloco: H steps alone, then an average of the models. The thread of
-// each rank runs it.
+// each rank runs this code.
 
 public import Messaging
 public import Platform

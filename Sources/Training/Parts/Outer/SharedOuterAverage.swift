@@ -1,4 +1,4 @@
-// Lets workers that take turns share the memory of their rounds. The thread of all ranks uses it.
+// Lets workers that take turns share the memory of their rounds. The thread of all ranks uses this code.
 
 internal import Messaging
 internal import Platform

@@ -1,5 +1,5 @@
 // Averages vectors through a codec, also sparse gradients without their zeros. The coordinator's thread prepares the
-// exchange, and the thread of each rank runs it.
+// exchange, and the thread of each rank runs this code.
 
 public import Collectives
 internal import Compression

@@ -1,4 +1,4 @@
-// Sums a vector of all workers by the collective that `--collective` names. The thread of each rank uses it.
+// Sums a vector of all workers by the collective that `--collective` names. The thread of each rank uses this code.
 
 internal import Collectives
 internal import Messaging

@@ -1,5 +1,5 @@
-// Defines how the workers' vectors are combined into one. The coordinator's thread prepares this, and the thread of each
-// rank runs it.
+// Defines how the workers' vectors are combined into one. The coordinator's thread prepares this, and the thread of
+// each rank runs this code.
 
 internal import Measurement
 internal import Messaging

@@ -1,5 +1,5 @@
 // Exchanges gradients through a server that sees each of them, for `--byzantine` and `--aggregate`. The thread of each
-// rank runs it.
+// rank runs this code.
 
 internal import Collectives
 internal import Messaging

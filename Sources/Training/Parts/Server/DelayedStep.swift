@@ -1,4 +1,4 @@
-// Computes step sizes that depend on the staleness of a gradient. The thread that applies the gradient uses it.
+// Computes step sizes that depend on the staleness of a gradient. The thread that applies the gradient uses this code.
 
 internal import Datasets
 public import Platform

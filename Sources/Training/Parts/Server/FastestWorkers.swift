@@ -1,4 +1,5 @@
-// Iterations that do not wait for all workers, as in backup-workers and gradient-coding. The thread of each rank runs it.
+// Iterations that do not wait for all workers, as in backup-workers and gradient-coding. The thread of each rank runs
+// this code.
 
 internal import Collectives
 internal import Messaging

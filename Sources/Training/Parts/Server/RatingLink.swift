@@ -1,4 +1,4 @@
-// Connects a worker to a server in shared memory, for steps along single ratings. The worker's thread uses it.
+// Connects a worker to a server in shared memory, for steps along single ratings. The worker's thread uses this code.
 
 internal import Datasets
 internal import Kernels

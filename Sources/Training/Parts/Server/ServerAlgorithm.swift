@@ -1,4 +1,4 @@
-// Defines what asynchronous algorithms with a parameter server have in common. The coordinator's thread uses it.
+// Defines what asynchronous algorithms with a parameter server have in common. The coordinator's thread uses this code.
 
 internal import Datasets
 internal import Messaging

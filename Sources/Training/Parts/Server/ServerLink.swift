@@ -1,4 +1,4 @@
-// Connects a worker to the server, or to the several servers, that hold the model. The worker's thread uses it.
+// Connects a worker to the server, or to the several servers, that hold the model. The worker's thread uses this code.
 
 internal import Messaging
 

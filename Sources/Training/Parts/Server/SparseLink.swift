@@ -1,4 +1,4 @@
-// Connects a worker to a server in shared memory, for linear models on sparse rows. The worker's thread uses it.
+// Connects a worker to a server in shared memory, for linear models on sparse rows. The worker's thread uses this code.
 
 internal import Messaging
 

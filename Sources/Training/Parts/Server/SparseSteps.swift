@@ -1,5 +1,5 @@
 // Takes the steps of linear models on sparse rows. A step reads and changes only the coordinates of its rows, in a
-// vector that a lock protects. The worker's thread uses it.
+// vector that a lock protects. The worker's thread uses this code.
 
 internal import Datasets
 internal import Kernels

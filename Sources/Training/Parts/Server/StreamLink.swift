@@ -1,4 +1,4 @@
-// Connects a worker to several servers, or keeps several gradients in flight. The worker's thread uses it.
+// Connects a worker to several servers, or keeps several gradients in flight. The worker's thread uses this code.
 
 internal import Messaging
 

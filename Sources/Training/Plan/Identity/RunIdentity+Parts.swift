@@ -1,5 +1,5 @@
 // Converts settings and numbers to a canonical form, so that different spellings give the same identity. Any thread may
-// use it.
+// use this code.
 
 internal import Compression
 internal import Datasets

@@ -1,4 +1,4 @@
-// Adds the problem to the identity of a run. Any thread may use it.
+// Adds the problem to the identity of a run. Any thread may use this code.
 
 internal import Datasets
 package import Measurement

@@ -1,4 +1,4 @@
-// Chooses the default options of a run, for the command and for programs. Any thread may use it.
+// Chooses the default options of a run, for the command and for programs. Any thread may use this code.
 
 public import Datasets
 internal import Measurement

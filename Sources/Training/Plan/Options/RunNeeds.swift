@@ -1,4 +1,4 @@
-// Checks a run, and finds what it needs before it starts. The coordinator's thread uses it.
+// Checks a run, and finds what it needs before it starts. The coordinator's thread uses this code.
 
 internal import Messaging
 package import Platform

@@ -1,4 +1,4 @@
-// Derives the options of a tuning trial, a pilot or a control run from those of a run. Any thread may use it.
+// Derives the options of a tuning trial, a pilot or a control run from those of a run. Any thread may use this code.
 
 internal import Datasets
 internal import Messaging

@@ -1,4 +1,5 @@
-// Finds the number of workers and the layout with which an algorithm in shared memory is fastest. The coordinator's thread uses it.
+// Finds the number of workers and the layout with which an algorithm in shared memory is fastest. The coordinator's
+// thread uses this code.
 
 internal import Datasets
 package import Measurement

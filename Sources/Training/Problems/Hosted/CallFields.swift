@@ -1,5 +1,5 @@
 // Translates between `HostCall` and the structs of relaxed.h, which reuse the same fields for many operations. Any
-// thread may use it.
+// thread may use this code.
 
 package import Messaging
 package import Platform

@@ -1,4 +1,4 @@
-// Asks a host program for the metrics of a model. The coordinator's thread uses it.
+// Asks a host program for the metrics of a model. The coordinator's thread uses this code.
 
 internal import Objectives
 internal import Platform

@@ -1,5 +1,5 @@
 // Passes requests from the threads of a run to the threads of a host program, and the replies back. Any thread may use
-// it.
+// this code.
 
 package import Messaging
 package import Platform

@@ -1,4 +1,4 @@
-// Finds the model of a server that runs a program of its own. The coordinator's thread uses it.
+// Finds the model of a server that runs a program of its own. The coordinator's thread uses this code.
 
 internal import Messaging
 

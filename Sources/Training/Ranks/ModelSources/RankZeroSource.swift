@@ -1,4 +1,4 @@
-// Finds the model of workers whose models are all equal. The coordinator's thread uses it.
+// Finds the model of workers whose models are all equal. The coordinator's thread uses this code.
 
 internal import Messaging
 

@@ -1,4 +1,4 @@
-// Keeps the model in the windows of servers. The coordinator's thread uses it.
+// Keeps the model in the windows of servers. The coordinator's thread uses this code.
 
 internal import Messaging
 internal import Platform

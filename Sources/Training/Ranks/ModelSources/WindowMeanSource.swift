@@ -1,4 +1,4 @@
-// Keeps each worker's model in a window, which other workers can change. The coordinator's thread uses it.
+// Keeps each worker's model in a window, which other workers can change. The coordinator's thread uses this code.
 
 internal import Messaging
 internal import Platform

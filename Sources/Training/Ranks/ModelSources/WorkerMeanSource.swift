@@ -1,4 +1,4 @@
-// Finds the model of workers that each have their own. The coordinator's thread uses it.
+// Finds the model of workers that each have their own. The coordinator's thread uses this code.
 
 /// The model is the mean of the x of the workers that take part.
 final class WorkerMeanSource: EvaluatedModelSource {

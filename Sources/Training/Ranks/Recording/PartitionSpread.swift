@@ -1,5 +1,5 @@
-// Measures after a run how much the workers' data differ: varsigma of section 5.2. The coordinator's and the evaluators'
-// threads use it.
+// Measures after a run how much the workers' data differ: varsigma of section 5.2. The coordinator's and the
+// evaluators' threads use this code.
 
 internal import Datasets
 internal import Measurement

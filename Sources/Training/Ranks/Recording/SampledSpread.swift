@@ -1,4 +1,4 @@
-// Estimates varsigma^2 from some rows of each worker. The coordinator's thread uses it.
+// Estimates varsigma^2 from some rows of each worker. The coordinator's thread uses this code.
 
 internal import Datasets
 internal import Kernels

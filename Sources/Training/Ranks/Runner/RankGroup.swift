@@ -1,4 +1,4 @@
-// Defines the interface of all ranks of a run, in this process or in several. The coordinator's thread uses it.
+// Defines the interface of all ranks of a run, in this process or in several. The coordinator's thread uses this code.
 
 internal import Collectives
 internal import Messaging

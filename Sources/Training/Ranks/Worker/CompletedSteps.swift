@@ -1,4 +1,4 @@
-// Undoes steps that were cut short at the end of a run on the wall clock. The rank's thread uses it.
+// Undoes steps that were cut short at the end of a run on the wall clock. The rank's thread uses this code.
 
 internal import Messaging
 internal import Platform

@@ -1,4 +1,4 @@
-// Allocates and fills the buffers of ranks. The coordinator's thread uses it.
+// Allocates and fills the buffers of ranks. The coordinator's thread uses this code.
 
 public import Messaging
 public import Platform

@@ -1,4 +1,4 @@
-// One rank's part in the agreement on the end of a run. The rank's thread uses it.
+// One rank's part in the agreement on the end of a run. The rank's thread uses this code.
 
 internal import Messaging
 internal import Platform

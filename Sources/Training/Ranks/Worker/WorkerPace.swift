@@ -1,4 +1,4 @@
-// Converts one worker's steps into the progress of the whole run. The worker's thread uses it.
+// Converts one worker's steps into the progress of the whole run. The worker's thread uses this code.
 
 /// The place in the step size schedule of a worker that makes steps of its own between the run's updates.
 ///

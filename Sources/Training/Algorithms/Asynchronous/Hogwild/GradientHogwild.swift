@@ -1,5 +1,5 @@
 // hogwild for models that only provide dense gradients: neural networks and users' own models. The coordinator's thread
-// uses it.
+// uses this code.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Runs hogwild on a worker that is a straggler. That worker's thread uses it.
+// Runs hogwild on a worker that is a straggler. That worker's thread uses this code.
 
 internal import Kernels
 internal import Objectives

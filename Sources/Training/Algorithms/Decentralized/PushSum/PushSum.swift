@@ -1,4 +1,5 @@
-// push-sum: stochastic gradient push on directed graphs (section 5.2; Assran et al. 2019). The thread of each rank runs it.
+// push-sum: stochastic gradient push on directed graphs (section 5.2; Assran et al. 2019). The thread of each rank runs
+// this code.
 
 internal import Collectives
 public import Graphs

@@ -1,4 +1,5 @@
-// Sums that survive the loss of messages, which push-sum sends if there may be faults. The thread of its rank uses it.
+// Sums that survive the loss of messages, which push-sum sends if there may be faults. The thread of its rank uses this
+// code.
 
 internal import Collectives
 internal import Graphs

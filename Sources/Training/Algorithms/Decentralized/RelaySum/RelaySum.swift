@@ -1,4 +1,4 @@
-// relay-sum: RelaySGD on a tree (Vogels et al. 2021). The thread of each rank runs it.
+// relay-sum: RelaySGD on a tree (Vogels et al. 2021). The thread of each rank runs this code.
 
 internal import Collectives
 internal import Graphs

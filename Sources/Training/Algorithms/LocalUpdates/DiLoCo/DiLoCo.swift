@@ -1,4 +1,4 @@
-// diloco: local-sgd with an outer optimizer (Douillard et al. 2023). The thread of each rank runs it.
+// diloco: local-sgd with an outer optimizer (Douillard et al. 2023). The thread of each rank runs this code.
 
 public import Messaging
 public import Platform

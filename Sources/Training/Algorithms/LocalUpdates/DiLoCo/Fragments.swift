@@ -1,4 +1,5 @@
-// Averages the model of diloco in parts, while training continues (Douillard et al. 2025). The thread of each rank runs it.
+// Averages the model of diloco in parts, while training continues (Douillard et al. 2025). The thread of each rank runs
+// this code.
 
 internal import Collectives
 internal import Messaging

@@ -1,4 +1,5 @@
-// local-sgd: workers make H steps alone, then average their models (section 6.4). The thread of each rank runs it.
+// local-sgd: workers make H steps alone, then average their models (section 6.4). The thread of each rank runs this
+// code.
 
 internal import Collectives
 public import Measurement

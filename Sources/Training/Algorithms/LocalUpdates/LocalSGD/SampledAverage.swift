@@ -1,5 +1,5 @@
 // Averages the models of some workers through a server, for sampled clients and unreliable networks. The thread of each
-// rank runs it.
+// rank runs this code.
 
 internal import Collectives
 internal import Messaging

@@ -1,4 +1,5 @@
-// delayed-sgd: SGD with prescribed delays, to study staleness alone (section 4.2). The thread of its one rank runs it.
+// delayed-sgd: SGD with prescribed delays, to study staleness alone (section 4.2). The thread of its one rank runs this
+// code.
 
 internal import Datasets
 public import Measurement

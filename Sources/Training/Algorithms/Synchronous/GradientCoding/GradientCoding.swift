@@ -1,4 +1,5 @@
-// gradient-coding: the exact gradient of all workers without the slowest ones (Tandon et al. 2017). The thread of each rank runs it.
+// gradient-coding: the exact gradient of all workers without the slowest ones (Tandon et al. 2017). The thread of each
+// rank runs this code.
 
 public import Measurement
 public import Messaging

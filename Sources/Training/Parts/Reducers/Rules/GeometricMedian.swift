@@ -1,4 +1,4 @@
-// Finds the point with the smallest sum of distances to some vectors. The server's thread uses it.
+// Finds the point with the smallest sum of distances to some vectors. The server's thread uses this code.
 
 internal import Messaging
 internal import Platform
