@@ -1,5 +1,5 @@
-// Members that earlier versions declared in each algorithm. `StatefulAlgorithm` has the same ones for all, so a new
-// algorithm needs no entry here. They keep the symbols of released versions where a comparison looks for them.
+// Members that earlier versions declared in each algorithm, and that `StatefulAlgorithm` now provides. They are
+// repeated here so that the check of released symbols still finds them. A new algorithm needs no entry.
 
 public import Measurement
 public import Messaging

@@ -1,4 +1,5 @@
-// The settings of a run as a command line, as earlier versions took them. Programs written against those use it.
+// Accepts the settings of a run as a command line, as earlier versions did. Only programs written for those versions
+// use it.
 
 public import CommandOptions
 public import Datasets
@@ -28,7 +29,7 @@ extension TrainingOptions {
 /// The value of `TrainingOptions.given`.
 struct FormerCommandLine: Sendable {
     var given = GivenOptions()
-    /// Why one of its texts is invalid.
+    /// The error to throw if one of the given options is invalid.
     var refusal: InputError?
 }
 

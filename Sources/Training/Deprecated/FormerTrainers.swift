@@ -50,7 +50,8 @@ public final class SynchronousTrainer {
         options: TrainingOptions, stop: StopRequest = StopRequest()
     ) throws(InputError) {
         let options = options.withAllFigures.withSynchronousOptions
-        // Ranks keep their threads while others evaluate, so one team cannot do both.
+        // Training and evaluation need separate teams, because the ranks keep their threads while the model is
+        // evaluated.
         let needsTeam = try TrainingRun.rankCount(problem: problem, workers: workers, options: options) != nil
         training = try TrainingRun(
             problem: problem, workers: workers, team: evaluators,
@@ -194,7 +195,8 @@ extension Algorithm: CaseIterable, Hashable, RawRepresentable {
     public var isRacing: Bool { self == Algorithm(ASGD.self) || self == Algorithm(Hogwild.self) }
     @available(*, deprecated, message: "Look for .codec in facts.options.")
     public var compresses: Bool { needsCodec }
-    /// Model aggregation compresses only if it is given a codec, which the former options always have.
+    /// Whether the algorithm must get the codec of the former options. Model aggregation must not: those options always
+    /// have a codec, and it would then compress.
     fileprivate var needsCodec: Bool { facts.options.contains(.codec) && type != ModelAggregation.self }
     @available(*, deprecated, message: "Algorithms that are neither serial nor asynchronous.")
     public var isSynchronous: Bool { self == Algorithm(MinibatchSGD.self) || !isSerial && !isRacing }

@@ -10,7 +10,7 @@ internal import SwitchModel
 /// Fetching and updating take no modelled time by default. If the run keeps no timeline either, each function only
 /// runs its body.
 struct IterationStages {
-    /// Nil if there is nothing to record or to charge.
+    /// The rank's communicator; nil if there is no timeline to record and no time to charge.
     private let communicator: Communicator?
     /// The modelled seconds to fetch a minibatch with the model, and to update all parameters.
     private let times: (fetch: Double, update: Double)
@@ -25,7 +25,7 @@ struct IterationStages {
         (plan.options.clock.fetchSeconds, plan.options.clock.updateSeconds)
     }
 
-    /// `shape` with the times of these stages, if a rank updates `share` of the parameters.
+    /// Adds the times of fetching and updating to `shape`, for a rank that updates `share` of the parameters.
     static func addTimes(of plan: RunPlan, to shape: ExchangeShape, share: Double = 1) -> ExchangeShape {
         let times = times(of: plan)
         var shape = shape

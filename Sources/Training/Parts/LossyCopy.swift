@@ -1,10 +1,10 @@
-// Measures what a codec loses of a vector. One thread uses a copy.
+// Measures the compression error of a codec. Only one thread may use an instance.
 
 package import Compression
 internal import Kernels
 package import Platform
 
-/// Encodes and decodes vectors, to find what a codec loses.
+/// Encodes and decodes vectors, to measure the codec's error.
 package struct LossyCopy {
     private let codec: any Codec
 

@@ -1,32 +1,34 @@
-// Counts the work of an algorithm whose loop the run does not know. The thread of all ranks uses it, and the coordinator in
-// pauses.
+// Counts the work of a user's algorithm, whose loop the run knows nothing about. The ranks use it in turn, and the
+// coordinator uses it in pauses.
 
 internal import Messaging
 internal import Platform
 
-/// An algorithm for which the run assumes nothing about the gradients and the staleness of a step.
+/// An algorithm whose progress is measured by counting its gradients, because the run cannot assume how many a step has
+/// or how stale they are.
 protocol CountingAlgorithm: MessageAlgorithm {
     var count: WorkCount { get }
-    /// The steps of the schedule in one of `TrainingOptions.rounds`.
+    /// The number of scheduled steps in one round (`TrainingOptions.rounds`).
     var stepsPerRound: Int { get }
-    /// How many tasks each rank can have in flight.
+    /// The number of tasks that each rank can run concurrently.
     var lanes: Int { get }
 
-    /// Adds what this process has found out about the loop, for process 0.
+    /// Adds this process's observations of the algorithm's loop to a message for process 0.
     func addFindings(to letter: inout ControlMessage)
-    /// Throws if the findings contradict those of this process.
+    /// Reads another process's observations. Throws if they contradict those of this process.
     func takeFindings(from letter: inout ControlMessage) throws(InputError)
 }
 
-/// What the ranks of one run have done so far.
+/// Counters of the work that the ranks of one run have done so far.
 final class WorkCount: @unchecked Sendable {
     // Sendable: only one rank runs at a time, and the coordinator only in pauses.
 
-    /// The minibatch gradients that workers have begun and no server has dropped, and those whose time has passed.
+    /// Counts of minibatch gradients: those that workers have started, excluding dropped ones, and those that are
+    /// finished on the modelled clock.
     var (begun, computed) = (0, 0)
-    /// Those of them that were computed before the model that is evaluated now.
+    /// The number of gradients that had been computed when the model was last evaluated.
     var evaluated = 0
-    /// The bytes of messages that do not grow with the model.
+    /// The bytes sent in messages whose size does not depend on the size of the model.
     var fixedBytes = 0
     /// Whether the times at which messages arrived could change what a rank received.
     var hasRaced = false

@@ -1,12 +1,13 @@
 // The protocol of algorithms whose clients train alone and send their changes to a server. The coordinator's thread
 // uses this code.
 
-/// An algorithm whose step is a round: the server combines what some clients have learnt, and moves its model.
+/// An algorithm that proceeds in rounds. In each round, the server combines the changes of some clients and updates its
+/// model.
 ///
-/// The clients' `RankWorker`s have rows, but no x and no gradient. The algorithm lends them buffers while they train, so
-/// that memory follows the participants.
+/// A client's `RankWorker` has rows, but no x and no gradient. The algorithm lends it buffers while it trains, so
+/// memory grows only with the number of clients per round.
 ///
-/// If the model is not in a window, the server alone calls `nextStep`, and clients only answer it.
+/// If the model is not in a window, only the server calls `nextStep`, and the clients just answer its messages.
 public protocol FederatedAlgorithm: MessageAlgorithm {
     /// The clients and their server, such as `Rounds.federation`.
     var federation: Federation { get }
@@ -14,6 +15,6 @@ public protocol FederatedAlgorithm: MessageAlgorithm {
 
 /// An algorithm whose server may lead rounds without a `Federation`. Its clients then have vectors of their own.
 protocol RoundLeader: MessageAlgorithm {
-    /// The minibatches of all clients in a round; nil if no server leads the run.
+    /// The number of minibatches that all clients together compute in a round; nil if no server leads the run.
     var minibatchesPerRound: Int? { get }
 }

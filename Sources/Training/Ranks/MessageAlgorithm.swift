@@ -22,15 +22,19 @@ public protocol MessageAlgorithm: TrainingAlgorithm {
     /// beyond the workers is a server and has none.
     func partitions(rank: Int, of ranks: Int, workers: Int) -> [Int]
 
-    /// Stop latency: an upper bound (at least 1) on the steps until a stop request has reached every rank. Nil if the
-    /// ranks do not wait for each other at all; each of them then stops as soon as it hears of the request.
+    /// An upper bound (at least 1) on the steps until a stop request has reached every rank. Nil if the ranks never
+    /// wait for each other; each then stops as soon as it learns of the request.
     ///
-    /// A rank that has a reason to stop (a signal, a time limit, a gradient that is not finite) tells the others
-    /// through the messages that it sends anyway. All ranks stop before the same step: the one that the first of them
-    /// was about to begin, plus `stopLatency`. It is 1 (the default) if all ranks communicate in every step, H if they do so
-    /// at the end of every H-th step, and N/2 on a ring where each rank hears from its two neighbours in every step. If
-    /// `stopLatency` is too small, some ranks stop while others still wait for them. If it is too large, the run stops later
-    /// than necessary.
+    /// A rank may have to stop because of a signal, a time limit or a gradient that is not finite. It tells the others
+    /// through the messages that it sends anyway. All ranks then stop at the same step, `stopLatency` steps after the
+    /// first request.
+    ///
+    /// - 1 (the default) if all ranks communicate in every step.
+    /// - H if they communicate in every H-th step.
+    /// - N/2 on a ring in which each rank hears from its two neighbours in every step.
+    ///
+    /// If the value is too small, some ranks stop while others still wait for them. If it is too large, the run stops
+    /// later than necessary.
     var stopLatency: UInt64? { get }
 
     /// The former name of `stopLatency`. The default of `stopLatency` calls it, so that older algorithms keep working.
@@ -42,8 +46,9 @@ public protocol MessageAlgorithm: TrainingAlgorithm {
     /// every worker. A worker's stop request reaches the server with the worker's messages.
     var serverEnds: Bool { get }
 
-    /// Whether the schedule of the step size counts the steps of one worker. A fast or slow worker then follows the mean
-    /// count of all workers. Default: false; the schedule then counts the updates of the model.
+    /// Whether the step size schedule counts a worker's own steps instead of the updates of the model. Default: false.
+    ///
+    /// If true, a fast or slow worker uses the mean step count of all workers.
     var countsOwnSteps: Bool { get }
 
     /// What the ranks send in a step. The time of a step and the memory of messages in flight are predicted from it, and
@@ -93,15 +98,15 @@ public protocol MessageAlgorithm: TrainingAlgorithm {
     /// A warning for the user about the models with which the workers ended, in the order of their ranks. Default: nil.
     func warning(about models: [[Float]]) -> String?
 
-    /// Figures of the algorithm's own, which records and tables show by name. The coordinator asks for them after the
-    /// run. Default: none. A `StatefulAlgorithm` makes them from its reports.
+    /// Named values that the algorithm adds to the run record and to tables. The coordinator calls this after the run.
+    /// Default: none. A `StatefulAlgorithm` computes them from its reports.
     func figures(of workers: [RankWorker]) -> [AlgorithmFigure]
 
     /// Allocates a rank's buffers before the run. The coordinator calls it for each rank. A `StatefulAlgorithm` has
     /// `makeState` instead.
     ///
-    /// It must not write to the buffers: a run that does not fit into memory is refused after this, before its buffers
-    /// take any. They are zero at first.
+    /// The buffers start as zeros. Do not write to them here: they take no memory until they are written, and the run
+    /// has not yet checked that they fit.
     func prepare(_ worker: RankWorker) throws(InputError)
 
     /// The program of one rank. Servers run it too, unless the parameters are in a window: then servers are passive.
@@ -185,22 +190,23 @@ public struct ExchangeShape: Sendable {
     public var varies = false
     /// Whether workers do not wait for each other. A step is then one worker's update.
     public var isAsynchronous = false
-    /// What workers exchange with each server if they never wait for each other, for the switch model to price.
+    /// The traffic between the workers and each server of an asynchronous algorithm. The switch model predicts the time
+    /// from it.
     public var servers: ServerLoads?
     /// Whether a worker always averages its model with neighbours' models of the same iteration.
     public var isInStep = false
     /// Whether gradients can be dropped: see `RankWorker.recordDropped`.
     public var mayDrop = false
-    /// What all ranks do in a step after computing their gradients, for the switch model to price. Nil if the model has
-    /// no program for it.
+    /// The messages that all ranks send and receive in a step, from which the switch model predicts the time. Nil if it
+    /// cannot.
     ///
-    /// `worker` is a worker from the run, and supplies the sizes of variable-length messages. It is nil if no run has
-    /// taken place.
+    /// `worker` supplies the sizes of variable-length messages from an actual run. It is nil if no run has taken place.
     public var programs: (@Sendable (_ worker: RankWorker?, _ coding: CodingPrice) -> [any RankPrograms])?
 
     /// The most messages in flight at the same time, if these are fewer than `pairs`.
     var mostUnderWay: Int?
-    /// For each of `programs`, the share of the computation that it waits for: see `LayerSizes.shares(overlaps:)`.
+    /// For each of `programs`, the share of the gradient computation that must be done before it can start: see
+    /// `LayerSizes.shares(overlaps:)`.
     var computeShares = [1.0]
     /// Whether the exchange averages models by `RankWorker.modelWeights`.
     var weighsModels = false

@@ -19,7 +19,7 @@ final class RankSchedule: Sendable {
     private let stepSize: StepSize
     /// See `MessageAlgorithm.countsOwnSteps`.
     let countsOwnSteps: Bool
-    /// The initial pace of each worker; nil unless workers count their own steps between the updates of the run.
+    /// The initial `WorkerPace`; nil unless the step size schedule counts each worker's own steps.
     let pace: WorkerPace?
     /// The number of steps per epoch that the step size follows.
     private let scheduledSteps: Int
@@ -27,7 +27,7 @@ final class RankSchedule: Sendable {
     private let warmUp: Double
     /// The number of steps after the warm-up, over which `StepSize.annealing` lowers the step size.
     private let annealed: Double
-    /// A host's factors on the step size, and the steps for each of them.
+    /// Factors on the step size from a schedule written in C or Python, and the number of steps for which each applies.
     private let hosted: (factors: HostedSchedule.Values, steps: Double)?
     /// Modelled seconds for one minibatch.
     let computeSeconds: Double?
@@ -42,11 +42,11 @@ final class RankSchedule: Sendable {
     let stopLatency: UInt64?
     /// See `MessageAlgorithm.serverEnds`.
     let serverEnds: Bool
-    /// N.
+    /// The number of workers, N.
     let workers: Int
     /// The number of each worker's rows.
     let workerRows: [Int]
-    /// Nil unless the run is a replay.
+    /// The recorded order of updates; nil unless the run is a replay.
     let replay: ReplayTimetable?
     /// Steps made so far, as rank 0 sees them; for display.
     let done = PaddedCounter()
@@ -99,7 +99,7 @@ final class RankSchedule: Sendable {
     /// Whether all other ranks only wait for the server's messages. The run is then over when its program has ended.
     var isLedByServer: Bool { pauses.pauser == .server }
 
-    // Relaxed: the pause that follows releases it to the coordinator.
+    // Records that the server's loop has ended. Relaxed: the pause that follows publishes it to the coordinator.
     func noteEndOfServer() { serverHasEnded.store(true, ordering: .relaxed) }
     var hasServerEnded: Bool { serverHasEnded.load(ordering: .relaxed) }
 
@@ -133,7 +133,8 @@ final class RankSchedule: Sendable {
 
     /// Seconds of training until the last pause or the end of the run.
     var reachedSeconds: Double { seconds.withLock { $0.reached } }
-    /// The same if this machine had always kept up with the wall clock's model.
+    /// The seconds of training according to the model alone, as if this machine had always kept up with the `wall`
+    /// clock.
     var modelledSeconds: Double { seconds.withLock { $0.modelled } }
 
     func note(reached: Double, modelled: Double) {
@@ -154,7 +155,8 @@ final class RankSchedule: Sendable {
         schedule.isConstant && stepSize.annealing == nil && Double(t) + 1 >= warmUp ? stepSize(t, schedule) : nil
     }
 
-    /// gamma of step t. For iterations it is never 0 or infinite, because residuals are rescaled by quotients of step sizes.
+    /// The step size gamma of step t. In synchronous iterations it is never 0 or infinite, because error feedback
+    /// divides by it.
     func stepSize(_ t: UInt64, _ schedule: EpochStepSize) -> Float {
         var share = warmUp > 1 ? min(1, (Double(t) + 1) / warmUp) : 1
         if let annealing = stepSize.annealing { share *= annealing.factor(at: (Double(t) - warmUp) / annealed) }
@@ -164,7 +166,7 @@ final class RankSchedule: Sendable {
     }
 }
 
-/// The step sizes that one rank's steps follow. It keeps those of the current epoch, so that a step looks nothing up.
+/// Provides the step sizes of one rank. It caches the schedule of the current epoch, so that a step needs no lookup.
 @safe struct StepSizes {
     private var schedule: Unmanaged<RankSchedule>?
     private var current: EpochStepSize?
@@ -178,16 +180,16 @@ final class RankSchedule: Sendable {
     /// Keeps no reference to `schedule`, which must live as long as the run.
     init(_ schedule: RankSchedule) { unsafe self.schedule = .passUnretained(schedule) }
 
-    /// gamma of this rank's next step, which is step t of those that the schedule follows.
+    /// The step size of this rank's next step, which is at position t of the schedule.
     @inline(__always) mutating func size(of t: UInt64) -> Float {
         if steps.contains(t), let constant { return constant }
         return changedSize(of: t)
     }
 
     @inline(never) private mutating func changedSize(of t: UInt64) -> Float {
-        // A `WorkerPace` can also correct t downwards.
+        // t can also fall below the cached range, when a `WorkerPace` corrects it downwards.
         if !steps.contains(t) {
-            // All ranks get here at about the same time, so none counts a reference.
+            // All ranks get here at about the same time, so avoid contention on the schedule's reference count.
             let (next, end) = unsafe schedule!._withUnsafeGuaranteedRef { $0.schedule(at: t) }
             (current, steps) = (next, t..<end)
             constant = unsafe schedule!._withUnsafeGuaranteedRef { $0.constantStepSize(from: t, next) }

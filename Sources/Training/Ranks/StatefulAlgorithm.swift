@@ -5,17 +5,18 @@ public import Measurement
 public import Messaging
 public import Platform
 
-/// A `MessageAlgorithm` that declares what each rank keeps, and what it reports about that after the run.
+/// A `MessageAlgorithm` whose ranks each keep a typed state, and can report values from it after the run.
 public protocol StatefulAlgorithm: MessageAlgorithm {
-    /// What a rank keeps besides x and its gradient, such as named vectors.
+    /// The state that a rank keeps in addition to x and its gradient, such as further vectors.
     associatedtype State
-    /// What the algorithm's figures need from a state: plain values, which can travel between processes. Nothing else
-    /// of a state leaves its process. Default: nothing.
+    /// The values from a state that `figures(from:)` needs. They must be plain values, because they are sent between
+    /// processes. Default: no report.
     associatedtype Report: BitwiseCopyable = Never
 
-    /// Allocates a rank's state before the run, such as with `RankWorker.makeVector`.
+    /// Allocates a rank's state before the run, for example with `RankWorker.makeVector`.
     ///
-    /// It must not write to vectors: a run that does not fit into memory is refused after this, before they take any.
+    /// Do not write to vectors here: they take no memory until they are written, and the run has not yet checked that
+    /// they fit.
     func makeState(for worker: RankWorker) throws(InputError) -> State
 
     /// The program of one rank. Servers run it too, unless the parameters are in a window: then servers are passive.
@@ -24,7 +25,7 @@ public protocol StatefulAlgorithm: MessageAlgorithm {
     /// What a rank reports after the run; nil for nothing.
     func report(of state: State) -> Report?
 
-    /// Figures of the algorithm's own, which records and tables show by name. `reports` are in the order of the ranks.
+    /// Named values that the algorithm adds to the run record and to tables. `reports` are in the order of the ranks.
     func figures(from reports: [Report]) -> [AlgorithmFigure]
 }
 

@@ -1,14 +1,15 @@
 internal import Platform
 internal import Synchronization
 
-/// A step that no rank has begun yet. After a signal, all ranks end before it.
+/// A step number that no rank has reached yet. After a signal, all ranks stop at this step.
 ///
-/// A stop request that travels with the messages needs N/2 steps around a ring, which can take minutes. All ranks see a
-/// signal at once, so they only have to agree on the step.
+/// A stop request that travels with the messages needs N/2 steps around a ring, which can take minutes. But all ranks
+/// see a signal at once, so they only have to agree on the step at which to stop.
 struct StepHorizon: ~Copyable, Sendable {
     /// The horizon moves this many steps at a time, so that ranks rarely touch it.
     static let stride: UInt64 = 4
-    /// The horizon times 2, plus 1 once it is final. Relaxed: all ranks see the changes of one word in the same order.
+    /// The horizon times 2, plus 1 once it can no longer move. Relaxed: all ranks see the changes of one word in the
+    /// same order.
     private let word = PaddedCounter()
 
     /// Returns the horizon for a rank that is about to begin `step`. It is above `step`, unless the run ends there.

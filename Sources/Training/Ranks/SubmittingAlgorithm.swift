@@ -1,8 +1,8 @@
-// Defines algorithms whose server, in another process, applies messages of any form. Any thread may use them.
+// Defines algorithms whose workers submit arbitrary messages to a server in another process. Any thread may use them.
 
 internal import Messaging
 
 protocol SubmittingAlgorithm: MessageAlgorithm {
-    /// What the process of the window does with each `Window.submit`.
+    /// Returns the function with which the server's process handles each `Window.submit`.
     func handler(on server: RankWorker, _ schedule: RankSchedule) throws -> Submission.Handler
 }

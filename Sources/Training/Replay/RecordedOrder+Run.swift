@@ -39,7 +39,7 @@ extension RecordedOrder {
         let start = try plan.startParameters()
         let startSum = unsafe start.withUnsafeBytes { unsafe Checksum.of($0) }
         let table = algorithm.delayed.tableChecksum
-        // Most runs have neither, and files of format 2 may end without them.
+        // These facts are optional, because most runs do not have them, and older files of format 2 lack them.
         var optional: [Fact] = options.steps.map { [Fact(key: "steps", value: "\($0)")] } ?? []
         if case let rule = options.stepRule, rule.needsOptimizer {
             let momentum = "\(rule.isNesterov ? "Nesterov " : "")momentum \(rule.momentum)"

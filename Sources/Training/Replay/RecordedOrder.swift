@@ -48,7 +48,7 @@ public struct RecordedOrder: Sendable, Equatable {
     /// The size limit for reading a file, enough for about 200 million updates. The log of such a run takes ten times
     /// as much memory.
     private static let mostBytes = 1 << 32
-    /// Far more workers than a run can have.
+    /// A sanity limit for files, far above the number of workers that a run can have.
     private static let mostWorkers = 1 << 24
 
     init(facts: [Fact], updates: [Update], evaluations: [UInt64]) {
@@ -136,7 +136,7 @@ public struct RecordedOrder: Sendable, Equatable {
                     worker: four(0), minibatch: bytes(4, 8), tau: four(12), stepSize: Float(bitPattern: four(16))))
             rest = rest.dropFirst(Self.updateBytes)
         }
-        // `write` has only one form for numbers: signs, leading zeros and extra commas are refused.
+        // Accept numbers only in the form that `write` produces: no signs, leading zeros or extra commas.
         let words = last.value.isEmpty ? [] : last.value.split(separator: ",", omittingEmptySubsequences: false)
         let evaluations = words.compactMap { UInt64($0) }
         guard !evaluations.isEmpty, evaluations.map({ "\($0)" }).joined(separator: ",") == last.value else {
@@ -146,7 +146,7 @@ public struct RecordedOrder: Sendable, Equatable {
         if let found = inconsistency { throw refusal(found) }
     }
 
-    /// The first entry that no run can have made; nil if there is none.
+    /// Describes the first entry that no real run could have produced; nil if all are consistent.
     private var inconsistency: String? {
         func number(_ key: String, _ range: ClosedRange<Int>) -> Int? {
             facts.first { $0.key == key }.flatMap { Int($0.value) }.flatMap { range.contains($0) ? $0 : nil }

@@ -2,8 +2,9 @@
 
 internal import Messaging
 
-/// The link of a replay. It uses the virtual clock as a timetable: the gradient at place p of the order is applied at
-/// second 2 p + 1, and a version is read one second after the update that made it.
+/// Makes a worker follow a recorded order of updates. It uses the virtual clock as a timetable: the gradient at
+/// position p of the order is applied at second 2 p + 1, and a version is read one second after the update that made
+/// it.
 ///
 /// Gradients that the recorded run dropped are not in the order, so their rows are skipped.
 final class ReplayLink: ServerLink {
@@ -32,7 +33,7 @@ final class ReplayLink: ServerLink {
     }
 
     override func pull(beforePorts: Bool) throws {
-        // The recorded run has checked the condition.
+        // The recorded order already satisfies the read condition, so do not wait for it.
         readCondition = nil
         guard computed < places.count else { throw FabricError.windowClosed }
         try wait(until: nextReadSecond)
@@ -60,7 +61,8 @@ final class ReplayLink: ServerLink {
         computed += 1
     }
 
-    /// Applies the oldest gradient if the pipeline is full, and all that arrived before this worker's next read.
+    /// Applies the oldest gradient if the pipeline is full. Also applies every gradient that the recorded order places
+    /// before this worker's next read.
     override func push(below bound: UInt64) throws {
         let until = computed < places.count ? nextReadSecond : .max
         while computed - applied == pipelined || applied < computed && 2 * places[applied] < until {
@@ -90,11 +92,13 @@ final class ReplayLink: ServerLink {
         worker.recorder.recordTimes(
             minibatch: update.minibatch, read: t - tau, t: t, part: part, stepSize: update.stepSize, readSeconds: 0,
             seconds: 0)
-        // This worker may have more gradients to apply before it is at the top of its loop again.
+        // Pause here if an evaluation is due, because this worker may apply more gradients before it calls `nextStep`
+        // again.
         if isUpdate { _ = try worker.pauses.pass(t + 1, in: worker.run) }
     }
 
-    /// Throws after a signal: other workers may have ended, and later updates depend on theirs.
+    /// Waits until a time of the timetable. Throws after a signal, because later updates depend on other workers, which
+    /// may have stopped.
     private func wait(until second: Int) throws {
         try communicator.compute(seconds: max(0, Double(second) - communicator.now)) {}
         if worker.schedule.stop.isRequested { throw FabricError.windowClosed }

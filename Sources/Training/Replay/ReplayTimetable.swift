@@ -1,6 +1,6 @@
 // Sorts a recorded order by workers and segments. All ranks of a replay read it.
 
-/// What the ranks of a replay look up in the recorded order.
+/// The recorded order of updates, indexed for the ranks of a replay.
 final class ReplayTimetable: Sendable {
     let updates: [RecordedOrder.Update]
     let updateCount: UInt64

@@ -19,7 +19,8 @@ public struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
         section: "Bernstein et al. 2018",
         settings: [SettingFacts("beta", default: "0.9", "how much of the momentum a step keeps, from 0 to below 1")],
         options: [.batchSize, .partition, .clipGradient, .warmUp, .collective, .clock],
-        // `auto` is far too large: parameters move by gamma, however small their gradients are.
+        // The step size `auto` would be far too large here, because every parameter moves by gamma, however small its
+        // gradient is.
         stepSize: StepSize(0.003, power: .inverse, growth: 0.01)
     ).averaging(.gradients).with(rule: "m = beta m + (1 - beta) (1/N) sum_n g_n(x); x -= gamma sign(m)")
 
@@ -42,10 +43,11 @@ public struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
         let (beta, share) = (self.beta, (1 - self.beta) / Float(terms))
         for j in 0..<momentum.count {
             let next: Float = unsafe beta * m[j] + share * g[j]
-            // Rounding stops the decay of a subnormal momentum, so its parameter would move indefinitely.
+            // Flush a subnormal momentum to 0. Rounding would stop its decay, and its parameter would then move
+            // indefinitely.
             let kept: Float = abs(next) < Float.leastNormalMagnitude ? 0 : next
             let sign: Float = kept > 0 ? 1 : kept < 0 ? -1 : 0
-            // The sign would hide an overflow. NaN makes the run end as diverged.
+            // Taking the sign would hide an overflow. Write NaN instead, so that the run ends as diverged.
             let change: Float = kept.isFinite ? stepSize * sign : Float.nan
             unsafe m[j] = kept
             unsafe x[j] -= change

@@ -3,11 +3,11 @@
 internal import Kernels
 internal import Platform
 
-/// m of N workers for each round. Each set of m workers is equally likely.
+/// Samples m of N workers for each round. Each set of m workers is equally likely.
 struct ClientDraw: Sendable {
     /// The share of the workers that the setting `participants` asks for.
     let share: Double
-    /// m.
+    /// The number m of workers in a round.
     let count: Int
     private let workers: Int
     private let seed: UInt64

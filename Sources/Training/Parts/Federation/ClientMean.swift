@@ -1,21 +1,22 @@
-// Combines one vector of each client of a round. One thread at a time uses it: the server's, or the holder of its lock.
+// Combines the vectors that the clients of a round upload. One thread at a time uses it: the server's, or the one that
+// holds its lock.
 
 internal import Messaging
 internal import Platform
 
-/// The mean of the vectors that clients have sent, or what a robust rule makes of them.
+/// Aggregates the clients' vectors, by their mean or by a robust rule.
 protocol ClientMean: AnyObject, Sendable {
     /// Adds `factor` times the vector of a client, which counts `weight` times.
     func add(_ vector: Span<Float>, of client: Int, weight: Float, factor: Float)
 
-    /// Combines the vectors that were added since the last call. The result is valid until the next `add`. `worker` is
-    /// told if a rule has not converged.
+    /// Combines the vectors that were added since the last call. The result is valid until the next `add`. If a robust
+    /// rule does not converge, that is counted in `worker`.
     func finish(round: UInt64, by worker: RankWorker) -> Vector
 }
 
 /// Adds the vectors as they arrive.
 final class WeightedMean: ClientMean, @unchecked Sendable {
-    // Sendable: messages or a lock order its users.
+    // Sendable: only one thread at a time uses it, ordered by messages or by a lock.
 
     private let sum: Vector
     private var total = 0.0
@@ -35,11 +36,11 @@ final class WeightedMean: ClientMean, @unchecked Sendable {
     }
 }
 
-/// Keeps all vectors of a round, so that liars can be forged and a rule can compare them.
+/// Keeps all vectors of a round, so that those of Byzantine clients can be forged, and a robust rule can compare them.
 ///
-/// Rules ignore the weights, because a liar could claim any number of rows.
+/// Robust rules ignore the weights, because a Byzantine client could claim any number of rows.
 final class InspectedMean: ClientMean, @unchecked Sendable {
-    // Sendable: messages or a lock order its users.
+    // Sendable: only one thread at a time uses it, ordered by messages or by a lock.
 
     private struct Entry {
         let vector: Vector
@@ -47,7 +48,7 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
         let weight, factor: Float
     }
 
-    /// Nil for the weighted mean.
+    /// The robust rule; nil for the weighted mean.
     private let rule: (any RobustRule)?
     private let attack: ByzantineAttack?
     private let firstLiar: Int
@@ -56,7 +57,8 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
     private let result, scratch: Vector
     private var entries: [Entry] = []
 
-    /// For rounds of `clients` vectors. The rule must tolerate as many liars as a round has on average, rounded up.
+    /// Prepares for rounds of `clients` vectors. The rule must tolerate the mean number of Byzantine clients in a
+    /// round, rounded up.
     init(for run: RunPlan, clients: Int) throws(InputError) {
         let (exchange, d) = (run.options.exchange, run.problem.parameterCount)
         try exchange.attack?.check(workers: run.workers)

@@ -5,10 +5,11 @@ internal import Messaging
 public import Platform
 internal import Synchronization
 
-/// Clients that train alone, their way to the server, and the server's step along their mean change.
+/// The common parts of federated algorithms: the clients' local training, their uploads, and the server's step along
+/// their mean change.
 @_documentation(visibility: internal)
 public final class Federation: @unchecked Sendable {
-    // Sendable: messages or a lock order the users of the server's optimizer.
+    // Sendable: only one thread at a time uses the server's optimizer, ordered by messages or by a lock.
 
     /// The settings of the server's step.
     static let settings =
@@ -35,12 +36,13 @@ public final class Federation: @unchecked Sendable {
     let clientsPerRound: Int
     let plan: RunPlan
     private let mean: any ClientMean
-    /// The rows behind the changes that wait for the next step, and behind all steps so far. Relaxed: messages or a lock
-    /// order the writers, and other threads only show the count.
+    /// The number of rows that clients trained on, for the changes that await the next step, and for all steps so far.
+    /// Relaxed: messages or a lock order the writers, and other threads only display the count.
     private let waitingRows = PaddedCounter()
     private let usedRows = PaddedCounter()
 
-    /// `seats` clients train at the same time, and each uploads `parts` vectors. For `damping`, see `OuterStep`.
+    /// `seats` is the number of clients that train at the same time. Each uploads `parts` vectors. For `damping`, see
+    /// `OuterStep`.
     init(
         _ settings: inout NamedSettings, for run: RunPlan, clientsPerRound: Int, seats: Int, parts: Int = 1,
         takesProx: Bool = true, damping: Float? = nil
@@ -76,7 +78,7 @@ public final class Federation: @unchecked Sendable {
         Double(clientsPerRound) * Double(local.steps(of: max(1, plan.rowCount / plan.workers)))
     }
 
-    /// The rows that they visit, on average.
+    /// The number of rows that the clients of a round visit, on average.
     var rowsPerRound: Double {
         Double(clientsPerRound) * local.visited(of: Double(plan.rowCount) / Double(plan.workers))
     }
@@ -86,7 +88,8 @@ public final class Federation: @unchecked Sendable {
 }
 
 extension AlgorithmFacts {
-    /// Facts with the defaults of all federated algorithms. With `isAsynchronous`, the model is in the server's window.
+    /// Returns `AlgorithmFacts` with the defaults for a federated algorithm. With `isAsynchronous`, the model is in the
+    /// server's window.
     public static func federated(
         name: String, summary: String, section: String, settings: [SettingFacts], isAsynchronous: Bool = false
     ) -> AlgorithmFacts {

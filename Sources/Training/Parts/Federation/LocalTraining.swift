@@ -24,11 +24,11 @@ struct LocalTraining: Sendable {
 
     /// The buffers for local steps. One client at a time uses them.
     private final class Workspace: @unchecked Sendable {
-        // Sendable: it belongs to one seat, or to all of them if only one rank runs at a time.
+        // Sendable: only one client at a time uses it. Clients that train at the same time have separate workspaces.
         let start, gradient: Vector
         let optimizer: any Optimizer
         let honest: any MinibatchGradients
-        /// Computes gradients for wrong labels; nil if no client does.
+        /// Computes gradients with flipped labels, for Byzantine clients; nil without that attack.
         let poisoned: (any MinibatchGradients)?
 
         init(_ plan: RunPlan, batchSize: Int, poisoned: (any MinibatchProblem)?) throws(InputError) {
@@ -87,7 +87,8 @@ struct LocalTraining: Sendable {
 
     private func stepsPerPass(_ rows: Int) -> Int { (rows - dropped(of: rows) - 1) / plan.options.batchSize + 1 }
 
-    /// The rows that a pass leaves out. A client with less than one minibatch keeps all its rows.
+    /// The number of rows that a pass skips because they do not fill a minibatch. A client with fewer rows than one
+    /// minibatch skips none.
     private func dropped(of rows: Int) -> Int {
         plan.dropsLastRows && rows > plan.options.batchSize ? rows % plan.options.batchSize : 0
     }

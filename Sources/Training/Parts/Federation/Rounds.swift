@@ -6,15 +6,16 @@ public import Measurement
 public import Messaging
 public import Platform
 
-/// In each round the server, rank N, draws m clients and sends them its vectors. Each answers with as many vectors. The
-/// other clients do nothing, and have no buffers.
+/// In each round the server, rank N, samples m clients and sends them its vectors. Each client answers with the same
+/// number of vectors. It borrows a set of buffers for that, called a seat. The other clients do nothing, and have no
+/// buffers.
 ///
 /// The server adds the answers in the order of the ranks, so the result does not depend on the clock. Its work in a
 /// round grows with m, as that of a real server does.
 @_documentation(visibility: internal)
 public final class Rounds: @unchecked Sendable {
-    // Sendable: the server writes `step` and `seatOfClient` while all clients wait for it, and they read them after its
-    // message. A client stops using its seat before the server can have its whole answer.
+    // Sendable: the server writes `step` and `seatOfClient` while all clients wait, and they read them only after its
+    // message. A client is done with its buffers before the server has received its whole answer.
 
     /// The settings that `init` reads. With `takesProx`, they include `prox`.
     public static func settings(takesProx: Bool = false) -> [SettingFacts] {
@@ -22,7 +23,7 @@ public final class Rounds: @unchecked Sendable {
             + (takesProx ? [LocalTraining.proxSetting] : []) + Federation.settings
     }
 
-    /// What a client works with in a round.
+    /// A client's step and buffers for one round.
     public struct Turn {
         public let step: RankWorker.Step
         let seat: Int
@@ -34,7 +35,8 @@ public final class Rounds: @unchecked Sendable {
     private let draw: ClientDraw
     private let seats: [[Vector]]
     private var seatOfClient: [Int]
-    /// The server's x, if clients read it in place: see `Uplink.readsInPlace`. It stays the same until all have answered.
+    /// The server's x, if clients read it directly instead of from a message: see `Uplink.readsInPlace`. It does not
+    /// change until all clients have answered.
     private var lent: Vector?
     private var step = RankWorker.Step(t: 0, size: 0)
 
@@ -45,7 +47,7 @@ public final class Rounds: @unchecked Sendable {
         draw = try ClientDraw(&settings, for: run)
         federation = try Federation(
             &settings, for: run, clientsPerRound: draw.count, seats: draw.count, parts: parts, takesProx: takesProx)
-        // All seats are counted at once, so that a refusal names their whole need.
+        // Count the memory of all clients' buffers at once, so that an error reports the total.
         let bytes = Vector.byteCount(of: run.problem.parameterCount).multiplied(by: draw.count * parts)
         try MemoryCount.add(bytes)
         MemoryCount.note(-bytes)
@@ -55,7 +57,7 @@ public final class Rounds: @unchecked Sendable {
         seatOfClient = Array(repeating: 0, count: run.workers)
     }
 
-    /// The figures of the server's step. Tables show a run with them as federated.
+    /// The record's entries for the server's step. Their presence marks a run as federated in tables.
     public var figures: [AlgorithmFigure] { federation.outer.figures() }
 
     public var exchange: ExchangeShape {
@@ -64,13 +66,15 @@ public final class Rounds: @unchecked Sendable {
         return shape
     }
 
-    /// Call this for each rank before the run. Returns the residual that the rank keeps; nil if it needs none.
+    /// Call this for each rank before the run. Returns the rank's residual vector for error feedback; nil if it needs
+    /// none.
     public func join(_ worker: RankWorker) throws(InputError) -> Vector? {
         try federation.uplink.join(worker)
     }
 
-    /// The server's loop. It sends x and `more`, and moves x along the mean of the first vectors that come back, weighted
-    /// by rows. `take` gets the further vectors, and `finish` follows each round.
+    /// The server's loop. In each round it sends x and `more` to the clients. It moves x along the mean of the first
+    /// vector of their answers, weighted by rows, and passes their other vectors to `take`. `finish` is called after
+    /// each round.
     public func serve(
         _ server: RankWorker, sending more: [Vector] = [], over communicator: Communicator,
         take: (_ client: Int, _ vector: Span<Float>) -> Void = { _, _ in }, finish: (_ round: UInt64) -> Void = { _ in }
@@ -95,7 +99,7 @@ public final class Rounds: @unchecked Sendable {
                     try uplink.receive(seat[1 + part], from: client, over: communicator) { take(client, $0) }
                 }
             }
-            // The clients have cut their training short.
+            // After a stop request, the clients have cut their training short, so discard this round.
             if server.schedule.stop.isRequested { return }
             communicator.unpriced {
                 federation.step(server.x, round: step.t, by: server)
@@ -121,15 +125,16 @@ public final class Rounds: @unchecked Sendable {
         }
     }
 
-    /// Makes the client's local steps from the first vector of its turn, and replaces that by the change of the model.
-    /// `correct` may change each gradient.
+    /// Trains a client, starting from the model in the first vector of `turn`. That vector is replaced by the change of
+    /// the model. `correct` may change each gradient.
     public func train(_ client: RankWorker, _ turn: Turn, correct: (_ gradient: Vector) -> Void = { _ in }) throws {
         client.beginRound(turn.step.t)
         try federation.local.train(
             turn.vectors[0], of: client, seat: turn.seat, stepSize: turn.step.size, correct: correct)
     }
 
-    /// Makes the message for vector `part` of a turn. Each part needs one. `residual` is the result of `join`, for one part.
+    /// Encodes vector `part` of a turn for the upload. Call it for every part. For one of them, pass the result of
+    /// `join` as `residual`.
     public func encode(_ turn: Turn, part: Int = 0, residual: Vector?, over communicator: Communicator) throws {
         try federation.uplink.encode(
             turn.vectors[part], residual: residual, seat: turn.seat, part: part, round: turn.step.t, over: communicator)
@@ -139,7 +144,7 @@ public final class Rounds: @unchecked Sendable {
         var turn: Turn!
         for part in seats[0].indices {
             try unsafe communicator.receive(byteCount: 4 * seats[0][0].count, from: client.server) { bytes in
-                // Only a client that has a message has a seat.
+                // Look up the client's buffers only now. They are assigned to it when the server sends this message.
                 if part == 0 {
                     turn = communicator.spansProcesses ? drawnTurn(of: client, from: round) : announcedTurn(of: client)
                 }
@@ -154,7 +159,8 @@ public final class Rounds: @unchecked Sendable {
         Turn(step: step, seat: seatOfClient[client.rank], vectors: seats[seatOfClient[client.rank]])
     }
 
-    /// A client in another process repeats the server's draws.
+    /// Finds a client's next round by repeating the server's random draws. This is for clients in another process than
+    /// the server.
     private func drawnTurn(of client: RankWorker, from round: UInt64) -> Turn {
         var t = round
         while true {

@@ -5,14 +5,15 @@ internal import Compression
 internal import Messaging
 internal import Platform
 
-/// The way of the clients' vectors to the server. Each client that trains has a seat, with buffers for its messages.
+/// Sends the clients' vectors to the server. Each client that is training has a seat: a set of buffers for its
+/// messages.
 ///
-/// The codec is that of the run. Without one, changes of models on sparse rows are sent without their zeros.
+/// It uses the run's codec. Without a codec, changes of a model on sparse rows are sent without their zeros.
 final class Uplink: @unchecked Sendable {
     // Sendable: one client at a time has a seat, and only the server uses `serverEnd` and `received`.
 
     private let codec: CodecConfiguration?
-    /// Whether the codec is biased, so that each client keeps what its messages have lost.
+    /// Whether clients use error feedback, which they do if the codec is biased.
     private let hasFeedback: Bool
     private let seatEnds: [CompressedUpload]
     private let serverEnd: CompressedUpload?
@@ -20,7 +21,8 @@ final class Uplink: @unchecked Sendable {
     private let elements: Int
     private let parts: Int
     private let ranksPerProcess: Int?
-    /// Whether plain vectors stay with their senders. The virtual clock would copy each, which takes as long as a small gradient.
+    /// Whether the receiver reads an uncompressed vector directly from the sender's memory. Otherwise the virtual clock
+    /// would copy it, which takes as long as a small gradient.
     let readsInPlace: Bool
 
     /// An uplink for `seats` clients at a time, each of which sends `parts` vectors.
@@ -47,18 +49,19 @@ final class Uplink: @unchecked Sendable {
         received = try Vector(count: codec == nil ? 0 : d)
     }
 
-    /// Describes the messages, which the switch model has no program for.
+    /// Describes the messages. The switch model cannot predict their time.
     var exchange: ExchangeShape {
         var shape = ExchangeShape(name: "server", bytes: 4 * elements)
         shape.codec = codec?.description
         return shape
     }
 
-    /// Lets the run count what is encoded, and returns the residual that `worker` keeps; nil if it needs none.
+    /// Registers `worker` for the run's codec statistics. Returns its residual vector for error feedback; nil if it
+    /// needs none.
     func join(_ worker: RankWorker) throws(InputError) -> Vector? {
         worker.coded = worker.isServer ? serverEnd : worker.rank < seatEnds.count ? seatEnds[worker.rank] : nil
         if let ranksPerProcess, !worker.isServer {
-            // Each process has all seats, and its first client counts for them.
+            // Each process has its own encoders for all seats. Its first client reports their statistics.
             worker.earlierCoded = worker.rank.isMultiple(of: ranksPerProcess) ? seatEnds : []
             worker.coded = worker.earlierCoded.popLast()
         }
@@ -76,7 +79,7 @@ final class Uplink: @unchecked Sendable {
         return seatEnds[seat].byteCount(of: part)
     }
 
-    /// Replaces `vector`, which was just encoded, by what the server will get.
+    /// Replaces `vector`, which was just encoded, by the values that the server will decode.
     func decodeOwn(_ vector: Vector, seat: Int, part: Int = 0, over communicator: Communicator) throws {
         if codec != nil { try seatEnds[seat].decode(part, into: vector, over: communicator) }
     }
@@ -87,7 +90,8 @@ final class Uplink: @unchecked Sendable {
         try communicator.post(vector, to: server, isReadInPlace: readsInPlace)
     }
 
-    /// Waits for the next vector of `client`, and passes it to `body`. `own` is that vector in its seat.
+    /// Waits for the next vector from `client`, and passes it to `body`. `own` is the client's buffer for that vector,
+    /// which may be read in place.
     func receive(_ own: Vector, from client: Int, over communicator: Communicator, _ body: (Span<Float>) -> Void) throws
     {
         guard let serverEnd else {
@@ -105,7 +109,7 @@ final class Uplink: @unchecked Sendable {
         unsafe codec == nil ? UnsafeRawBufferPointer(vector.floats) : seatEnds[seat].message(of: 0)
     }
 
-    /// Passes the vector in such a message to `body`.
+    /// Decodes an uploaded message, and passes its vector to `body`.
     func open(_ message: UnsafeRawBufferPointer, _ body: (Span<Float>) -> Void) throws {
         guard let serverEnd else {
             return unsafe body(Span(_unsafeElements: message.assumingMemoryBound(to: Float.self)))
@@ -116,7 +120,7 @@ final class Uplink: @unchecked Sendable {
 }
 
 extension Communicator {
-    /// With `isReadInPlace`, the message has the vector's length but not its floats.
+    /// Posts `vector` to `peer`. With `isReadInPlace`, the message is charged at full length but carries no data.
     func post(_ vector: Vector, to peer: Int, isReadInPlace: Bool) throws(FabricError) {
         if isReadInPlace { return try unsafe send(byteCount: 4 * vector.count, to: peer) { _ in } }
         _ = try post(vector, to: peer)

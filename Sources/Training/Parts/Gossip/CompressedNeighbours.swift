@@ -42,7 +42,7 @@ public struct CompressedNeighbours: Sendable {
     /// A stop request needs as many steps to reach a rank as there are links on the way.
     public var stopLatency: UInt64? { UInt64(graph.diameter) }
 
-    /// d.
+    /// The number of parameters, d.
     var elements: Int { plan.problem.parameterCount }
 
     private func messages(rank: Int) throws(InputError) -> CompressedGossip {
@@ -87,7 +87,7 @@ public struct CompressedNeighbours: Sendable {
     }
 }
 
-/// A step in which all ranks encode or decode, each for its own time.
+/// A step of the switch model in which every rank encodes or decodes, each at its own speed.
 private struct CodingPrograms: RankPrograms {
     let seconds: [Double]
 

@@ -4,23 +4,28 @@ internal import Graphs
 internal import Measurement
 internal import Platform
 
-/// eta, the setting `step` of `choco-sgd` and `deep-squeeze`.
+/// The consensus step size eta, which is the setting `step` of `choco-sgd` and `deep-squeeze`.
 ///
-/// Mixing passes a codec's error on to the models, multiplied by up to eta norm(I - W). So the default is
-/// omega / (omega + 3 s (1 - omega)). omega is the share of a vector's square that the codec keeps. s is the largest weight
-/// that a worker gives to all its neighbours, so that norm(I - W) is at most 2 s. An exact codec gets 1, which is `dsgd`.
+/// Mixing passes a codec's error on to the models, multiplied by up to eta norm(I - W). So the default is omega /
+/// (omega + 3 s (1 - omega)), where:
+/// - omega is the share of a vector's squared norm that the codec keeps.
+/// - s is the largest total weight that a worker gives to its neighbours, so that norm(I - W) is at most 2 s.
+///
+/// A lossless codec gets eta = 1, which is `dsgd`.
 struct ConsensusStep: Sendable {
     static let setting = SettingFacts(
         "step", default: "auto",
         "eta, how far models move towards their neighbours', at most 1; `auto` follows the codec's error")
 
-    /// The probe runs before the check of the memory. So it is short, unless the codec needs the model's length.
+    /// The length of the test vector on which the codec's error is measured. It is limited because this happens before
+    /// the run's memory check. Some codecs need the model's full length.
     private static let mostProbedElements = 1 << 20
 
     let size: Float
-    /// The factor on vectors before they are encoded. It is 1, unless the codec would not bring them closer.
+    /// The factor by which vectors are scaled before they are encoded. It is below 1 only for an unbiased codec with a
+    /// large error.
     let scale: Float
-    /// omega; nil if the step was given.
+    /// The share omega that the codec keeps; nil if the user gave the step size.
     private let kept: Double?
 
     /// With `canScale`, the algorithm applies `scale`. Otherwise this throws for a codec whose error exceeds the vector.
@@ -34,7 +39,8 @@ struct ConsensusStep: Sendable {
                 at: .codec, found: "\(compressed.codec), whose error exceeds the vector, for \(settings.name)",
                 expected: "one that loses less, such as random-k with scale=none, or choco-sgd")
         }
-        // Q / (1 + error) keeps 1 / (1 + error) of a vector's square (Koloskova et al. 2019, section 3.5).
+        // Scaled by 1 / (1 + error), an unbiased codec keeps that share of a vector's squared norm (Koloskova et al.
+        // 2019, section 3.5).
         let scales = canScale && probe.isUnbiased && error > 0.75
         let kept = scales ? 1 / (1 + error) : max(0.005, 1 - error)
         let mixing = compressed.graph.mixing
@@ -43,7 +49,7 @@ struct ConsensusStep: Sendable {
         (scale, self.kept) = (scales ? Float(kept) : 1, given == nil ? kept : nil)
     }
 
-    /// The default and its reason; empty if the step was given.
+    /// The record's entry that explains the default step size; empty if the user gave it.
     var figures: [AlgorithmFigure] {
         guard let kept else { return [] }
         let text: FigureText =

@@ -3,7 +3,8 @@
 internal import Messaging
 internal import Platform
 
-/// x_(t+1) = sum_j A_nj (x_t + y_t - y_(t-1))_j, where y_t = x_t - gamma_t g_t(x_t) is a step of this worker alone, and y_(-1) = x_0.
+/// Gossip with a correction for differences between the workers' data: x_(t+1) = sum_j A_nj (x_t + y_t - y_(t-1))_j,
+/// where y_t = x_t - gamma_t g_t(x_t) is a step of this worker alone, and y_(-1) = x_0.
 ///
 /// With A = W this is d2, since y_t - y_(t-1) = x_t - x_(t-1) - gamma_t g_t + gamma_(t-1) g_(t-1). With A = (W + I)/2
 /// it is exact diffusion. At a fixed point, the gradients of workers with different data would push their models apart;
@@ -15,7 +16,7 @@ internal import Platform
 /// models would add up in the sum of the corrections, and nothing would remove them. The gradient at the end of the run
 /// would then be this sum divided by gamma, and not 0.
 struct CorrectedGossip {
-    /// c and u.
+    /// The correction c, and the vector u that is sent to the neighbours.
     private let (correction, sent): (Vector, Vector)
 
     init(for worker: RankWorker) throws(InputError) {

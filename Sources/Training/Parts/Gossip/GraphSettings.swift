@@ -8,7 +8,7 @@ public import SwitchModel
 /// The settings `topology`, `weights` and `anyway` of an algorithm on a graph, and the mixing matrix that follows from them.
 @_documentation(visibility: internal)
 public struct GraphSettings: Sendable {
-    /// The setting `topology`. Algorithms with weights of their own have no other setting of the graph.
+    /// The setting `topology`. An algorithm that defines its own weights takes only this setting of the graph.
     public static let graphFacts = SettingFacts(
         "topology", default: "ring", "graph of the workers, such as `torus:rows=4`; `relaxed topology` lists the graphs"
     )

@@ -12,9 +12,9 @@ internal import Platform
 /// Worker n and its neighbours compute x^_n from x_0 and the bytes that n has sent. They do the same operations, so
 /// they have the same x^_n, bit for bit.
 final class NeighbourReplicas {
-    /// x^_n.
+    /// The copy x^_n of this worker's own model.
     let own: Vector
-    /// x^_j, in the order of the neighbours.
+    /// The copies x^_j of the neighbours' models, in the order of the neighbours.
     let theirs: [Vector]
     private let neighbours: Neighbourhood
     private let messages: CompressedGossip

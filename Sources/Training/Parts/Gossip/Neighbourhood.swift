@@ -18,8 +18,8 @@ public struct Neighbourhood: Sendable {
         /// The sum of `weights`.
         let weightSum: Float
 
-        /// See `Neighbourhood.mix`. This is a method of the round, because copying the round would retain and release
-        /// each of its arrays.
+        /// Implements `Neighbourhood.mix`. It is a method of `Round`, so that the caller need not copy the round and
+        /// retain its arrays.
         func mix(
             _ x: Vector, into mixed: Vector, from first: Int, step t: UInt64, under faults: Faults,
             over communicator: Communicator
@@ -97,15 +97,16 @@ public struct Neighbourhood: Sendable {
     /// The weight of each source, on a graph that stays the same.
     var weights: [Float] { rounds[0].weights }
 
-    /// Sends x to the targets of step `t` and returns the new x in `mixed`: sum_j W_nj x_j. If a neighbour's x_j does
-    /// not arrive, x takes its place.
+    /// One gossip step: sends x to this worker's neighbours, receives their x_j, and writes the weighted average sum_j
+    /// W_nj x_j to `mixed`. If a neighbour's x_j does not arrive, x takes its place.
     public func mix(
         _ x: Vector, into mixed: Vector, step t: UInt64, over communicator: Communicator
     ) throws(FabricError) {
         try mix(x, into: mixed, round: t, step: t, over: communicator)
     }
 
-    /// The same if not every step has a round: the graph follows `round`, and faults follow step `t`.
+    /// The same gossip step, for algorithms that do not mix in every step. `round` selects the neighbours, and `t`
+    /// selects the faults.
     func mix(
         _ x: Vector, into mixed: Vector, round: UInt64, step t: UInt64, over communicator: Communicator
     ) throws(FabricError) {

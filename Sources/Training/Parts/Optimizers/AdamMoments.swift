@@ -7,7 +7,7 @@ internal import Platform
 /// The state of Adam (Kingma and Ba 2015): m and v, the moving averages of the gradient and of its square.
 final class AdamMoments: Optimizer {
     static let adam = kind("adam", "m, v: moving averages of g and g g; x -= gamma m / (sqrt(v) + epsilon)")
-    /// Loshchilov and Hutter 2019.
+    /// Adam with decoupled weight decay (Loshchilov and Hutter 2019).
     static let adamW = kind("adamw", "x -= gamma (weight decay) x, then `adam` without an L2 term", decouples: true)
 
     static let biasCorrection = SettingFacts(
@@ -71,7 +71,8 @@ final class AdamMoments: Optimizer {
         steps = [:]
     }
 
-    /// 1 - beta^steps: the share of its true size that a moving average has reached from 0.
+    /// Adam's bias correction, 1 - beta^steps. A moving average that starts at 0 has reached this share of its true
+    /// size.
     static func reached(_ beta: Float, steps: Int) -> Float { Float(1 - pow(Double(beta), Double(steps))) }
 
     func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, share: Float, in range: Range<Int>) {
@@ -94,7 +95,7 @@ final class AdamMoments: Optimizer {
             let slope: Float = unsafe share * g[j] + l2 * x[j]
             let first: Float = unsafe beta1 * m[j] + (1 - beta1) * slope
             let second: Float = unsafe beta2 * v[j] + (1 - beta2) * slope * slope
-            // Rounding stops the decay of subnormal numbers, and arithmetic on them is slow.
+            // Flush subnormal numbers to 0, because rounding stops their decay, and arithmetic on them is slow.
             unsafe m[j] = abs(first) < Float.leastNormalMagnitude ? 0 : first
             unsafe v[j] = second < Float.leastNormalMagnitude ? 0 : second
             let root: Float = (correction * second).squareRoot()

@@ -24,7 +24,7 @@ final class MomentumSGD: Optimizer {
 
     private let momentum, decay: Float
     private let isNesterov: Bool
-    /// Empty without momentum.
+    /// The velocity; empty without momentum.
     private let velocity: Vector
     /// With a penalty or weight decay: the rounding errors of x, which the next step adds back. Otherwise changes that
     /// are too small for the precision of x would never have an effect. Nil if x needs none.

@@ -5,8 +5,8 @@ public import Platform
 
 /// A rule that moves parameters along gradients, with its state for one vector of parameters.
 ///
-/// The same type makes the steps of a worker, those of a server, and outer steps. In an outer step, the gradient is the
-/// negative of the workers' mean change.
+/// An optimizer can make a worker's steps, a server's steps, or the outer step after a round of local steps. In an
+/// outer step, the gradient is the negative of the workers' mean change.
 public protocol Optimizer: AnyObject {
     /// Moves the elements of x in `range` by one step along `share` times `gradient`, which has the length of x.
     ///
@@ -17,7 +17,7 @@ public protocol Optimizer: AnyObject {
     func reset()
 }
 
-/// What an optimizer is made for.
+/// The inputs for creating an optimizer.
 public struct OptimizerSetup: Sendable {
     /// The parameters of the model that x holds: all of them, the chunk of a server, or a fragment.
     public let parameters: Range<Int>
@@ -32,7 +32,7 @@ public struct OptimizerSetup: Sendable {
     public var count: Int { parameters.count }
 }
 
-/// What help, documents and runs know about an optimizer.
+/// The description of an optimizer: its name, its settings and its defaults.
 public struct OptimizerFacts: Sendable {
     /// The unique name on the command line.
     public let name: String
@@ -40,12 +40,12 @@ public struct OptimizerFacts: Sendable {
     public let summary: String
     /// The settings that follow the name, such as `beta2=0.95`.
     public let settings: [SettingFacts]
-    /// The step size `auto` of an adaptive optimizer, whose steps do not grow with the gradient. Nil for the others,
-    /// which use that of the problem.
+    /// The step size `auto` of an adaptive optimizer such as Adam. Nil for other optimizers, which use the problem's
+    /// automatic step size.
     public let stepSize: Double?
     /// Whether weight decay shrinks x directly. Otherwise it is an L2 term of the gradient.
     public let decouplesWeightDecay: Bool
-    /// The step size that the user has given the optimizer itself. It replaces every default.
+    /// The step size that the user gave as a setting of the optimizer. It overrides every default.
     package internal(set) var ownStepSize: Double?
 
     public init(

@@ -4,10 +4,11 @@ public import Platform
 
 /// An optimizer that can be named in text: its facts and its factory.
 public struct OptimizerKind: Sendable {
-    /// Makes an optimizer from the settings that follow its name. The caller refuses settings that the factory did not take.
+    /// Creates an optimizer from the settings that follow its name. The caller rejects any setting that the factory did
+    /// not read.
     ///
-    /// The factory must not write to its vectors: a run that does not fit into memory is refused before they take any.
-    /// To check settings, it is also called for no parameters.
+    /// The factory must not write to its vectors, because the run has not yet checked that they fit into memory. It is
+    /// also called with zero parameters, just to check the settings.
     public typealias Factory =
         @Sendable (_ settings: inout NamedSettings, _ setup: OptimizerSetup) throws(InputError) -> any Optimizer
 

@@ -3,7 +3,8 @@
 internal import Messaging
 internal import Platform
 
-/// One rank's part in the averages of a run with local steps. Models count by their workers' numbers of rows.
+/// Averages one rank's model with the others' after a round of local steps. Each model is weighted by its worker's
+/// number of rows.
 protocol ModelAverage {
     /// Call this with the model from which all workers start a round.
     func beginRound(at x: Vector)
@@ -54,10 +55,11 @@ private struct MeanOfModels: ModelAverage {
     }
 }
 
-/// Combines what has changed since the round began. The error of a codec then shrinks with the steps.
+/// Averages the changes since the round began, instead of the models. The error of a codec then shrinks with the step
+/// size.
 ///
-/// The run evaluates the model at which the round began, and ends with an average. The mean of the workers' current
-/// models would contain steps that no codec has compressed and no rule has checked.
+/// The run evaluates the model from the start of the round, and always ends with an average. The mean of the workers'
+/// current models would include steps that have not passed through the codec or the robust rule.
 private struct MeanOfChanges: ModelAverage {
     let mean: any Reduction
     let share: Float

@@ -3,13 +3,14 @@
 internal import Messaging
 internal import Platform
 
-/// Averages the models, and then steps from x_0, where the round began, along x_0 - x_H. All ranks make the same step.
+/// Averages the workers' models and then makes an outer optimizer step. The step starts from x_0, the model at the
+/// start of the round, and its gradient is x_0 minus the average x_H. All ranks make the same step.
 struct OuterAverage: ModelAverage {
     private let mean: any ModelAverage
     private let optimizer: any OuterOptimizer
     private let size: Float
     private let dividesByStepSize: Bool
-    /// x_0.
+    /// The model x_0 at the start of the round.
     let start: Vector
 
     /// With `dividesByStepSize`, the gradient is (x_0 - x_H) / gamma and the step size is eta gamma, so that a velocity

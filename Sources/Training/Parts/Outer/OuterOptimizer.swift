@@ -12,7 +12,7 @@ protocol OuterOptimizer {
     func move(from start: Vector, towards mean: Vector, _ eta: Float, unit: Float)
 }
 
-/// The outer steps of any optimizer.
+/// Adapts any optimizer for outer steps, by passing it the negative change of the model as a gradient.
 struct PseudoGradients: OuterOptimizer {
     let optimizer: any Optimizer
 

@@ -3,7 +3,8 @@
 internal import Measurement
 public import Platform
 
-/// The optimizer and the step size eta with which a model follows the mean change of its workers (Reddi et al. 2021).
+/// The outer step after a round of local steps: an optimizer and its step size eta, which move the model along the
+/// workers' mean change (Reddi et al. 2021).
 @_documentation(visibility: internal)
 public struct OuterStep: Sendable {
     /// The settings of every outer step.
@@ -15,24 +16,26 @@ public struct OuterStep: Sendable {
     /// An algorithm's default outer step, and its own names for the settings.
     struct Defaults {
         var optimizer = "sgd"
-        /// eta of the optimizers with momentum, and their mu if it is not their own default.
+        /// The default step size eta for optimizers with momentum, and a momentum mu that overrides their default.
         var size: Float = 1
         var momentum: String?
-        /// The defaults of Adam's settings, if they are not its own.
+        /// Overrides for the defaults of Adam's settings.
         var adam: [String: String] = [:]
-        /// The other names of `outer`, of `outer-step`, and of the optimizer's `momentum` or `beta1`.
+        /// The algorithm's aliases for the settings `outer` and `outer-step`, and for the optimizer's `momentum` or
+        /// `beta1`.
         var names: (optimizer: String?, size: String?, momentum: String?) = (nil, nil, nil)
-        /// Settings of the optimizer that the algorithm takes without the colon.
+        /// Settings of the optimizer that can also be given directly as settings of the algorithm.
         var forwarded: [String] = []
     }
 
-    /// The names that algorithms have for each of `settings`. Their defaults do not hold if that setting is given.
+    /// The aliases that algorithms use for each of `settings`. If the user gives that setting, the defaults of its
+    /// aliases do not apply.
     static let otherNames = ["outer": ["server", "momentum", "beta", "step"], "outer-step": ["step", "alpha"]]
 
     /// The settings that name the optimizer.
     static let optimizerKeys = ["outer", "server"]
 
-    /// eta.
+    /// The outer step size eta.
     let size: Float
     private let optimizer: OptimizerConfiguration
     /// The name of the setting that has made eta larger than its default; nil if none has.
@@ -43,7 +46,8 @@ public struct OuterStep: Sendable {
         try self.init(&settings, Defaults(), for: run)
     }
 
-    /// If changes are stale, the default eta is `damping` times the usual one, and momentum does not enlarge it.
+    /// Reads the settings, with an algorithm's own defaults. Asynchronous algorithms pass `damping`. The default eta is
+    /// then multiplied by `damping` and by 1 - momentum.
     init(_ settings: inout NamedSettings, _ defaults: Defaults, damping: Float? = nil, for run: RunPlan)
         throws(InputError)
     {
@@ -69,12 +73,12 @@ public struct OuterStep: Sendable {
         names += defaults.forwarded.map { ($0, $0) }
         for (given, own) in names {
             if given != own {
-                // An error names the setting as it was given.
+                // Check the value under its alias first, so that an error shows the name that the user typed.
                 var copy = settings
                 _ = own == "momentum" ? try copy.momentum(given) : try copy.share(given)
             }
             guard let value = settings.take(given) else { continue }
-            // Without settings of its own, sgd means the plain step.
+            // A bare `sgd` means the plain step, so it accepts no further settings.
             guard facts.hasSetting(own), tree != SettingTree("sgd") else {
                 let others = kinds.map(\.facts).filter {
                     $0.name != "sgd" && ($0.hasSetting(own) || own == "momentum" && $0.hasSetting("beta1"))
@@ -92,17 +96,17 @@ public struct OuterStep: Sendable {
         return optimizer
     }
 
-    /// Whether the steps do not grow with the change.
+    /// Whether the optimizer is adaptive like Adam, so that its steps do not grow with the change.
     var isAdaptive: Bool { optimizer.facts.isAdaptive }
 
-    /// The state for these parameters of the model.
+    /// Creates the optimizer for a range of the model's parameters.
     func makeOptimizer(for parameters: Range<Int>) throws(InputError) -> any OuterOptimizer {
         try optimizer.makeOuterOptimizer(OptimizerSetup(parameters: parameters))
     }
 
-    /// eta as the step size of a server in the record, with `text` for tables.
+    /// The record's entry for the server's step size eta. Tables print `text` for it.
     func figures(text: FigureText? = nil) -> [AlgorithmFigure] {
-        // By way of its decimal digits, 0.01 stays 0.01.
+        // Convert through the decimal text, so that the Float 0.01 becomes the Double 0.01.
         let value = Double("\(size)") ?? Double(size)
         return [AlgorithmFigure("serverStep", value, text: text, advice: enlargedBy.map { "try a smaller \($0)" })]
     }

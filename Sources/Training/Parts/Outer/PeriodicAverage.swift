@@ -4,13 +4,12 @@
 public import Messaging
 public import Platform
 
-/// x_n = x_n - gamma g_n(x_n) on worker n. After every H-th step, each x_n becomes (1/N) sum_n x_n, by any reducer.
-/// If the workers have different numbers of rows, the mean is weighted by them.
+/// The loop of local SGD. Each worker n makes steps x_n = x_n - gamma g_n(x_n). After every H-th step, each x_n becomes
+/// the mean of all models, weighted by the workers' rows.
 ///
-/// With a plain sum, the run evaluates and keeps the mean of the workers' current models, also between two averages. The theory is about
-/// this mean. It contains every step of every worker, even if the run ends between two averages, and evaluating it
-/// sends no messages. The alternatives are worse: the model of a single worker follows this worker's rows and jumps at
-/// every average, and the latest average can be H - 1 steps old.
+/// Without a codec or a robust rule, the run evaluates and saves the mean of the workers' current models, even between
+/// two averages. The theory is about this mean, and it includes every step of every worker. The alternatives are worse:
+/// a single worker's model follows its own rows, and the latest average can be H - 1 steps old.
 ///
 /// With momentum, each worker keeps its velocity across averages: only models are sent.
 @_documentation(visibility: internal)
@@ -55,15 +54,16 @@ public struct PeriodicAverage: Sendable {
         try run(worker, state.mean, over: communicator, changing: change)
     }
 
-    /// The same for an algorithm without a state. The buffers are then not counted before the run.
+    /// Runs the loop for an algorithm that keeps no state. Its buffers are then not included in the memory check before
+    /// the run.
     public func run(
         _ worker: RankWorker, over communicator: Communicator, changing change: (_ gamma: Float) -> Void = { _ in }
     ) throws {
         try run(worker, makeState(for: worker), over: communicator, changing: change)
     }
 
-    /// The loop. After each step, `adapted` may return another H for the current round. With `serverSitsOut`, a server
-    /// does not follow the steps on a modelled clock, so its coding keeps one slowdown.
+    /// Runs the loop. After each step, `adapted` may return another period H for the current round. With
+    /// `serverSitsOut`, a server skips the local steps on a modelled clock, so its codec time keeps the same slowdown.
     func run(
         _ worker: RankWorker, _ mean: any ModelAverage, over communicator: Communicator,
         serverSitsOut: Bool = false, adapted: (RankWorker.Step) -> Int? = { _ in nil },

@@ -3,9 +3,10 @@
 internal import Messaging
 internal import Platform
 
-/// An `OuterAverage` with the same results. N workers have one x_0, one outer optimizer and one gradient instead of N.
+/// Gives the same results as `OuterAverage`, but all N workers share one x_0, one outer optimizer and one gradient
+/// buffer.
 final class SharedOuterAverage: ModelAverage {
-    /// Makes the averages of a run's ranks, from rank 0 on.
+    /// Creates the `SharedOuterAverage` of each rank, starting with rank 0.
     final class Maker: @unchecked Sendable {
         // Sendable: only the coordinator uses it, before the run.
 
@@ -58,7 +59,8 @@ final class SharedOuterAverage: ModelAverage {
         try worker.computeAndDescend(step.size, borrowing: shared.gradient)
     }
 
-    /// The first worker that has the mean makes the outer step. It cannot finish another round before all have its result.
+    /// The first worker that gets the mean makes the outer step, and the others copy its result. No worker can finish
+    /// another round before all have copied it.
     func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
         try mean.average(worker, step, over: communicator)
         if rounds == shared.rounds {

@@ -17,16 +17,17 @@ public struct AggregationRule: Sendable, Equatable, CustomStringConvertible {
     public let description: String
     private let index: Int
 
-    /// Tolerates no liar. It is there for comparison.
+    /// The plain mean. It tolerates no Byzantine worker, and serves as a baseline.
     public static let mean = AggregationRule(ArithmeticMean.self)
     /// The median of each coordinate (Yin et al. 2018).
     public static let median = AggregationRule(CoordinateMedian.self)
     /// The point with the smallest sum of distances to all vectors (Pillutla et al. 2022).
     public static let geometricMedian = AggregationRule(GeometricMedianRule.self)
 
-    /// The mean of each coordinate without its f smallest and f largest values. Default: f is the number of liars.
+    /// The mean of each coordinate without its f smallest and f largest values. Default: f is the number of Byzantine
+    /// workers.
     public static func trimmedMean(dropping f: Int? = nil) -> Self { Self(TrimmedMean.self, f) }
-    /// The vector that is closest to its N - f - 2 nearest others. Default: f is the number of liars.
+    /// The vector that is closest to its N - f - 2 nearest others. Default: f is the number of Byzantine workers.
     public static func krum(tolerating f: Int? = nil) -> Self { Self(Krum.self, f) }
     /// The previous result plus the mean difference from it, with each difference clipped to `radius`. Default: the
     /// median length of the differences.
@@ -46,12 +47,13 @@ public struct AggregationRule: Sendable, Equatable, CustomStringConvertible {
         (description, self.index) = (text, index)
     }
 
-    /// What tables say about the rule and the liars.
+    /// A note for tables that describes the rule and the attack.
     func note(against attack: ByzantineAttack?) -> String {
         "the server aggregates by \(self)" + (attack.map { "; lying workers: \($0)" } ?? "")
     }
 
-    /// The rule for a run. Throws if it promises nothing for this many workers and liars.
+    /// Creates the rule for a run. Throws if it gives no guarantee for `workers` workers, of which `liars` are
+    /// Byzantine.
     func make(workers: Int, liars: Int) throws(InputError) -> any RobustRule {
         try Self.builtIn[index].init(RuleRequest(text: description, workers: workers, liars: liars))
     }

@@ -6,20 +6,20 @@ internal import Kernels
 internal import Messaging
 public import Platform
 
-/// The last `liars` of N workers send wrong gradients.
+/// An attack in which the last `liars` of the N workers are Byzantine: they send wrong gradients.
 ///
-/// A forged vector is as long as an honest one, so the server replaces it on arrival without changing any time. Only
-/// there are the honest gradients known, which `little-is-enough` needs.
+/// The server forges these gradients when they arrive. That changes no timing, because a forged vector is as long as an
+/// honest one. And only the server has the honest gradients, which the attack `little-is-enough` needs.
 public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
-    /// What a liar sends. Numbers must be above 0 and at most 1e9.
+    /// What a Byzantine worker sends instead of its gradient g. The parameters must be above 0 and at most 1e9.
     public enum Kind: Sendable, Equatable {
-        /// -factor g.
+        /// The gradient times -factor.
         case signFlip(factor: Double = 1)
         /// Independent normal numbers with mean 0.
         case gaussian(deviation: Double = 1)
         case zero
         /// In each coordinate, the honest mean minus z honest standard deviations (Baruch et al. 2019). Default: the z
-        /// of the paper for this many workers and liars.
+        /// of the paper for these numbers of honest and Byzantine workers.
         case littleIsEnough(z: Double? = nil)
         /// True gradients for wrong labels: class K - 1 - y instead of y, or -y if labels are numbers or signs.
         case labelFlip
@@ -83,8 +83,9 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
         }
     }
 
-    /// The z of Baruch et al.: just enough honest workers lie beyond it to give the liars a majority. Nil if the liars
-    /// need none, or if z would not be positive: the liars would then send the honest mean.
+    /// The default shift z of Baruch et al., in standard deviations. Just enough honest workers lie beyond it to form a
+    /// majority together with the Byzantine ones. Nil if those are a majority by themselves, or if z would not be
+    /// positive.
     private static func largestHiddenShift(workers: Int, liars: Int) -> Double? {
         let (honest, needed) = (workers - liars, workers / 2 + 1 - liars)
         guard needed > 0 else { return nil }
@@ -98,7 +99,7 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
         return low
     }
 
-    /// Replaces the liars' gradients of step `t`. `gradients` has one vector for each worker.
+    /// Replaces the Byzantine workers' gradients of step `t`. `gradients` has one vector for each worker.
     func forge(_ gradients: [Vector], step t: UInt64, seed: UInt64) {
         let first = gradients.count - liars
         for rank in first..<gradients.count {
@@ -109,7 +110,7 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
                 var stream = RandomStream(seed: seed, for: .fault, rank: UInt32(rank), step: t)
                 for j in 0..<forged.count { forged[j] = Float(deviation * stream.nextNormal()) }
             case .zero: forged.fill(with: 0)
-            // Without honest vectors, there is nothing to hide among.
+            // This attack is computed from the honest gradients, so it does nothing if there are none.
             case .littleIsEnough where first == 0: break
             case .littleIsEnough where rank > first: forged.copy(from: gradients[first])
             case .littleIsEnough(let given):
@@ -128,7 +129,7 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
         }
     }
 
-    /// The problem whose gradients the liars compute; nil if it is the honest one.
+    /// The problem with flipped labels on which Byzantine workers compute their gradients; nil for other attacks.
     func poisoned(_ problem: any MinibatchProblem) throws(InputError) -> (any MinibatchProblem)? {
         guard kind == .labelFlip else { return nil }
         if let flip = problem.capabilities.flippingLabels { return try flip() }

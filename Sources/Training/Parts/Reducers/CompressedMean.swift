@@ -54,11 +54,11 @@ struct CompressedMean: Reducer {
 
     func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction { try makeAverage(for: worker) }
 
-    /// The same, for algorithms that need more than a `Reduction` offers.
+    /// Like `makeReduction`, but returns the concrete type, for algorithms that need more than a `Reduction` offers.
     func makeAverage(for worker: RankWorker) throws(InputError) -> CompressedAverage {
         let average = try average(rank: worker.rank)
         (worker.coded, worker.average) = (average, average)
-        // Omega in double precision, for `figures`.
+        // Count the memory in which `figures` sums the residuals in double precision.
         if hasFeedback && worker.rank == 0 { try MemoryCount.add(8, times: elements) }
         return average
     }
@@ -72,7 +72,8 @@ struct CompressedMean: Reducer {
         return omega(of: workers) + [AlgorithmFigure("cutsLayers", true, in: .exchange, text: text, isRemark: true)]
     }
 
-    /// norm(Omega_t)^2 after the last step (Lemma 3.4.1). x is gamma Omega away from the sequence that follows plain SGD.
+    /// Reports norm(Omega_t)^2 after the last step, where Omega is the total error-feedback residual (Lemma 3.4.1). x
+    /// differs by gamma Omega from a sequence that follows plain SGD.
     private func omega(of workers: [RankWorker]) -> [AlgorithmFigure] {
         guard hasFeedback else { return [] }
         var omega = [Double](repeating: 0, count: plan.problem.parameterCount)

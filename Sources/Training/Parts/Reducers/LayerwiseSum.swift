@@ -8,8 +8,8 @@ internal import SwitchModel
 
 /// One exchange for each layer, the last layer first, as backpropagation finishes them.
 ///
-/// The overlap is in the modelled time. The processor computes the whole gradient first, and the clock lets each
-/// exchange begin when its layer would have been ready: see `LayerSizes`.
+/// Exchanges overlap with computation only in modelled time. The processor computes the whole gradient first, and the
+/// clock lets each exchange begin when its layer would have been ready: see `LayerSizes`.
 struct LayerwiseSum: Reducer, Reduction {
     private let ranges: [Range<Int>]
     private let shares: [Double]

@@ -14,7 +14,7 @@ struct PlainSum: Reducer, Reduction {
 
     private let collective: Collective
     private let elements: Int
-    /// N.
+    /// The number of workers, N.
     let terms: Int
     var isExact: Bool { true }
 

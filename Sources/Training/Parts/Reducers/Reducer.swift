@@ -11,7 +11,8 @@ internal import SwitchModel
 protocol Reducer: Sendable {
     /// What the ranks send.
     var exchange: ExchangeShape { get }
-    /// The result is this many times the mean: N for a sum, 1 for a mean. A step divides by it, which saves a pass.
+    /// The number of terms in the result: N for a sum, 1 for a mean. The optimizer step divides by it, which saves a
+    /// pass over the vector.
     var terms: Int { get }
     /// Whether the result is the true sum, up to rounding. Otherwise its error grows with the vectors, so that an
     /// algorithm should combine changes rather than models.
@@ -26,7 +27,7 @@ protocol Reducer: Sendable {
     /// The same reducer for vectors of `elements` floats, for `Reduction.reduce` only. Default: itself.
     func resized(to elements: Int) -> any Reducer
 
-    /// One rank's part. It must not write to its buffers before the run.
+    /// Creates one rank's `Reduction`. It must not write to its buffers before the run.
     func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction
 }
 
@@ -38,7 +39,7 @@ extension Reducer {
     var share: Float { 1 / Float(terms) }
 }
 
-/// One rank's part in a `Reducer`. All ranks make the same calls.
+/// One rank's side of a `Reducer`. All ranks must make the same calls.
 protocol Reduction {
     /// Replaces `vector` by the result on all ranks. `stepSize` is the factor with which the result will move x.
     func reduce(
@@ -71,7 +72,7 @@ extension Reduction {
     }
 }
 
-/// The state of a rank that keeps nothing but its part in a reducer.
+/// The state of a rank whose algorithm needs nothing but its `Reduction`.
 @_documentation(visibility: internal) public struct ReducingState {
     let mean: any Reduction
 

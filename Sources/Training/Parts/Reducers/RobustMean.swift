@@ -18,7 +18,7 @@ struct RobustMean: Reducer {
     /// The length of the vectors; nil for that of the model.
     private var elements: Int?
 
-    /// Throws if the attack is not possible, or if the rule promises nothing against it.
+    /// Throws if the attack is not possible, or if the rule gives no guarantee against it.
     init(_ aggregate: AggregationRule, against attack: ByzantineAttack?, for plan: RunPlan) throws(InputError) {
         try attack?.check(workers: plan.workers)
         rule = try aggregate.make(workers: plan.workers, liars: attack?.liars ?? 0)
@@ -31,7 +31,7 @@ struct RobustMean: Reducer {
     var isExact: Bool { false }
     func ranks(workers: Int) -> Int { workers + 1 }
 
-    /// The messages of a parameter server, with a note for the tables on the rule and the liars.
+    /// The messages of a parameter server, with a note for the tables on the rule and the attack.
     var exchange: ExchangeShape {
         var shape = plan.shape(of: .parameterServer)
         shape.note = note
@@ -80,7 +80,8 @@ struct RobustReduction: Reduction {
     }
 
     func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
-        // The server still has x_t, so it can tell along which direction each worker has stepped.
+        // The server still has the previous model x_t, so it converts each worker's new model into the direction of its
+        // step.
         try aggregate(worker.x, of: worker, step: step.t, over: communicator) { model in
             model.add(-1, times: worker.x)
             model.scale(by: -1 / step.size)

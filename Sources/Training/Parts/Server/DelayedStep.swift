@@ -15,7 +15,7 @@ public struct DelayedStep: Sendable {
 
     private enum Law: Sendable {
         case constant
-        /// Mishchenko et al. 2022, Koloskova et al. 2022.
+        /// The delay-adaptive step size of Mishchenko et al. 2022 and Koloskova et al. 2022.
         case adaptive(workers: Float)
         case inverse
         case table([Float])

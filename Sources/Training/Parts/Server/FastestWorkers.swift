@@ -31,7 +31,7 @@ struct FastestWorkers {
     /// The server's copies of the model. A worker has none.
     func makeModels(for worker: RankWorker) throws(InputError) -> [Vector] {
         if worker.isServer { return try worker.makeVectors(Self.modelCount) }
-        // Copies of the gradients in flight.
+        // Count the memory for the copies of gradients that wait in mailboxes.
         if plan.hasMailboxes {
             try MemoryCount.add(Communicator.numberedBytes(of: worker.x.count), times: Communicator.messagesUnderWay)
         }

@@ -1,4 +1,4 @@
-// Defines what the algorithms of this package do on their server. The worker that holds the lock calls it.
+// Defines the server's side of the built-in asynchronous algorithms. The worker that holds the lock calls it.
 
 internal import Messaging
 internal import Platform
@@ -10,9 +10,9 @@ protocol GradientServerAlgorithm: ServerAlgorithm, AdjustsAutomaticStep, Gradien
     var delayed: DelayedStep { get }
     /// How the model is split over servers. Default: not at all.
     var layout: ModelServers { get }
-    /// How gradients wait for the server. `apply` is only called for whole vectors.
+    /// The form in which gradients are stored until the server applies them. `apply` is only called for dense vectors.
     var store: GradientStore { get }
-    /// What makes a step from a whole gradient.
+    /// The optimizer that applies a dense gradient.
     var optimizer: ServerOptimizer { get }
     /// Whether `apply` looks at the model that was read. Default: false.
     var needsReadModel: Bool { get }
@@ -28,11 +28,13 @@ extension GradientServerAlgorithm {
     var delayed: DelayedStep { .constant }
     var layout: ModelServers { ModelServers() }
     var needsReadModel: Bool { false }
-    /// A model in several windows has no single version at which a gradient is written.
+    /// The gradient error can only be measured with a single window. With several, the model has no single version at
+    /// the time of a write.
     var comparesGradients: Bool { layout.isSingleWindow }
     func collectedGradients(in serverState: Vector) -> Int { 0 }
 
-    /// A step size that falls with the staleness counts like a smaller staleness.
+    /// The staleness for which the automatic step size is chosen. If the step size already falls with the staleness, a
+    /// smaller staleness is assumed.
     func stepFacts(workers: Int) -> StepFacts {
         let tau = min(workers.multiplied(by: layout.pipelined) - 1, largestStaleness ?? .max)
         return StepFacts(staleness: Double(tau) * Double(delayed.size(1, tau: UInt64(tau))))
@@ -52,7 +54,7 @@ extension GradientServerAlgorithm {
                     problem, plan, worker.sampler, rank: worker.rank, chunks: worker.chunks, pipelined: layout.pipelined
                 ))
         case .coordinates(let problem):
-            // The second slot is for the rows that a push reads.
+            // Two slots: a push already reads the coordinates of the next minibatch while it applies the current one.
             return OutgoingGradients(rows: try SparseGradients(problem, plan, worker.sampler, slots: 2))
         case .vectors:
             return OutgoingGradients(inFlight: try worker.makeVectors(layout.pipelined > 1 ? layout.pipelined : 0))
@@ -64,7 +66,7 @@ extension GradientServerAlgorithm {
         _ worker: RankWorker, _ gradients: OutgoingGradients, over communicator: Communicator
     ) throws(FabricError) -> ServerLink {
         let link = link(of: worker, gradients, over: communicator)
-        // Many workers take milliseconds to get ready, and the first ones would work alone.
+        // With many workers, setting up takes milliseconds. Wait for all, or the first ones would train alone.
         if communicator.meetsByTree { worker.restartClock(at: try communicator.beginTogether()) }
         return link
     }

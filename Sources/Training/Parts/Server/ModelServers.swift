@@ -1,4 +1,5 @@
-// How asgd splits the model into chunks on several servers, and how workers visit them. Plain values; the coordinator's thread.
+// Defines how asgd splits the model among several servers, and how workers visit them. The coordinator's thread uses
+// these plain values.
 
 internal import Datasets
 internal import Platform

@@ -5,8 +5,8 @@ internal import Kernels
 internal import Messaging
 internal import Objectives
 
-/// A link that reads and changes only the parameters of one user and one item. Its results have the same bits as those
-/// of `SparseGradients`, whose loops over rows and runs would take longer than the lock.
+/// A fast path for matrix factorisation, which reads and changes only the parameters of one user and one item. Its
+/// results are bit-identical to those of `SparseGradients`, whose general loops are too slow for so small an update.
 @safe final class RatingLink: ServerLink {
     private let shape: MatrixFactorisation
     private let ratings: UnsafePointer<Rating>
@@ -14,7 +14,7 @@ internal import Objectives
     private let (weight, penalty): (Float, Float)
     /// The user's factors, the item's factors and both biases, as they were read. It is the start of the worker's x.
     private let copy: UnsafeMutablePointer<Float>
-    /// The rating whose gradient waits, and the one whose parameters are read next.
+    /// The rating whose gradient is pushed next, and the rating whose parameters that push reads.
     private var (current, next): (Rating, Rating)
     private var error: Float = 0
 
@@ -76,7 +76,7 @@ internal import Objectives
         let users = unsafe x + user &* count
         let items = unsafe x + (shape.itemFactors &+ item &* count)
         let copy = unsafe copy
-        // Two calls of memmove would take a tenth of an update.
+        // Copy by hand, because two calls of memmove would take a tenth of an update's time.
         var k = 0
         while k &+ 8 <= count {
             unsafe store(eight(users + k), at: copy + k)
@@ -102,7 +102,8 @@ internal import Objectives
         unsafe x[shape.itemBiases &+ item].addProduct(-size, weight * (ofBias + penalty * copy[2 &* count &+ 1]))
     }
 
-    /// Steps the factors `x`, which were read as `own`, along the gradient that the factors `other` give them.
+    /// Updates the factors `x` of a user or an item. `own` is the copy of them that was read, and `other` is the copy
+    /// of the partner's factors.
     @inline(__always) private func move(
         _ x: UnsafeMutablePointer<Float>, from own: UnsafePointer<Float>, along other: UnsafePointer<Float>,
         _ size: Float

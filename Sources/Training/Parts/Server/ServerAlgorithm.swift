@@ -15,7 +15,8 @@ public protocol ServerAlgorithm: MessageAlgorithm {
 }
 
 extension AlgorithmFacts {
-    /// Facts with the defaults of all server algorithms: each step is one worker's, along the gradient of a single row.
+    /// Returns `AlgorithmFacts` with the defaults for a server algorithm: each step applies one worker's gradient of a
+    /// single row.
     public static func server(
         name: String, summary: String, section: String, theorem: RateTheorem? = nil, settings: [SettingFacts] = [],
         options: Set<AlgorithmOption> = []
@@ -33,7 +34,7 @@ extension AlgorithmFacts {
 extension ServerAlgorithm {
 
     public func ranks(workers: Int) -> Int { plan.hasLockedWindows ? workers : workers + 1 }
-    /// Workers do not wait for each other. `stopLatency` calls this, unless an algorithm implements that.
+    /// Nil, because workers do not wait for each other. The default `stopLatency` returns this value.
     public var lead: UInt64? { nil }
     public var exchange: ExchangeShape { shape() }
 

@@ -2,15 +2,16 @@
 
 internal import Messaging
 
-/// One worker's link to the server: an algorithm reads the model through it, and applies gradients there.
+/// One worker's link to the parameter server. An algorithm calls `pull` to read the model, and `push` to apply a
+/// gradient.
 ///
-/// The algorithm's loop is the same whether whole vectors are sent or only the coordinates of some rows, and whether
-/// the model is on one server or split over several. This class is for a model in a single window; the subclasses are
-/// for the other cases. `GradientServerAlgorithm.connect` chooses. Linear models on sparse rows use `SparseLink` and
-/// `SparseSteps`. Other models on sparse rows use this class with `SparseGradients`.
+/// This class handles a model in a single window. Subclasses handle the other cases, such as several servers
+/// (`StreamLink`) or linear models on sparse rows (`SparseLink`), so an algorithm's loop is the same for all.
+/// `GradientServerAlgorithm.connect` chooses the class.
 ///
-/// In shared memory a push also reads the model for the next gradient, so an update takes the lock of a window once. With
-/// two holds of a fair lock, all workers would read and then all would push, and worker r would have tau = r.
+/// In shared memory, a push also reads the model for the next gradient, so an update takes the lock only once. If reads
+/// took the fair lock separately, all workers would read and then all would push, and worker r would always have tau =
+/// r.
 class ServerLink {
     final let worker: RankWorker
     final let algorithm: any GradientServerAlgorithm
@@ -22,11 +23,11 @@ class ServerLink {
     final let readsAhead: Bool
     /// The condition that reads wait for, if any. Once it holds for a read, later updates must not make it false.
     final var readCondition: ((WindowState) -> Bool)?
-    /// Nil unless the run measures the gradient error.
+    /// Measures the error of stale gradients; nil unless the run asks for that.
     final let gradientProbe: GradientProbe?
-    /// Nil if whole vectors are sent.
+    /// The gradients of sparse rows, for which only some coordinates are sent; nil if whole vectors are sent.
     private let sparse: SparseGradients?
-    /// D(t).
+    /// The version D(t) of the model at which the current gradient is computed.
     final var readVersion: UInt64 = 0
     /// Whether the last push has read the model.
     final var hasReadModel = false
@@ -36,7 +37,8 @@ class ServerLink {
     private var slot = 0
     /// Whether the last push has already chosen the rows of the next minibatch.
     private var hasChosenRows = false
-    /// Whether every read but the first will come right after an update of this worker, and the recorder does not know yet.
+    /// Whether the next `pull` should tell the recorder that all later reads come right after this worker's own
+    /// updates.
     private var readsFollowUpdates: Bool
 
     init(
@@ -89,8 +91,8 @@ class ServerLink {
         try worker.compute { sparse.compute(slot, at: worker.x, worker.gradient) }
     }
 
-    /// Applies the gradient as update t of the model, and records its staleness tau = t - D(t). The server drops the
-    /// gradient if tau is `bound` or more.
+    /// Applies the gradient under the server's lock, as update t of the model, and records its staleness tau = t -
+    /// D(t). The server drops the gradient if tau is `bound` or more.
     func push(below bound: UInt64 = .max) throws {
         var part = 0
         var readsNow = false
@@ -125,7 +127,8 @@ class ServerLink {
         readVersion = isUpdate ? t + 1 : t
     }
 
-    /// If update `t` is sampled, gives the probe its gradient and the one at `x`. The caller holds the window's lock.
+    /// If update `t` is sampled, compares its stale gradient with the gradient at the current model `x`. The caller
+    /// holds the window's lock.
     @inline(never) func compareGradients(at x: Vector, t: UInt64) {
         guard let gradientProbe, gradientProbe.isSampled(t) else { return }
         let chosen = sparse.map { unsafe Array($0.rows(of: slot)) } ?? worker.sampler.chosen

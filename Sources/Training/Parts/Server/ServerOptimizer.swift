@@ -5,10 +5,10 @@ internal import Platform
 
 /// The optimizer of the run, with a state for each window of the model.
 final class ServerOptimizer: @unchecked Sendable {
-    // Sendable: the lock of a window orders the users of its optimizer and its buffer.
+    // Sendable: a window's optimizer and buffer are only used under that window's lock.
 
     private let chunks: [Range<Int>]
-    /// Empty for plain SGD.
+    /// One optimizer for each chunk; empty for plain SGD.
     private let optimizers: [any Optimizer]
     /// For each chunk: room for its part of a longer gradient.
     private let buffers: [Vector]
@@ -26,7 +26,8 @@ final class ServerOptimizer: @unchecked Sendable {
     /// Whether a step is x -= gamma g.
     var hasNoOptimizer: Bool { optimizers.isEmpty }
 
-    /// Moves x, which is window `chunk`, along `share` times the gradient. That is as long as x, or covers the whole model.
+    /// Moves x, the window of `chunk`, along `share` times the gradient. The gradient may cover just this chunk or the
+    /// whole model.
     func descend(_ x: Vector, chunk: Int = 0, along gradient: Vector, _ stepSize: Float, share: Float = 1) {
         let place = gradient.count == x.count ? 0 : chunks[chunk].lowerBound
         if hasNoOptimizer { return x.descend(stepSize * share, along: gradient, from: place) }

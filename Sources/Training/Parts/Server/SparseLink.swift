@@ -44,7 +44,8 @@ final class SparseLink: ServerLink {
     }
 
     private func readNext() throws {
-        // Taking a window from the list counts a reference to it, which all workers would write at the same time.
+        // Use `server` directly. Taking the window from the array would retain it, and all workers would contend for
+        // its reference count.
         if windows.count == 1 { return try readNext(0, from: server) }
         for chunk in windows.indices { try readNext(chunk, from: windows[chunk]) }
         worker.recordRead(readVersions)

@@ -8,17 +8,17 @@ internal import Objectives
 internal import Platform
 internal import Synchronization
 
-/// The minibatches of one worker: their rows, and the derivatives of the rows' losses. It also has the rows of the next
-/// minibatch, because these are chosen before the lock is taken, and the coordinates of the model that were read for
-/// them.
+/// One worker's sparse minibatches: their rows, and the derivatives of the rows' losses. It also holds the rows of the
+/// next minibatch, which are chosen before the lock is taken, and the model's coordinates that were read for them.
 ///
-/// If the model is in several windows, a step uses in each of them only the part of a row that belongs to it.
+/// If the model is in several windows, a step on one window uses only the part of each row that belongs to it.
 @safe final class SparseSteps {
     private let problem: LinearProblem
     private let penalty: SparsePenalty?
     /// The random state for rounding a penalty, one word.
     private let dither: PageBuffer<UInt64>
-    /// The rows of the next minibatch and of those that may be in flight before it, in a ring of `slots`.
+    /// The rows of the next minibatch and of the earlier ones that may still be in flight, in a ring buffer with
+    /// `slots` entries.
     private let rows: PageBuffer<Int>
     private let derivatives: PageBuffer<Float>
     /// Where the nonzeros of each row in `rows` pass from one chunk to the next. Empty with a single chunk.
@@ -27,24 +27,24 @@ internal import Synchronization
     /// The slot of the next minibatch. When the pipeline is full, the following slot holds the oldest one in flight.
     private var next = 0
     private let coordinates: PageBuffer<Float>
-    /// B.
+    /// The batch size B.
     private let count: Int
     /// The divisor of the sum of the gradients: B, divided by the weight of the worker's partition.
     private let divisor: Float
-    /// Whether other workers change the model, too. An update then begins by requesting all cache lines that it
-    /// changes, and those that the next one will change. Waiting for other cores takes most of an update's time, and
-    /// this way the waits overlap.
+    /// Whether other workers change the model, too. If so, an update first prefetches all cache lines that it and the
+    /// next update will change. Waiting for these lines takes most of an update's time, and prefetching lets the waits
+    /// overlap.
     private let isShared: Bool
     /// Whether the weights of later rows are prefetched, so that the holder of the lock does not wait for memory.
     private let prefetchesWeights: Bool
     /// The number of coordinates that the next minibatch reads.
     private var coordinateCount = 0
-    /// Whether a minibatch is one row, the model is one chunk, and one gradient is in flight. This is the default, and
-    /// has methods of its own: the loops over rows and chunks would take a sixth of the time.
+    /// Whether the fast path applies: one row per minibatch, one chunk, and one gradient in flight. This is the default
+    /// case. It has its own methods, because the general loops over rows and chunks would take a sixth of the time.
     let isSingleRow: Bool
     /// A copy of `targets[0]` for the fast path (`isSingleRow`).
     private var target: LinearStep
-    /// Access to the rows. The model of this step is never read.
+    /// A step that is only used to access the rows. Its model is never read.
     private let view: LinearStep
     /// The chunk of the model in each window, and the step on the window's vector.
     private let chunks: [ModelChunk]
@@ -88,7 +88,8 @@ internal import Synchronization
 
     /// Sets the vector that the lock of a chunk protects. It must outlive the run's steps.
     func bind(to x: Vector, chunk: Int) {
-        // An empty chunk is never read. Otherwise the pointer is shifted, so that parameter j has index j.
+        // An empty chunk has no address and is never read. For other chunks, shift the pointer so that parameter j has
+        // index j.
         guard let floats = unsafe x.floats.baseAddress else { return }
         unsafe targets[chunk] = Self.view(
             problem, penalty, dither.pointer, model: floats - chunks[chunk].range.lowerBound)
@@ -97,7 +98,7 @@ internal import Synchronization
 
     // MARK: Single rows
 
-    /// `computeDerivatives`, then `chooseNext`, if `isSingleRow`.
+    /// The fast path for `isSingleRow`: does the work of `computeDerivatives` and then of `chooseNext`.
     @inline(__always) func computeRowAndChooseNext(_ sampler: RowSampler) -> Bool {
         let current = unsafe rows.pointer[next]
         var derivative = unsafe view.prediction(current, from: coordinates.pointer)
@@ -111,7 +112,7 @@ internal import Synchronization
         return isFinite
     }
 
-    /// `descend`, then `readNext`, if `isSingleRow`. The caller holds the lock.
+    /// The fast path for `isSingleRow`: does the work of `descend` and then of `readNext`. The caller holds the lock.
     @inline(__always) func descendRowAndReadNext(_ stepSize: Float) {
         let step = unsafe target
         let row = unsafe rows.pointer[next ^ 1]
@@ -224,7 +225,8 @@ internal import Synchronization
         }
     }
 
-    /// Gives the probe the gradient of the minibatch in flight, and the one at `x`. Only for a model in one chunk.
+    /// Compares the stale gradient of the minibatch in flight with its gradient at the current model `x`. Only for a
+    /// model in one chunk.
     func compareGradients(at x: Vector, _ probe: GradientProbe) {
         let first = (next + 1) % slots * count
         let rows = unsafe UnsafeBufferPointer(start: rows.pointer + first, count: count)

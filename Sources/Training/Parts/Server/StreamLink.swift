@@ -63,7 +63,8 @@ final class StreamLink: ServerLink {
         }
         for (server, parts) in servers.enumerated() {
             if server > 0 && pipelined == 1 { try communicator.awaitSendPort() }
-            // On a modelled clock another rank's thread may apply an update, and must not use the worker's own state.
+            // Capture these values now. On a modelled clock, another rank's thread may apply the update, and it must
+            // not use this worker's state.
             let schedule = worker.schedule
             let delayed = delayed
             let worker = worker
@@ -85,7 +86,7 @@ final class StreamLink: ServerLink {
         try communicator.awaitPosted(atMost: (pipelined - 1) * servers.count)
     }
 
-    /// Like `push`, for servers that apply the parts by their `ServerRule`.
+    /// Like `push`, for servers in other processes, which apply each part with their `ServerRule`.
     private func sendParts() throws {
         for (chunk, window) in servers.joined() {
             let worker = worker

@@ -2,7 +2,7 @@
 
 internal import Messaging
 
-/// The model is the x of the server, which leads the run: all other ranks wait for its messages.
+/// Takes the evaluated model from the server's x. The server leads the run: all other ranks wait for its messages.
 final class ActiveServerSource: EvaluatedModelSource {
     static let pauser = PauseRule.Pauser.server
     private let server: RankWorker

@@ -1,8 +1,10 @@
-// Defines where the model of a run of ranks can live. The coordinator's thread uses it while the ranks stand still.
+// Defines where a run with several ranks finds the model to evaluate. The coordinator's thread uses it while the ranks
+// are paused.
 
 internal import Platform
 
-/// The place of the run's model: what is evaluated and kept. `AlgorithmFacts.evaluates` chooses it.
+/// Provides the model that a run evaluates and saves, such as a server's model or the mean of the workers' models.
+/// `AlgorithmFacts.evaluates` chooses the source.
 protocol EvaluatedModelSource: AnyObject, SendableMetatype {
     /// The rank that pauses the run for an evaluation, if one rank pauses all.
     static var pauser: PauseRule.Pauser { get }
@@ -20,7 +22,7 @@ protocol EvaluatedModelSource: AnyObject, SendableMetatype {
     /// because there is only one model.
     func ownModels(in group: any RankGroup, atEndOf segment: Int?) -> OwnModels?
 
-    /// The run's model. `own` is the latest result of `ownModels`. Default: their mean.
+    /// The model to evaluate. `own` is the latest result of `ownModels`. Default: the mean of these models.
     func parameters(_ own: OwnModels?) -> [Float]
 }
 
@@ -33,7 +35,7 @@ extension EvaluatedModelSource {
 /// The models of all workers after the same step.
 struct OwnModels {
     private(set) var all: [[Float]]
-    /// Those whose workers take part in the run at that step, and their mean.
+    /// The models of the workers that are active at that step, and their mean.
     private(set) var present: [[Float]]
     let mean: ModelMean
 

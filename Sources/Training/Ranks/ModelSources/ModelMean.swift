@@ -2,17 +2,17 @@
 
 internal import Platform
 
-/// The mean of N models. Its bits do not depend on the number of threads.
+/// The mean of N models. The result is bit-identical for any number of threads.
 struct ModelMean {
     /// With fewer floats in all models together, waking the team takes longer than it saves.
     private static let fewestForTeam = 1 << 19
-    /// The most parameters that are in memory in double precision at once.
+    /// The number of parameters that are averaged at a time, which limits the memory for sums in double precision.
     private static let blockLength = 1 << 17
 
     private(set) var values: [Float] = []
     private let weights: [Double]
 
-    /// `weights` has one for each model. Default: equal weights.
+    /// Averages `models`, with one weight for each. Default: equal weights.
     init(of models: [[Float]], weights: [Double]? = nil, team: WorkerTeam) {
         self.weights = weights ?? Array(repeating: 1, count: models.count)
         values.reserveCapacity(models.first?.count ?? 0)
@@ -22,7 +22,7 @@ struct ModelMean {
         }
     }
 
-    /// (1/N) sum_n norm(x_n - mean)^2; 0 if it is no more than float32 rounding, some units in the last place.
+    /// The consensus distance (1/N) sum_n norm(x_n - mean)^2. Returns 0 if the models differ only by float32 rounding.
     func consensusDistance(of models: [[Float]], team: WorkerTeam) -> Double {
         var (distances, squares) = ([Double](repeating: 0, count: models.count), 0.0)
         for block in Self.blocks(of: models) {

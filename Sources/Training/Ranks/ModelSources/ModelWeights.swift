@@ -2,16 +2,16 @@
 
 internal import Datasets
 
-/// The weights in an average of models that have made several steps alone: N times each worker's share of the rows.
+/// The weights with which the workers' models are averaged after local steps: N times each worker's share of the rows.
 ///
-/// Weights on the steps would not do. Each model moves towards the minimum of its own rows at any step size, so the
-/// weights would fade out, and the steps of a worker with many rows could diverge.
+/// Weighting the local steps instead would not work. Each model approaches the minimum of its own rows at any step
+/// size, so the weights would lose their effect. The larger steps of a worker with many rows could also diverge.
 struct ModelWeights: Sendable {
-    /// By rank. Their mean is 1.
+    /// The weight of each rank. Their mean is 1.
     let values: [Double]
 
-    /// Nil if the workers' rows differ by at most one row or 1%. Weights on the steps are then as good, and take no
-    /// extra pass over the model.
+    /// Returns nil if the workers' row counts differ by at most one row or 1%. Weighting the steps is then good enough,
+    /// and saves a pass over the model.
     init?(_ plan: RunPlan, _ partitions: RowPartitions?) {
         let mean = Double(plan.rowCount) / Double(plan.workers)
         values = (0..<plan.workers).map { worker in

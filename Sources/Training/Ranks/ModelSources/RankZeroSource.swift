@@ -2,7 +2,7 @@
 
 internal import Messaging
 
-/// The model is the x of rank 0.
+/// Takes the evaluated model from rank 0.
 final class RankZeroSource: EvaluatedModelSource {
     static let pauser = PauseRule.Pauser.rankZero
     private let worker: RankWorker

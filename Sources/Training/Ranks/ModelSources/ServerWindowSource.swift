@@ -3,7 +3,7 @@
 internal import Messaging
 internal import Platform
 
-/// The model is in a window for each of its chunks.
+/// Takes the evaluated model from the servers' windows, one for each chunk of the model.
 final class ServerWindowSource: EvaluatedModelSource {
     static let pauser = PauseRule.Pauser.firstWorker
     private let ranks: LocalRanks

@@ -1,9 +1,10 @@
-// Gives each worker a first model of its own (`--start spread:R`). The coordinator's thread uses it before the run.
+// Gives each worker a different initial model (`--start spread:R`). The coordinator's thread uses it before the run.
 
 internal import Kernels
 internal import Messaging
 
-/// Random first models, which Assumption 8 excludes. Their mean is x_0, and (1/N) sum_n norm(x_n - x_0)^2 is R^2.
+/// Random initial models, which violate the book's Assumption 8 on purpose. Their mean is x_0, and (1/N) sum_n norm(x_n
+/// - x_0)^2 is R^2.
 struct StartSpread {
     let radius: Double
     let seed: UInt64
@@ -12,7 +13,7 @@ struct StartSpread {
     func scatter(_ models: [Vector], around start: [Float]) {
         var mean = [Double](repeating: 0, count: start.count)
         for (rank, x) in models.enumerated() {
-            // Problems draw x_0 from the streams of step 0.
+            // Use the random stream of step 1, because x_0 itself was drawn from that of step 0.
             var stream = RandomStream(seed: seed, for: .modelStart, rank: UInt32(rank), step: 1)
             for j in mean.indices {
                 x[j] = Float(stream.nextNormal())

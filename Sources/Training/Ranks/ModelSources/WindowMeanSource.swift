@@ -3,7 +3,7 @@
 internal import Messaging
 internal import Platform
 
-/// The model is the mean of the workers' windows.
+/// Evaluates the mean of the workers' models, each of which is in a window.
 final class WindowMeanSource: EvaluatedModelSource {
     static let pauser = PauseRule.Pauser.firstWorker
     private let fabric: Fabric

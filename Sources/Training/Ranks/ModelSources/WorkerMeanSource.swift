@@ -1,6 +1,6 @@
 // Finds the model of workers that each have their own. The coordinator's thread uses this code.
 
-/// The model is the mean of the x of the workers that take part.
+/// Evaluates the mean of the models of all active workers.
 final class WorkerMeanSource: EvaluatedModelSource {
     static let pauser = PauseRule.Pauser.lastWorker
     private let workers: [RankWorker]

@@ -1,24 +1,25 @@
 // Records which updates of a rank the operating system interrupted, and how stale they were. The rank's thread writes
 // the record, and the coordinator reads it while the run pauses.
 
-/// Counts the updates that became stale while this rank had no core.
+/// Counts the updates that became stale because the operating system had taken this rank off its core.
 ///
-/// In shared memory an update also reads the model for the next one, so a gradient is in flight all the time, and any
-/// absence counts. After an unusually stale update, the rank asks the system whether it has left its core.
+/// In shared memory, an update also reads the model for the next one. So a gradient is always in flight, and every
+/// interruption makes one stale. After an unusually stale update, the rank asks the system whether it had a context
+/// switch.
 struct InterruptedUpdates {
-    /// Stragglers and long rows also make updates stale. So the excess that raises a suspicion doubles whenever the
-    /// system denies it, which keeps system calls rare.
+    /// The range of `excess`. Stragglers and long rows also make updates stale, without any context switch. So the
+    /// threshold doubles after each false alarm, which keeps system calls rare.
     private static let excesses: ClosedRange<UInt64> = 2...256
 
     private(set) var count: UInt64 = 0
-    /// The sum of their staleness.
+    /// The sum of the staleness of the interrupted updates.
     private(set) var sum: UInt64 = 0
     /// Whether interruptions are noticed.
     private(set) var isKnown = false
 
-    /// The tau of workers that take turns: N - 1.
+    /// The usual tau of N workers that update in turn: N - 1.
     private let usualTau: UInt64
-    /// By how much tau must exceed that.
+    /// By how much tau must exceed `usualTau` before the rank checks for a context switch.
     private var excess = Self.excesses.lowerBound
     /// Returns how often the calling thread has left its core.
     private let switches: () -> UInt64
@@ -31,7 +32,7 @@ struct InterruptedUpdates {
         self.switches = switches
     }
 
-    /// The three figures above, which one process reports to another.
+    /// The results that one process reports to another.
     var counts: (count: UInt64, sum: UInt64, isKnown: Bool) {
         get { (count, sum, isKnown) }
         set { (count, sum, isKnown) = newValue }

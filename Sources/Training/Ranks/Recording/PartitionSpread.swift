@@ -11,7 +11,7 @@ struct PartitionSpread {
     private let name: String
     private let partitions: RowPartitions
     private let evaluators: WorkerTeam
-    /// One for each evaluator that takes part.
+    /// One source of gradients for each evaluating thread.
     private var sources: [any MinibatchGradients] = []
     private let run: RunPlan
 
@@ -26,14 +26,14 @@ struct PartitionSpread {
         let most = partitions.counts.max() ?? 1
         try MemoryCount.add(RowPartitions.memoryBytes(rowCount: run.problem.rowCount))
         for _ in 0..<min(evaluators.count, partitions.counts.count) {
-            // A partition's rows, and their gradient.
+            // Count the memory for one partition's row indices and for its gradient.
             try MemoryCount.add(8 * most + 4 * run.problem.parameterCount)
             sources.append(try run.makeGradients(batchSize: most))
         }
     }
 
-    /// Adds the partition to the result of a run. A host's gradients are slow, so its two models each get a sample of a
-    /// tenth as many rows as the run has visited.
+    /// Adds the partition and its spread to the result of a run. Gradients of a model in C or Python are slow. For such
+    /// a model, the spread is estimated from a sample of a tenth as many rows as the run has visited.
     func add(to result: inout RunnerResult, start: [Float], in group: any RankGroup) throws(InputError) {
         let host = run.capabilities.host
         if host?.queue.isCancelled == true { return }

@@ -1,5 +1,5 @@
-// Makes the result of a run whose workers exchange messages. The coordinator's thread uses it while the ranks stand
-// still.
+// Makes the result of a run whose workers exchange messages. The coordinator's thread uses it while the ranks are
+// paused.
 
 internal import Measurement
 internal import Objectives
@@ -21,7 +21,8 @@ final class RankRecorder {
         partitions = try PartitionSpread(group.local)
     }
 
-    /// Call this at the end of each segment. `hasSteps` is false if an earlier segment has made all its steps.
+    /// Call this at the end of each segment. `hasSteps` is false if the workers had already passed its end during an
+    /// earlier segment.
     func endSegment(updates: UInt64, hasSteps: Bool) {
         segmentEnds.append(updates)
         if hasSteps { staleness.note(updates: updates) }
@@ -52,7 +53,7 @@ final class RankRecorder {
         result.figures = plan.algorithm.figures(of: workers)
         let evaluation = monotonicNanoseconds()
         try partitions?.add(to: &result, start: start, in: group)
-        // After a signal, the user waits for the end.
+        // Skip these evaluations if the run diverged, or after a signal, when the user wants it to end quickly.
         if status != .diverged && status != .interrupted { result.workerLosses = try losses(of: own?.present ?? []) }
         result.evaluationSeconds = Double(monotonicNanoseconds() - evaluation) / 1e9
         if plan.recording.returnsLog {

@@ -3,9 +3,11 @@
 internal import Datasets
 internal import Kernels
 
-/// An unbiased estimate of (1/N) sum_n norm(f_n'(x) - f'(x))^2, for gradients that are too slow for a pass over all rows.
+/// An unbiased estimate of (1/N) sum_n norm(f_n'(x) - f'(x))^2, for gradients that are too slow for a pass over all
+/// rows.
 ///
-/// Sampling noise would count as spread. So each worker's sample has two halves, whose difference measures that noise.
+/// Sampling noise would inflate the estimate. So each worker's sample is split into two halves, whose difference
+/// measures the noise that has to be subtracted.
 struct SampledSpread {
     /// For each worker: two halves of its sample, or all its rows as one part.
     private let samples: [[[Int]]]

@@ -1,4 +1,5 @@
-// The staleness of the gradients of a run whose workers exchange messages. The coordinator's thread, in pauses and at the end.
+// Summarises the staleness of a run whose workers exchange messages. The coordinator's thread uses it in pauses and at
+// the end.
 
 internal import Measurement
 internal import Messaging
@@ -10,7 +11,7 @@ final class StalenessTally {
     private let ranks: LocalRanks
     private let computing: [RankWorker]
     private let recording: RankRecording
-    /// What is known about the order of each window's updates.
+    /// The reconstructed order of the updates of each window.
     private let orders: [UpdateOrder]
     private var overTime = StalenessOverTime()
 
@@ -22,7 +23,7 @@ final class StalenessTally {
         orders = windows.map { _ in UpdateOrder(workers: ranks.plan.run.workers) }
     }
 
-    /// Adds a segment's updates to what is known about the order of updates and about staleness over time.
+    /// Adds the updates of a segment to `orders` and to the staleness over time.
     func note(updates: UInt64) {
         for (index, order) in orders.enumerated() {
             order.merge(computing.compactMap { $0.observers[index].trace }, end: ranks.version(ofChunk: index))
@@ -40,7 +41,8 @@ final class StalenessTally {
         let sawNone = recorders.allSatisfy { $0.count == 0 }
         let isKnown = ranks.plan.counting == nil
         if !isKnown && sawNone { return StalenessSummary(method: .off, every: 0, recorders: recorders) }
-        // Workers with models of their own can miss updates of others, whether or not that was recorded.
+        // Report a staleness of 0 only if it is certain. Workers with their own models can miss other workers' updates,
+        // even if they recorded none.
         if isKnown && recording.isAlone || sawNone && !isMean && !exchange.isAsynchronous {
             return .serial(updates: updates)
         }
@@ -55,7 +57,8 @@ final class StalenessTally {
         // Exclude gradients that were collected for an unfinished update.
         for (worker, recorder) in zip(computing, recorders) { recorder.forget(worker.recorder.collected(at: updates)) }
         var summary = StalenessSummary(method: .exact, every: 1, recorders: recorders)
-        // Each entry is one gradient, but all gradients of an update are in flight until it is applied.
+        // If an update takes several gradients, all of them are in flight until it is applied. So multiply by their
+        // number.
         summary.concurrencyMean =
             isMean ? nil : summary.concurrencyMean.map { $0 * Double(steps.areUpdates ? steps.gradients : 1) }
         summary.parts = recording.hasCauses ? parts(recorders) : nil
@@ -102,7 +105,7 @@ final class StalenessTally {
         }
         let waits = LockWaits.summary(of: computing.map(\.recorder.lockWaits))
         if !waits.isEmpty { summary.lockWaits = waits }
-        // If workers take turns on their cores, a few long waits make up the mean, and a sample says nothing about it.
+        // With more workers than cores, a few long waits dominate the mean, and a sample cannot estimate it.
         if ranks.evaluators.placement.oversubscription <= 1 {
             summary.waitingForLock = LockWaits.meanMissed(of: computing.map(\.recorder.lockWaits))
         }

@@ -5,7 +5,7 @@ internal import Measurement
 internal import Messaging
 internal import Platform
 
-/// What a rank records of its updates: their staleness and its causes, their order, and the log of updates.
+/// Records the updates of one rank: their staleness and its causes, their order, and the update log.
 final class UpdateRecorder: @unchecked Sendable {
     // Sendable: it belongs to a `RankWorker`, and the same threads use it in turn.
 
@@ -24,7 +24,8 @@ final class UpdateRecorder: @unchecked Sendable {
     private(set) var interrupted: InterruptedUpdates
     /// The number of dropped gradients. Excludes gradients that were still waiting for an update when the run ended.
     private(set) var dropped: UInt64 = 0
-    /// The latest update to which this rank has contributed one of several gradients, and how many it has contributed.
+    /// For updates that take several gradients: the latest update to which this rank has contributed, and the number of
+    /// its gradients in it.
     private var collected: (t: UInt64, count: UInt64) = (0, 0)
 
     private let rank: Int
@@ -54,7 +55,7 @@ final class UpdateRecorder: @unchecked Sendable {
         recordsStaleness = recording.isOn
         detectsInterruptions = recording.detectsInterruptions
         keepsLog = recording.keepsLog
-        // The workers' samples are staggered, so that short runs have some.
+        // Stagger the workers' first samples, so that even a short run has some.
         updatesUntilWaitSample =
             recording.samplesLockWaits ? 1 + (LockWaits.period / 2 + 37 * rank) % LockWaits.period : .max
         keepsEvents = recording.keptEvents > 0
@@ -82,7 +83,7 @@ final class UpdateRecorder: @unchecked Sendable {
 
     // MARK: Staleness
 
-    /// False in steps that will be discarded.
+    /// Whether to record staleness now. False in steps that will be discarded.
     private var isRecording: Bool { recordsStaleness && !(discardsSteps && run.hasEndedWallWaits) }
 
     @inline(__always) func record(staleness tau: UInt64) { if isRecording { staleness.record(tau) } }
@@ -117,7 +118,8 @@ final class UpdateRecorder: @unchecked Sendable {
 
     // MARK: Updates
 
-    /// Records update `t` of a model in a single window, whose gradient was computed at version `read`.
+    /// Records update `t`, whose gradient was computed at version `read` of the model. Its staleness is tau = t -
+    /// `read`. This is for a model in a single window.
     @inline(__always) func recordUpdate(read: UInt64, t: UInt64) {
         let tau = t - read
         record(staleness: tau)
@@ -177,7 +179,8 @@ final class UpdateRecorder: @unchecked Sendable {
 
     // MARK: Other processes
 
-    /// Adds everything recorded so far to a letter. The traces are cleared, because each letter adds to the earlier ones.
+    /// Adds everything recorded so far to a message for another process. The traces are cleared, because the receiver
+    /// appends them to the earlier ones.
     func addCounts(to message: inout ControlMessage, withLog: Bool) {
         message.add((dropped, collected, interrupted.counts))
         message.add(all: lags.map { ($0.key, $0.value) })
@@ -189,7 +192,7 @@ final class UpdateRecorder: @unchecked Sendable {
         }
     }
 
-    /// Takes over what the recorder of the same rank in another process has recorded.
+    /// Reads the results that this rank's recorder in another process has sent with `addCounts`.
     func takeCounts(from message: inout ControlMessage) {
         (dropped, collected, interrupted.counts) = message.take((UInt64, (UInt64, UInt64), (UInt64, UInt64, Bool)).self)
         lags = Dictionary(uniqueKeysWithValues: message.takeAll((Int, NeighbourLag).self))

@@ -29,7 +29,8 @@ final class WindowObserver: @unchecked Sendable {
     /// The trace capacity for each worker and window, if a segment has `steps` updates.
     static func capacity(steps: Int, workers: Int, windows: Int) -> Int {
         guard workers <= UpdateOrder.mostWorkers else { return 0 }
-        // A few workers may make nearly all updates, and only the part of a trace that is used takes memory.
+        // If possible, give each worker room for all updates, because a few workers may make nearly all of them. Unused
+        // room takes no memory.
         let (room, all) = (UpdateOrder.mostBytes / 8 / windows, steps + 2 * workers + 64)
         return all <= room ? all : room / workers
     }

@@ -12,7 +12,8 @@ internal import Platform
 final class LocalRanks: RankGroup {
     let plan: RankPlan
     let fabric: Fabric
-    /// One for each rank. Those of other processes only hold what their processes report.
+    /// One `RankWorker` for each rank. For a rank of another process, it only holds the results that this process
+    /// receives.
     let workers: [RankWorker]
     /// The rows of each worker, if `--partition` assigns them.
     let partitions: RowPartitions?
@@ -24,7 +25,7 @@ final class LocalRanks: RankGroup {
     private(set) var threads: WorkerTeam?
     private(set) var compute: ComputeTime
     private(set) var schedule: RankSchedule?
-    /// The number of each worker's rows. At first it has only the workers of this process.
+    /// The number of rows of each worker. At first, the list has only the workers of this process.
     lazy var workerRows = workers[plan.localRanks].filter { !$0.isServer }.map(\.rowCount)
     private var run: PausableRun<Void>?
     private let evaluator: any ProblemEvaluator
@@ -37,7 +38,8 @@ final class LocalRanks: RankGroup {
         compute = plan.clock.compute ?? ComputeTime()
         let team = plan.clock.hasThreads ? threads ?? (plan.processes == nil ? evaluators : nil) : nil
         placement = team?.placement.workers.count == plan.localRanks.count ? team?.placement : nil
-        // Create the fabric before allocating the workers: with very many ranks, the kernel refuses the stacks.
+        // Create the fabric first. With very many ranks, the kernel refuses to allocate their stacks, and that should
+        // fail before the workers are allocated.
         fabric = try plan.clock.fabric(
             count: plan.rankCount, passive: plan.chunks.isEmpty ? 0 : max(0, plan.rankCount - plan.run.workers),
             placement: placement, keptEvents: plan.recording.keptEvents, lanes: plan.counting?.lanes ?? 0)
@@ -69,7 +71,7 @@ final class LocalRanks: RankGroup {
 
     func begin(segments: Int) throws -> RankSchedule { try begin(segments: segments) { _ in } }
 
-    /// The same. The first call passes the schedule to `prepare` before any program starts.
+    /// Like `begin(segments:)`, but the first call passes the schedule to `prepare` before any rank starts.
     func begin(segments: Int, prepare: (RankSchedule) throws -> Void) throws -> RankSchedule {
         if let schedule { return schedule }
         if plan.clock.compute == nil {
@@ -89,16 +91,17 @@ final class LocalRanks: RankGroup {
             do {
                 try algorithm.run(worker, over: communicator)
             } catch FabricError.windowClosed {
-                // The other workers have made the last updates of the run meanwhile.
+                // This is a normal end: other workers have made the last updates of the run.
             } catch FabricError.cancelled {
-                // What happens after the last instant of the run is discarded.
+                // The run has ended, so this rank's unfinished work is discarded.
                 throw FabricError.cancelled
             } catch {
                 worker.end()
                 throw error
             }
             worker.end()
-            // Its clients would fail if it left. They wait until the coordinator cancels the run.
+            // The server must not exit, or its waiting clients would fail. It pauses until the coordinator cancels the
+            // run.
             if schedule.isLedByServer {
                 schedule.noteEndOfServer()
                 try communicator.pause()
@@ -113,7 +116,7 @@ final class LocalRanks: RankGroup {
         let sampler = try plan.run.sampler(partitions, worker: 0)
         let times = Locked<[Double]>([])
         let (first, d) = (workers[0], plan.run.problem.parameterCount)
-        // A client has no buffers of its own.
+        // A federated client has no buffers of its own, so allocate them for this measurement.
         let x = plan.federation == nil ? first.x : try Vector(count: d)
         let gradient = plan.federation == nil ? first.gradient : try Vector(count: d)
         if plan.federation != nil {
@@ -129,7 +132,7 @@ final class LocalRanks: RankGroup {
                 times.withLock { $0.append(Double(end - start) / 1e9) }
             }
         }
-        // The first two find cold caches.
+        // Drop the first two timings, which ran with cold caches, and take the median of the rest.
         return times.withLock { $0.dropFirst(2).sorted()[4] }
     }
 

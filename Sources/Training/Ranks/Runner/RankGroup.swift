@@ -18,7 +18,7 @@ protocol RankGroup: AnyObject {
     func begin(segments: Int) throws -> RankSchedule
     /// Lets the ranks run until they pause or end.
     func advance(_ order: Advance, whileWaiting: () -> Void) throws -> PauseReason
-    /// Brings the workers and windows of `local` up to date while the ranks stand still.
+    /// Brings the workers and windows of `local` up to date while the ranks are paused.
     func collect() throws(InputError)
 
     /// A worker's own model: at the end of `segment` or, if that is nil, as it is now.
@@ -30,28 +30,28 @@ protocol RankGroup: AnyObject {
 
     /// Ends the ranks. The group can still evaluate.
     func end() throws
-    /// Adds what only the group knows to the result. Nothing may be called after this.
+    /// Adds the group's own measurements to the result. No other method may be called after this one.
     func complete(_ result: inout RunnerResult) throws
-    /// Takes part in the run of the leader. Only for the other processes.
+    /// Runs this process's ranks as the leading process directs. Only the other processes call it.
     func follow() throws
 }
 
-/// How the ranks are to continue.
+/// The coordinator's instruction for the ranks to continue.
 struct Advance {
     let segmentsPerEpoch: Int
-    /// The number of segments at whose ends the run need not pause any more.
+    /// The number of segments that are already evaluated, so the ranks need not pause at their ends.
     let evaluated: Int
     var closesWindows = false
 }
 
-/// Why the ranks stand still.
+/// Why the ranks have stopped running.
 enum PauseReason {
     case paused, ended
     /// A sum or a residual overflowed during an exchange. All ranks have ended.
     case overflowed
 }
 
-/// The figures of a model on the rows; nil or empty for those that were not requested.
+/// The metrics of a model on the data; nil or empty if they were not requested.
 struct RowsEvaluation {
     var train: Evaluation?
     let test: Evaluation?

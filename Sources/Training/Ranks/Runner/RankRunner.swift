@@ -1,4 +1,5 @@
-// Runs algorithms whose workers exchange messages, one segment at a time. The coordinator's thread; the ranks run the loops.
+// Runs algorithms whose workers exchange messages, one segment at a time. The coordinator's thread uses it, and the
+// ranks run the loops.
 
 internal import Measurement
 internal import Messaging
@@ -12,13 +13,14 @@ final class RankRunner: Runner {
     private let plan: RankPlan
     private let modelSource: any EvaluatedModelSource
     private let recorder: RankRecorder
-    /// x_0.
+    /// The initial model x_0.
     private var start: [Float] = []
     private var kept: [Float] = []
-    /// The workers' models at the latest standstill, if each has its own.
+    /// The workers' models at the latest pause, if each has its own.
     private(set) var own: OwnModels?
     private var hasCutWaitsShort = false
-    /// Whether the latest standstill was for a probe. The recorder's stretches are the usual segments.
+    /// Whether the latest pause was for an extra evaluation within a segment. The recorder only counts regular
+    /// segments.
     private var isAtProbe = false
 
     init(_ group: any RankGroup) throws(InputError) {
@@ -37,7 +39,8 @@ final class RankRunner: Runner {
         for worker in workers { worker.x.begin(at: start) }
         for worker in workers where worker.pauses.model !== worker.x { worker.pauses.model.begin(at: start) }
         modelSource.fill(with: start)
-        // Each model depends on all others, including those of other processes.
+        // Generate the initial models of all workers, including those of other processes, because they are centred and
+        // scaled together.
         try plan.startSpread?.scatter(
             workers.map { worker throws(InputError) in
                 plan.localRanks.contains(worker.rank) ? worker.x : try Vector(count: start.count)
@@ -57,9 +60,11 @@ final class RankRunner: Runner {
         segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
     ) throws -> SegmentEnd {
         let schedule = try group.begin(segments: count)
-        // Threads make updates until all ranks have paused. The end of this segment may have been passed in an earlier one.
+        // Threads keep making updates until all ranks have paused. So they may already have passed the end of this
+        // segment during an earlier one.
         let last = schedule.segmentCount - 1
-        // Counted work is in other units than updates, and its ranks pass no pause.
+        // That cannot happen with a `CountingAlgorithm`: its ranks skip no pause, and its progress is not counted in
+        // updates.
         let mayBePassed = segment < last && plan.counting == nil
         if mayBePassed && schedule.end(ofSegment: segment) <= state.updates {
             recorder.endSegment(updates: state.updates, hasSteps: isAtProbe)
@@ -71,7 +76,8 @@ final class RankRunner: Runner {
         func proceed(_ order: Advance) throws -> PauseReason {
             let standstill = try group.advance(order) {
                 let done = schedule.done.value.load(ordering: .relaxed)
-                // Only pauses may read the counted work.
+                // The counters of a `CountingAlgorithm` may only be read in pauses, so estimate its progress from
+                // `done`.
                 if plan.counting == nil {
                     note(done, in: &state)
                 } else {
@@ -84,16 +90,16 @@ final class RankRunner: Runner {
             try group.collect()
             return standstill
         }
-        // The old models need not be in memory together with the new ones.
+        // Free the workers' old models before the new ones are collected.
         own?.dropModels()
         var standstill = try proceed(Advance(segmentsPerEpoch: count, evaluated: segment))
         var seconds: Double?
-        // If all updates have been made, or those in flight will be discarded, the run only has to end.
+        // If all updates have been made, or those in flight will be discarded, let the ranks run to their end.
         while standstill == .paused,
             hasCutWaitsShort || mayBePassed && modelSource.steps >= schedule.end(ofSegment: last)
         {
             seconds = seconds ?? schedule.reachedSeconds
-            // Workers with models of their own would otherwise make more updates.
+            // Close the windows, or workers with their own models would make further updates.
             standstill = try proceed(
                 Advance(segmentsPerEpoch: count, evaluated: last, closesWindows: plan.steps.areUpdates))
         }
@@ -107,7 +113,8 @@ final class RankRunner: Runner {
         return standstill == .ended ? .over : .goesOn
     }
 
-    /// Lets the ranks reach their next step at once, where they agree to end. What is in flight is discarded.
+    /// Ends all modelled delays, so that the ranks reach their next step at once and agree to stop. Work in flight is
+    /// discarded.
     private func cutWaitsShort() {
         guard plan.clock.cutsWaitsShort, !hasCutWaitsShort else { return }
         hasCutWaitsShort = true

@@ -4,16 +4,17 @@ internal import Messaging
 
 /// When and how the ranks pause at the end of a segment.
 struct PauseRule: Sendable {
-    /// Who pauses. If one thread runs all ranks, all pause as soon as one does. A `server` is the only rank that
-    /// follows the schedule: the others wait for its messages.
+    /// The rank that pauses the run. If one thread runs all ranks, all pause as soon as one does. With `server`, only
+    /// the server follows the schedule, and the other ranks wait for its messages.
     enum Pauser { case everyRank, rankZero, lastWorker, firstWorker, server }
 
     let pauser: Pauser
-    /// Whether they also pause if no evaluation follows. Threads avoid that, because all would wait for the slowest. But
-    /// the order of a window's updates is reconstructed segment by segment.
+    /// Whether the ranks pause after every segment, even if no evaluation follows. Threads normally do not, because all
+    /// would wait for the slowest. They must if the order of updates is reconstructed, which is done segment by
+    /// segment.
     let isAtEverySegment: Bool
-    /// Whether a pause can take place while a rank waits for others, which then skips it. A replay has the segments of
-    /// a real run, which may be empty.
+    /// Whether a rank may miss a pause because it is waiting for other ranks. This happens in a replay, whose segments
+    /// may be empty.
     let canBeMissed: Bool
 }
 
@@ -31,7 +32,7 @@ final class EvaluationPauses: @unchecked Sendable {
     /// Copies of x at the ends of segments that some workers have not finished yet. Used under the virtual clock if the
     /// mean of all models is evaluated.
     private var models: [Int: [Float]] = [:]
-    /// The worker's latest absence, and the copies of it that belong to `models`.
+    /// The worker's latest span of inactive steps, and its value at the time of each saved copy in `models`.
     var absence = Absence()
     private var absences: [Int: Absence] = [:]
 
@@ -68,11 +69,12 @@ final class EvaluationPauses: @unchecked Sendable {
         case .lastWorker:
             if isServer { return false }
             if schedule.arrivals(atEndOf: segment) == schedule.workers { return true }
-            // This worker continues. The evaluation needs x as it is now: after the same step as the models of the others.
+            // This worker continues without a pause. Save its x, so that the evaluation gets all workers' models after
+            // the same step.
             (models[segment], absences[segment]) = (model.elements, absence)
             return false
-        // The first worker to arrive has made the last update before the evaluation. The others find that the
-        // evaluation has taken place.
+        // Only the first worker to arrive pauses, because it has made the segment's last update. When the others
+        // arrive, the evaluation is over.
         case .firstWorker: return schedule.arrivals(atEndOf: segment) == 1
         }
     }

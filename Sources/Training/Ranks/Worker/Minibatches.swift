@@ -16,12 +16,12 @@ final class Minibatches {
     private(set) var seconds: [Double] = []
     /// Computes gradients; nil for a server and for a client. An algorithm may replace it before the run.
     var source: (any MinibatchGradients)?
-    /// `source`, if a host program computes the gradients.
+    /// `source`, if the gradients come from a model written in C or Python.
     private let hosted: HostedGradients?
     /// The sum of the gradients, if there are several samplers.
     private let sum: Vector
     private let clipNorm: Double?
-    /// The number of computations whose time is recorded.
+    /// The maximum number of computations whose time is recorded.
     private let mostTimed: Int
 
     init(_ samplers: [RowSampler], _ plan: RankPlan) throws(InputError) {
@@ -81,7 +81,7 @@ final class Minibatches {
         return gradientOfChosenRows(by: source, at: x, into: g)
     }
 
-    /// The same for the rows that were chosen last.
+    /// Like `nextGradient(rows:by:at:into:)`, but for the rows that were chosen last.
     func gradientOfChosenRows(by source: any MinibatchGradients, at x: Vector, into g: Vector) -> Bool {
         source.hosted?.announce(samplers[0].minibatch)
         let chosen = samplers[0].chosen

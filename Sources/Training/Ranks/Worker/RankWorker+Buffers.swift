@@ -4,17 +4,17 @@ public import Messaging
 public import Platform
 
 extension RankWorker {
-    /// A vector of zeros for `StatefulAlgorithm.makeState`. It has `count` floats, by default as many as x.
+    /// Allocates a vector of zeros for `StatefulAlgorithm.makeState`. It has `count` floats, by default as many as x.
     ///
-    /// It counts when the run is checked for fitting into memory, and takes none before that.
+    /// The run includes the vector in its memory check. The vector takes no memory until it is written.
     public func makeVector(count: Int? = nil) throws(InputError) -> Vector { try Vector(count: count ?? x.count) }
 
-    /// `number` such vectors.
+    /// Allocates `number` vectors, as `makeVector` does.
     public func makeVectors(_ number: Int, count: Int? = nil) throws(InputError) -> [Vector] {
         try (0..<number).map { _ throws(InputError) in try makeVector(count: count) }
     }
 
-    /// Adds `number` such vectors to `buffers`, for `MessageAlgorithm.prepare`.
+    /// Allocates `number` vectors and adds them to `buffers`. Call it in `MessageAlgorithm.prepare`.
     public func allocate(_ number: Int, count: Int? = nil) throws(InputError) {
         buffers += try makeVectors(number, count: count)
     }

@@ -17,7 +17,8 @@ extension RankWorker {
         for rank in 0..<plan.rankCount {
             let partitions = algorithm.partitions(rank: rank, of: plan.rankCount, workers: run.workers)
             guard local.contains(rank) else {
-                // A server that leads rounds reports its model.
+                // This rank runs in another process, so it needs no buffers here. The exception is a server that leads
+                // rounds, which reports its model.
                 let floats = plan.hasRounds && partitions.isEmpty ? run.problem.parameterCount : 0
                 made.append(
                     try RankWorker(rank: rank, isServer: partitions.isEmpty, samplers: [], floats: floats, plan))
@@ -25,7 +26,8 @@ extension RankWorker {
             }
             let node = placement?.workers[rank - local.lowerBound].memoryNode
             let samplers = try partitions.map { worker throws(InputError) in try run.sampler(rows, worker: worker) }
-            // Rows that are assigned one by one share memory pages with rows of other workers, so they are not placed.
+            // Place the rows on the rank's memory node, unless `--partition` assigns them one by one. Such rows share
+            // pages with other workers' rows.
             if rows == nil, let node {
                 // Rows that several ranks read are placed with the rank whose partition they belong to.
                 let own = zip(partitions, samplers).filter { $0.0 % plan.rankCount == rank }.map(\.1)
@@ -36,7 +38,7 @@ extension RankWorker {
                 floats: plan.floats(isServer: samplers.isEmpty), memoryNode: node,
                 plan)
             if plan.preparesAtStart { worker.x.begin(at: start) }
-            // The algorithm may also state what its program allocates later.
+            // Count at least `memoryBytes`, which may include buffers that the algorithm allocates during the run.
             try MemoryCount.counting(atLeast: algorithm.memoryBytes(rank: rank)) { () throws(InputError) in
                 try algorithm.prepare(worker)
             }

@@ -14,7 +14,8 @@ extension RankWorker {
     /// One entry for each update, if the run keeps a log.
     public var log: [UpdateLogEntry] { observers.flatMap(\.log) }
 
-    /// Records that the gradient of an update was computed without `tau` updates of other workers.
+    /// Records the staleness of an update: its gradient was computed on a model that lacked `tau` updates of other
+    /// workers.
     ///
     /// If workers have models of their own, these are the steps of other workers that are not yet in this worker's x.
     /// Algorithms whose workers all begin each step with the newest model do not call this: their staleness is 0.
@@ -38,8 +39,8 @@ extension RankWorker {
     /// Records which versions of the windows one read of the model has seen.
     func recordRead(_ versions: [UInt64]) { recorder.record(read: versions) }
 
-    /// Declares that this worker computes each gradient at the version that its previous update made, and the first one
-    /// at `read`. This makes it cheaper to find out which worker delayed which.
+    /// Declares that this worker reads the model right after each of its updates, and first at version `read`. Finding
+    /// out which worker delayed which is then cheaper.
     func readsFollowUpdates(from read: UInt64) { recorder.readsFollowUpdates(from: read) }
 
     /// Call this before requesting the lock of a window. Returns a time stamp for `endWait` if this wait is sampled, otherwise 0.

@@ -1,4 +1,4 @@
-// Computations that do not take the time of one minibatch each. The rank's thread calls these members.
+// Charges modelled time for computations other than one plain minibatch. The rank's thread calls these members.
 
 internal import Messaging
 
@@ -11,13 +11,15 @@ extension RankWorker {
         try note(finite: run.communicator.compute(steps: steps, seconds: { seconds * share($0) }, body))
     }
 
-    /// Like `computeGradient`, for a computation that began `lead` seconds ago, beside an exchange. Reduces `lead` by its time.
+    /// Like `computeGradient`, for a computation that overlaps with an exchange and so began `lead` seconds ago.
+    /// Subtracts its duration from `lead`.
     func computeGradient(lead: inout Double) throws {
         if isServer { return try computeGradient() }
         try run.communicator.compute(seconds: schedule.computeSeconds, lead: &lead, computeGradientUnpriced)
     }
 
-    /// Says that this worker begins local steps from the common model. `number` grows with that model.
+    /// Tells a model written in C or Python that this worker starts local steps from the common model. `number`
+    /// increases with each new common model.
     func beginRound(_ number: UInt64) { host?.beginRound(number, of: rank) }
 
     /// Does the work of `computeGradient`, for a caller that charges the time itself.

@@ -7,13 +7,14 @@ internal import Objectives
 internal import Platform
 internal import SwitchModel
 
-/// One rank: its model x, and the function that decides when its loop ends.
+/// The state of one rank during a run: its model x, its gradient and its rows. Its `nextStep` drives an algorithm's
+/// loop.
 public final class RankWorker: @unchecked Sendable {
-    // Sendable: while the run advances, only the thread of rank `rank` touches this; otherwise only the coordinator
-    // does. Pauses and the end of the run order the two.
+    // Sendable: while the run advances, only the rank's own thread uses it. Otherwise only the coordinator does. Pauses
+    // and the end of the run separate these accesses.
 
     public let rank: Int
-    /// N, without servers.
+    /// The number of workers N, without servers.
     public let workers: Int
     /// The rank of the server, or of the first of several; 0 if there is no dedicated server.
     public let server: Int
@@ -26,9 +27,9 @@ public final class RankWorker: @unchecked Sendable {
     /// The chunks of the model, one for each window; empty without windows.
     let chunks: [ModelChunk]
     let minibatches: Minibatches
-    /// The problem, if a host computes its gradients.
+    /// The problem, if a program in C or Python computes its gradients.
     let host: HostedProblem?
-    /// Nil if this rank makes no steps of its own.
+    /// The optimizer of this rank's own steps; nil if it makes none.
     private let optimizer: (any Optimizer)?
     let recorder: UpdateRecorder
     let pauses: EvaluationPauses
@@ -36,16 +37,16 @@ public final class RankWorker: @unchecked Sendable {
     /// The messages that this rank sends through a codec, compressed or without zeros. The algorithm's `prepare` sets
     /// this; it is nil if plain vectors are sent.
     public var coded: CodedMessages?
-    /// Further such messages, if parts of the model have codecs of their own.
+    /// The messages of the other codecs, if parts of the model have their own.
     var earlierCoded: [CodedMessages] = []
-    /// `coded`, if it averages vectors.
+    /// The same object as `coded`, if that is a `CompressedAverage`.
     var average: CompressedAverage?
     /// The state of a `StatefulAlgorithm`.
     var keptState: (any AnyKeptState)?
-    /// For a rank of another process: the bytes of its algorithm's report. The first rank of a process also has the sum
-    /// of the error-feedback residuals of that process.
+    /// For a rank of another process: its algorithm's report, as bytes. The first rank of each process also reports the
+    /// sum of that process's error-feedback residuals.
     var reported: (state: [UInt8], residuals: [Double]) = ([], [])
-    /// Buffers without names, which `allocate` adds. A `StatefulAlgorithm` needs none.
+    /// The buffers that `allocate` has added. A `StatefulAlgorithm` keeps its buffers in its state instead.
     public var buffers: [Vector] = []
     /// Any value that `figures(of:)` needs. A `StatefulAlgorithm` has a typed state instead.
     public var state: (any Sendable)?
@@ -56,7 +57,7 @@ public final class RankWorker: @unchecked Sendable {
 
     private(set) var run: RunHandle!
     private var stepSizes = StepSizes()
-    /// Nil if the step size follows t.
+    /// Converts this worker's steps into positions of the step size schedule; nil if the schedule follows t directly.
     private var pace: WorkerPace?
     /// Steps that this rank has begun, and how many of these it has ended.
     private var begun: UInt64 = 0
@@ -65,7 +66,7 @@ public final class RankWorker: @unchecked Sendable {
     private var horizon: UInt64 = 0
     /// The size of the latest step.
     private var stepSize: Float = 0
-    /// The size of the update that is recorded next, if it does not follow from t.
+    /// The step size to record for the next update, if it is not the one scheduled for t.
     var countedStepSize: Float?
     private var completed: CompletedSteps?
     /// Nil if no faults are injected.
@@ -74,18 +75,18 @@ public final class RankWorker: @unchecked Sendable {
     private(set) var isStopped = false
     /// The number of steps in which this rank computed nothing, because of a fault or because it was not sampled.
     var stoppedSteps: UInt64 = 0
-    /// The number of steps whose aggregate came from an iteration that had not converged.
+    /// The number of steps in which a robust aggregation rule did not converge.
     var unconvergedSteps = 0
     /// Whether a gradient was not finite.
     var sawNonFinite = false
-    /// Whether this rank has ended early, in an algorithm whose stop latency is unknown. A peer that still waits for it
-    /// then ends, too.
+    /// Whether this rank has stopped early in an algorithm with an unknown stop latency. A peer that still waits for it
+    /// must then stop, too.
     var mayStrandPeers = false
     /// An error that this rank could not throw where it happened. Its next step throws it.
     private var failure: (any Error)?
     /// Whether this rank logs its activities.
     private var isLogged = false
-    /// Nil unless this rank is a straggler on the native clock.
+    /// Slows this rank down; nil unless it is a straggler on the native clock.
     var slowdown: Slowdown?
 
     /// One step of a worker's loop.
@@ -161,7 +162,7 @@ public final class RankWorker: @unchecked Sendable {
     /// same step, whatever the reason: the last epoch, a time limit, a signal, or a gradient that is not finite.
     public func nextStep() throws -> Step? { try nextStep(at: nil) }
 
-    /// `progress`, if given, replaces t: it is the counted work, in steps of the schedule.
+    /// Like `nextStep()`. A `CountingAlgorithm` passes its `progress`, in steps of the schedule, which then replaces t.
     @inline(__always) func nextStep(at progress: UInt64?) throws -> Step? {
         if let failure { throw failure }
         enter(.computing)
@@ -196,7 +197,8 @@ public final class RankWorker: @unchecked Sendable {
         pauses.absence.add(step: t)
     }
 
-    /// gamma_t for update t of the model in a window. Call it where the update is applied: only there t is known.
+    /// The step size gamma_t for update t of a model in a window. Call it while applying the update, because t is not
+    /// known earlier.
     @inline(__always) public func stepSize(ofUpdate t: UInt64) -> Float { stepSizes.size(ofUpdate: t) }
 
     // MARK: Gradients and steps
@@ -209,7 +211,8 @@ public final class RankWorker: @unchecked Sendable {
     /// wait for a contribution, and the run ends as diverged. A server computes nothing.
     public func computeGradient() throws {
         if isServer {
-            // An empty computation begins the step to which the server's encoding and decoding belong.
+            // A server computes nothing, but this call marks the start of the step, to which its codec time is then
+            // charged.
             return try run.communicator.compute(seconds: 0) {}
         }
         if isStopped { return gradient.fill(with: 0) }
@@ -262,8 +265,8 @@ public final class RankWorker: @unchecked Sendable {
         optimizer?.descend(x, along: gradient, stepSize, share: share, in: range ?? 0..<x.count)
     }
 
-    /// `computeGradient` and `descend` with a gradient that other ranks of the virtual clock use, too. The step is made
-    /// before the modelled time passes, in which those ranks run.
+    /// Combines `computeGradient` and `descend`, using a gradient buffer that all ranks share on the virtual clock. It
+    /// makes the step before the modelled time passes, because other ranks then overwrite the buffer.
     func computeAndDescend(_ stepSize: Float, borrowing g: Vector) throws {
         try compute {
             let isFinite = minibatches.timedGradient(at: x, into: g)

@@ -70,7 +70,8 @@ public final class RowSampler: @unchecked Sendable {
 
     /// The weight of this worker's mean gradient in the mean over the workers: N times its share of the rows, about 1.
     public var weight: Double { schedule.weight * weightOfFile / weightOfModel }
-    /// If each process has a file of its own: the weight of this process's workers on average.
+    /// If each process reads its own file: the mean weight of this process's workers, N times their share of all rows.
+    /// Otherwise 1.
     var weightOfFile = 1.0
     /// The part of the weight that applies to the worker's model instead of its gradients: see `ModelWeights`.
     var weightOfModel = 1.0

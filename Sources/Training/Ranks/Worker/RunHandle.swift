@@ -4,10 +4,10 @@ internal import Messaging
 internal import Platform
 internal import Synchronization
 
-/// The run as one rank's loop sees it. All ranks end before the same step: a rank that has a reason to end tells the
-/// others through the messages that it sends anyway. See `MessageAlgorithm.stopLatency`.
+/// One rank's handle on the run, with which it decides when to stop. All ranks stop at the same step: a rank that has
+/// to stop tells the others through the messages that it sends anyway. See `MessageAlgorithm.stopLatency`.
 ///
-/// This type avoids reference counting, which would take longer than a step on a sparse row. The runner keeps the
+/// The handle avoids reference counting, which would take longer than a step on a sparse row. The runner keeps the
 /// objects alive.
 @safe struct RunHandle {
     private let unmanagedSchedule: Unmanaged<RankSchedule>
@@ -59,7 +59,7 @@ internal import Synchronization
 
     // MARK: The end
 
-    /// A step number that no run reaches: a worker's stop request to the server, which decides when the run ends.
+    /// A special step number, which no run reaches. A worker sends it to ask the server to end the run.
     private static let stopRequest = UInt64.max - 1
 
     /// The step before which the run ends, as far as this rank knows.
@@ -80,8 +80,8 @@ internal import Synchronization
         return schedule.horizon.extend(beyond: step, isStopping: schedule.stop.isRequested)
     }
 
-    /// Ends the run as soon as all ranks can end at the same step. This rank has made `steps`. A replay ends
-    /// when its links have no updates left.
+    /// Ends the run at the earliest step on which all ranks can agree. This rank has made `steps` steps. It does not
+    /// apply to a replay, which ends when no recorded update is left.
     func endSoon(after steps: UInt64) {
         if schedule.isReplay { return }
         let latency = schedule.isLedByServer ? 0 : schedule.stopLatency

@@ -32,7 +32,7 @@ public struct GradientCoding: StatefulAlgorithm {
     private enum Answer: String, CaseIterable { case no, yes }
 
     private let tolerated: Int
-    /// m; nil if the gradient must be exact.
+    /// With `approximate=yes`: the number of answers m for which the server waits. Nil if the gradient must be exact.
     private let take: Int?
     private let plan: RunPlan
     private let fastest: FastestWorkers
@@ -99,7 +99,8 @@ public struct GradientCoding: StatefulAlgorithm {
         let sums = state.sums
         /// `groups` are the groups that have delivered a sum. `owners` are the workers whose sums await decoding.
         var (groups, owners): (Set<Int>, [Int]) = ([], [])
-        /// The answers of this step, the partitions in `sum`, and those of all steps so far.
+        /// Counts of the answers in this step, of the partitions that `sum` covers, and of the partitions that all
+        /// steps so far covered.
         var answers = 0
         var covered = code.cyclic
         var total = 0

@@ -3,7 +3,7 @@
 internal import Messaging
 internal import Platform
 
-/// The mean of all vectors. It promises nothing against liars, and is always accepted for comparison.
+/// The mean of all vectors. It gives no protection against Byzantine workers, but is always allowed as a baseline.
 struct ArithmeticMean: RobustRule {
     static let name = "mean"
 

@@ -3,10 +3,11 @@
 internal import Messaging
 internal import Platform
 
-/// v + (1/N) sum_n (g_n - v) min(1, radius / norm(g_n - v)), where v is the previous result.
+/// Moves the previous result towards the vectors, with each difference clipped to a radius: v + (1/N) sum_n (g_n - v)
+/// min(1, radius / norm(g_n - v)), where v is the previous result.
 struct CentredClipping: RobustRule {
     static let name = "centred-clipping"
-    /// Nil for the median of each step's distances from v.
+    /// The clipping radius; nil to use the median distance from v in each step.
     private let radius: Double?
 
     init(_ request: RuleRequest) throws(InputError) {
@@ -17,7 +18,7 @@ struct CentredClipping: RobustRule {
 
     func apply(to vectors: [Vector], updating result: Vector, scratch: Vector) -> Bool {
         let distances = vectors.map { $0.distance(from: result, scratch: scratch) }
-        // The lower one of the middle values: liars cannot raise it above all honest values.
+        // Take the lower median, which Byzantine workers cannot raise above all honest distances.
         let radius = radius ?? distances.sorted()[(distances.count - 1) / 2]
         let weights = distances.map { ($0 > radius ? radius / $0 : 1) / Double(vectors.count) }
         result.scale(by: Float(1 - weights.reduce(0, +)))

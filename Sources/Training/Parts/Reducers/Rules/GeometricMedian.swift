@@ -3,10 +3,10 @@
 internal import Messaging
 internal import Platform
 
-/// Weiszfeld's iteration, with the step of Vardi and Zhang (2000) for a point that is one of the vectors. It computes in
-/// double precision, because float32 cannot resolve the last steps.
+/// Finds the geometric median by Weiszfeld's iteration. If an iterate equals one of the vectors, it uses the step of
+/// Vardi and Zhang (2000). It computes in double precision, because float32 cannot resolve the last steps.
 struct GeometricMedian {
-    /// The length of the mean unit vector towards the vectors, at which a point counts as the median.
+    /// A point counts as the median if the mean of the unit vectors from it towards the vectors is no longer than this.
     private static let tolerance = 1e-5
 
     let vectors: [Vector]
@@ -20,7 +20,8 @@ struct GeometricMedian {
         for _ in 0..<mostIterations {
             let here = pull(at: point)
             if here.excess <= limit { return true }
-            // If a vector is itself the median, the iteration only approaches it.
+            // If one of the vectors is itself the median, the iteration would only approach it. So test the nearest
+            // vector directly.
             if let nearest = here.nearest, tried.insert(nearest).inserted {
                 let candidate = vectors[nearest].elements.map { Double($0) }
                 if pull(at: candidate).excess <= limit {
@@ -81,7 +82,7 @@ struct GeometricMedianRule: RobustRule {
     }
 
     func apply(to vectors: [Vector], updating result: Vector, scratch: Vector) -> Bool {
-        // Liars could move the mean arbitrarily far from the result, but not the median of each coordinate.
+        // Start from the median of each coordinate. Byzantine workers could move the mean arbitrarily far away.
         result.takeMedian(of: vectors)
         return GeometricMedian(vectors: vectors).improve(result)
     }

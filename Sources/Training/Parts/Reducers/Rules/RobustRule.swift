@@ -7,7 +7,7 @@ internal import Platform
 protocol RobustRule: Sendable {
     static var name: String { get }
 
-    /// Throws if the rule promises nothing for these workers and liars.
+    /// Throws if the rule gives no guarantee for the requested numbers of workers and Byzantine workers.
     init(_ request: RuleRequest) throws(InputError)
 
     /// Replaces `result` by the aggregate of `vectors`. It holds the previous aggregate, or zeros at first. Returns
@@ -35,7 +35,8 @@ struct RuleRequest {
         if 2 * liars >= workers { throw refusal("more honest workers than liars") }
     }
 
-    /// The number f of liars to tolerate, by default as many as there are. Throws unless N > 2 f + `spare`.
+    /// The number f of Byzantine workers to tolerate, by default as many as the run has. Throws unless N > 2 f +
+    /// `spare`.
     func tolerated(spare: Int) throws(InputError) -> Int {
         guard let f = number.map({ Int($0) }) ?? liars, f >= liars else {
             throw refusal("\(name):F, where F is a whole number and at least the number of liars")
