@@ -1,5 +1,5 @@
-// Runs the rounds of a server that waits for all clients that it has drawn. The threads of the server and of the
-// clients run this code.
+// Runs synchronous federated rounds, in which the server waits for all sampled clients. The threads of the server and
+// of the clients run this code.
 
 internal import Collectives
 public import Measurement

@@ -4,15 +4,14 @@
 internal import Measurement
 internal import Messaging
 
-/// How far gradient steps and mixing move x, measured in every 16th step.
+/// Measures how far gradient steps and mixing move x, in every 16th step.
 ///
-/// Mixing undoes the differences that gradient steps create. If workers agree as far as they can, it moves x about as
-/// far as the steps do, at most. If the consensus step is too large for the codec's error, mixing overshoots and moves
-/// x much farther.
+/// Mixing only undoes the differences that gradient steps create, so it should move x no farther than they do. If the
+/// consensus step is too large for the codec's error, mixing overshoots and moves x much farther.
 struct MixingMonitor {
     private static let period: UInt64 = 16
 
-    /// Sums of distances.
+    /// The total distances by which gradient steps and mixing have moved x.
     private(set) var bySteps = 0.0
     private(set) var byMixing = 0.0
     var distances: (bySteps: Double, byMixing: Double) { (bySteps, byMixing) }

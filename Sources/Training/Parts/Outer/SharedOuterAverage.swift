@@ -1,4 +1,4 @@
-// Lets workers that take turns share the memory of their rounds. The thread of all ranks uses this code.
+// Saves memory if one thread runs all workers: the workers then share the state of their outer steps.
 
 internal import Messaging
 internal import Platform

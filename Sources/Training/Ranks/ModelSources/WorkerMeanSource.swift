@@ -1,4 +1,4 @@
-// Finds the model of workers that each have their own. The coordinator's thread uses this code.
+// Averages the workers' own models for an evaluation. Runs on the coordinator's thread.
 
 /// Evaluates the mean of the models of all active workers.
 final class WorkerMeanSource: EvaluatedModelSource {

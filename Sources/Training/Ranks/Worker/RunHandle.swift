@@ -1,4 +1,4 @@
-// One rank's part in the agreement on the end of a run. The rank's thread uses this code.
+// Lets one rank agree with the others on the step at which the run ends. Runs on that rank's thread.
 
 internal import Messaging
 internal import Platform
