@@ -10,8 +10,8 @@ import Training
 protocol Console: Sendable {
     /// The name of the program, and its arguments.
     var commandLine: [String] { get }
-    /// The path to write to when the user has named `path`. It may differ from `path` only if that names standard
-    /// output.
+    /// The path to write to when the user has named `path`. A console may redirect paths that name standard output, and
+    /// must return all other paths unchanged.
     func file(_ path: String) -> String
     /// Prints `text` to standard output, which may keep it in a buffer.
     func show(_ text: String)

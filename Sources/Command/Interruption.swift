@@ -74,8 +74,8 @@ enum Interruption {
             == unsafeBitCast(SIG_IGN, to: Int.self)
     }
 
-    /// Throws the exit code if the runs did not all succeed: 128 plus the signal's number after a signal, or 1 if a run
-    /// diverged or no update changed its model. For 1 it also prints an error.
+    /// Throws an exit code unless all runs succeeded. After a signal, the code is 128 plus the signal's number. If a
+    /// run diverged, or no update changed its model, this prints an error and the code is 1.
     static func endOfRuns(_ records: [RunRecord], stop: StopRequest) throws {
         if stop.isRequested {
             // If this process got no signal, another process of `--clock mpi` did. Report that as SIGTERM.

@@ -165,7 +165,8 @@ struct Relaxed: ParsableCommand {
 struct UnknownOption {
     private let typed: String
     private let verb: Verb
-    /// The word that follows the option. `named` has all names that occur in the command line.
+    /// `value` is the word that follows the option. `named` has all names in the command line, such as those of
+    /// algorithms and codecs.
     private let value: String?
     private let named: Set<Substring>
 
@@ -184,8 +185,8 @@ struct UnknownOption {
         (self.typed, self.verb) = (typed, verb)
     }
 
-    /// An error text that suggests an option with this meaning, or else lists the verbs that have the option. Nil if
-    /// there is neither.
+    /// An error message that helps the user. It suggests the option that was probably meant, or else lists the verbs
+    /// that accept the typed option. Nil if there is nothing to suggest.
     var answer: String? {
         let name = String(typed.drop { $0 == "-" })
         let meant = Options.all.map(\.facts).filter { $0.verbs.contains(verb) && $0.soughtAs.contains(name) }

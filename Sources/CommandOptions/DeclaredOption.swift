@@ -62,7 +62,7 @@ public struct OptionFacts: Sendable, CustomStringConvertible {
 struct OptionTraits {
     /// Whether the short help hides the option for all verbs.
     var rare = false
-    /// The verbs whose short help hides the option, unless `rare` is true.
+    /// The verbs whose short help hides the option. Ignored if `rare` is true.
     var rareVerbs: Set<Verb> = []
     var otherNames: [String] = []
     var soughtAs: [String] = []
@@ -101,8 +101,8 @@ func text(
     declared(name, valueName, help, verbs, traits, example: example, takesHyphens: takesHyphens) { text, _ in text }
 }
 
-/// An option whose value is a path, or - for standard input or output. Other values must not begin with a hyphen, so
-/// that the next option is not mistaken for a forgotten path.
+/// An option whose value is a path, or - for standard input or output. A path must not begin with a hyphen. Otherwise,
+/// if the user forgot the path, the next option would be taken for it.
 func file(
     _ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits()
 ) -> DeclaredOption<String> {

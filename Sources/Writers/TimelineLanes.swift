@@ -8,8 +8,8 @@ struct TimelineLanes {
     enum Kind: String {
         /// A posted message waits until the receiving port is free.
         case waiting
-        /// A message spends the switch's latency in transit. `pipelined` ports are free during this time, and only
-        /// receive lanes show it.
+        /// A message is in transit for the switch's latency. With `pipelined` ports, the ports are free during this
+        /// time, and only the receive lanes show the latency.
         case latency
         /// A message is transferred.
         case transfer
@@ -128,7 +128,7 @@ struct TimelineLanes {
             lanes[lane].append(.waiting, from: passage.at, to: passage.start, index: index)
             add(holds[index].send, of: index, from: passage.start, to: lane)
         }
-        // On a network with sites, a message can also wait on its way. The receiver's lane shifts the message by that
+        // On a network with sites, a message can also wait on its way. Delay its start in the receiver's lane by that
         // wait.
         let starts = passages.map {
             let seconds = timeline.cost.between($0.from, $0.to).messageSeconds(megabytes: $0.megabytes)

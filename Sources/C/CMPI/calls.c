@@ -135,8 +135,8 @@ bool cmpi_test(Handle request) {
     return is_complete;
 }
 
-// Open MPI uses an MPI_Irecv from any source, which is a third faster than a probe. MPICH uses a probe, because over
-// UCX its version 5.0 may never complete such a receive.
+// With Open MPI we post an MPI_Irecv from any source, which is a third faster than a probe. With MPICH we probe,
+// because MPICH 5.0 over UCX may never complete an MPI_Irecv from any source.
 bool cmpi_take(void *bytes, int count, int tag) {
     if (is_open) {
         if (taking == 0) taking = cmpi_receive(bytes, count, (int)ANY_SOURCE, tag);

@@ -52,7 +52,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
     let bitsPerSecond: Double
     /// The candidates, the mildest relaxation first.
     let lines: [Line]
-    /// The candidates with long periods, which are not in `lines`. In the JSON record they appear only under `tiers`.
+    /// The candidates with long averaging periods, which are not in `lines`. In the JSON record they appear only under
+    /// `tiers`.
     private let further: [Line]
     private let tiers: [TierAdvice]
     /// The index of the recommended candidate.
@@ -61,8 +62,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
     private let tooCloseToCall: [Int]
     /// The recommended `relaxed train` command with its virtual time. Nil if no candidate reaches the target loss.
     var run: AdvisedRun?
-    /// The `relaxed train` command for `shownTier`. The text shows it instead of `run`, because the candidate of `run`
-    /// may not be the choice of any tier.
+    /// The `relaxed train` command for `shownTier`. The text shows this command instead of `run`, because `run` may
+    /// train a candidate that no tier recommends.
     var tierRun: AdvisedRun?
 
     struct Line: JSONRecord {
@@ -75,8 +76,9 @@ struct AdviceRecord: AdviceText, JSONRecord {
             // Avoids 0 / 0 if neither takes any time.
             return exact == seconds ? 1 : exact / seconds
         }
-        /// The number of iterations in which the model uses one gradient per worker. Tables compare such rounds,
-        /// because an iteration uses one gradient if workers are asynchronous, and N if they are not.
+        /// The number of iterations in a round, which uses one gradient from each of the N workers. It is 1 for
+        /// synchronous workers, and N for asynchronous ones. Tables compare rounds, so that all lines describe the same
+        /// amount of work.
         var iterationsPerRound: Double { Double(workers) / Double(row.price.gradients) }
         var roundSeconds: Double { iterationsPerRound * row.price.seconds }
         var algorithm: String { row.candidate.algorithm.description }
@@ -153,9 +155,11 @@ struct AdviceRecord: AdviceText, JSONRecord {
         tooCloseToCall = Self.contenders(seconds, withFasterCoding: faster, atMost: most).filter { $0 != best }
     }
 
-    /// The indices of the candidates that take at most `most` seconds. The fastest candidate with a measured codec is
-    /// judged by its optimistic time in `faster`. This way the machine's momentary load does not decide whether
-    /// compression is listed.
+    /// The indices of the candidates that take at most `most` seconds.
+    ///
+    /// The time of a codec is measured, and so depends on the machine's momentary load. That load should not decide
+    /// whether compression is listed. So the fastest candidate with a codec is judged by `faster`, which has each
+    /// candidate's time under an optimistic estimate of its coding time.
     static func contenders(_ seconds: [Double], withFasterCoding faster: [Double?], atMost most: Double) -> [Int] {
         let coded = faster.indices.filter { faster[$0] != nil }.min { seconds[$0] < seconds[$1] }
         return seconds.indices.filter { seconds[$0].isFinite && ($0 == coded ? faster[$0]! : seconds[$0]) <= most }
@@ -172,8 +176,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
 
     // MARK: Text
 
-    /// The advice, the recommended command, and a table of the candidates. With `isDetailed` the table has all columns
-    /// and all candidates with long periods, and remarks follow.
+    /// The advice, the recommended command, and a table of the candidates. With `isDetailed`, the table has all
+    /// columns, includes the candidates with long averaging periods, and is followed by remarks.
     func text(isDetailed: Bool) -> String {
         let rate = asked.network == nil ? "\(Quantity.bitRate(bitsPerSecond)), " : ""
         let head = asked.line("\(workers) workers, \(rate)") + (asked.targetLoss.map(advice) ?? adviceInTiers) + "\n"
@@ -205,8 +209,10 @@ struct AdviceRecord: AdviceText, JSONRecord {
         return text + codingNote(([advised] + tooCloseToCall).map { lines[$0] })
     }
 
-    /// The recommendations without data: the mildest fast candidate of each tier. One gossip or asynchronous candidate
-    /// is added if its speed-up exceeds `NetworkAdvice.slack`, or if no tier has a candidate. Empty with data.
+    /// The recommendations that are made without data, one for each `Tier`. Empty if the user gave data.
+    ///
+    /// Gossip and asynchronous candidates belong to no tier. One of them is added if its speed-up exceeds
+    /// `NetworkAdvice.slack`, or if there is no other recommendation.
     private var named: [(name: String, line: Line)] {
         if asked.isWithData { return [] }
         let chosen = tiers.compactMap { tier in tier.chosen.map { (name: tier.tier.rawValue, line: $0) } }
@@ -236,7 +242,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
             + codingNote(chosen.map(\.line))
     }
 
-    /// A line on the first measured codec among `lines`; empty if there is none.
+    /// A line that reports a codec's measured time per megabyte. It describes the first of `lines` that has such a
+    /// time, and is empty if none has.
     private func codingNote(_ lines: [Line]) -> String {
         for line in lines {
             guard let time = line.row.codingTime else { continue }

@@ -1,5 +1,5 @@
-// `relaxed advise` recommends a way to train on a network. It uses the switch model and runs in virtual time. It runs
-// on the main thread.
+// `relaxed advise` recommends a way to train on a network. It uses the switch model and runs in virtual time. Runs on
+// the main thread.
 
 import ArgumentParser
 import Collectives
@@ -47,8 +47,8 @@ struct AdviseCommand: VerbCommand {
         let rows = given.parameters == nil ? try plan.readProblem(output) : nil
         let problem = rows?.rows.problem
         let size = given.parameters ?? given.asParameters ?? problem?.parameterCount ?? 1
-        // The trained models can have fewer parameters than `size`. Each byte then takes more time, so that a message
-        // takes as long as one of `size` parameters.
+        // A trained model can have fewer parameters than `size`. Its transfer times are then scaled up, so that its
+        // messages take as long as those of `size` parameters. Check that the network allows this scale.
         try given.checkNetwork(
             scale: max(
                 IterationCost.largestScale(parameters: size), Double(size) / Double(problem?.parameterCount ?? size)))
@@ -103,8 +103,8 @@ struct AdviseCommand: VerbCommand {
                 line.update(.init($0))
             }
             var record = AdviceRecord(header, found, further: further, workers: workers, over: sweep.networks[0])
-            // The recommended command can fail, for instance on the bundled data. The advice is then printed without
-            // it.
+            // The recommended command can fail, for instance on the bundled data. The advice is then printed without a
+            // command.
             func run(_ row: Advisor.Row) -> AdvisedRun? {
                 try? AdvisedRun(row, header, workers: workers, given, data: data, rows: rows?.rows, team: team)
             }

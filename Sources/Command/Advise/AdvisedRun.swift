@@ -17,14 +17,16 @@ import Training
 /// A complete `relaxed train` command. `init` runs it once to measure its time.
 struct AdvisedRun {
     let command: ShellCommand
-    /// Virtual time until the target loss; without data, the time of an iteration.
+    /// The virtual time until the target loss. If the user gave no data, this is the time of one iteration.
     let seconds: Double
 
     /// The time of an iteration is measured over at least this many iterations.
     private static let fewestIterations = 64
-    /// The training rows of the bundled flights, on which the command trains if the user gave no data.
+    /// The number of training rows in the bundled flights data set. The command trains on that data set if the user
+    /// gave no data.
     private static var bundledRows: Int { standIn?.rows ?? 263_149 }
-    /// A smaller data file that tests use instead of the bundled flights, which a debug build takes seconds to read.
+    /// A small data file that tests use instead of the bundled flights data set, because a debug build takes seconds to
+    /// read the flights.
     @TaskLocal static var standIn: (path: String, rows: Int)?
 
     /// Returns nil if there is no run to recommend, or if the run does not reach the target loss. `data` is the DATA
@@ -83,8 +85,8 @@ struct AdvisedRun {
         seconds = found
     }
 
-    /// A limit on virtual time that ends a run after about `IterationCost.mostMessages` messages to and from its
-    /// servers. Nil if an epoch on the bundled flights sends fewer.
+    /// A limit on virtual time that keeps a run with parameter servers short. The run then ends after about
+    /// `IterationCost.mostMessages` messages. Nil if an epoch on the bundled data needs fewer messages anyway.
     static func timeLimit(_ algorithm: Algorithm, workers: Int, secondsPerUpdate: Double) throws -> Double? {
         guard algorithm.facts.evaluates == .window else { return nil }
         var options = TrainingOptions(algorithm)

@@ -3,7 +3,7 @@
 import Reporting
 import Theory
 
-/// The candidates of one tier, and the advised one among them.
+/// The candidates of one tier, such as all that compress their gradients, and the candidate that is recommended.
 struct TierAdvice: JSONRecord {
     let tier: Tier
     /// The tier's candidates, with the mildest relaxation first.
@@ -13,8 +13,8 @@ struct TierAdvice: JSONRecord {
 
     /// Chooses the recommended candidate of a tier. Returns nil if the tier has no candidate in `all`.
     ///
-    /// Without data, it picks the mildest candidate that is about as fast as the fastest. With data, it picks the one
-    /// with the shortest predicted time to the target loss.
+    /// Without data, all candidates that are about as fast as the fastest qualify, and the mildest relaxation among
+    /// them wins. With data, the shortest predicted time to the target loss wins.
     init?(_ tier: Tier, among all: [AdviceRecord.Line], isWithData: Bool) {
         self.tier = tier
         lines = all.filter { Tier($0.row.candidate.relaxation) == tier }

@@ -1,5 +1,5 @@
 // `relaxed bench codecs` measures the speed, the compression ratio and the error of each codec. The main thread runs
-// it, and worker threads measure.
+// the command, and worker threads measure.
 
 import ArgumentParser
 import Benchmarks

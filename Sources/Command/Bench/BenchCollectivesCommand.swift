@@ -1,5 +1,5 @@
 // `relaxed bench collectives` measures AllReduce and other collectives over a sweep of sizes, as nccl-tests does. The
-// main thread runs it, and the workers' threads measure.
+// main thread runs the command, and the workers' threads measure.
 
 import ArgumentParser
 import Benchmarks

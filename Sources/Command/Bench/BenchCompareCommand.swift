@@ -1,4 +1,4 @@
-// `relaxed bench compare` says which rows of a benchmark have become slower. It runs on the main thread.
+// `relaxed bench compare` says which rows of a benchmark have become slower. Runs on the main thread.
 
 import ArgumentParser
 import CommandOptions
@@ -71,7 +71,8 @@ struct BenchCompareCommand: VerbCommand {
             + "\n"
     }
 
-    /// Slower rows, then faster ones, then the others, each by the size of their change.
+    /// The `mostRows` rows that matter most. Slower rows come first, then faster ones, then the rest. Within each
+    /// group, larger changes come first.
     private static func largestChanges(_ rows: [BenchComparison.Row]) -> [BenchComparison.Row] {
         func order(_ row: BenchComparison.Row) -> (Int, Double) {
             (row.verdict == .slower ? 2 : row.verdict == .faster ? 1 : 0, max(row.timeRatio, 1 / row.timeRatio))

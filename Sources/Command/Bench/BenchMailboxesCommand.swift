@@ -1,5 +1,5 @@
 // `relaxed bench mailboxes` measures the time of a message between two threads, over a sweep of sizes. The main thread
-// runs it, and two worker threads exchange the messages.
+// runs the command, and two worker threads exchange the messages.
 
 import ArgumentParser
 import Benchmarks
@@ -23,8 +23,8 @@ struct BenchMailboxesCommand: VerbCommand {
     @OptionGroup var arguments: VerbArguments<Self>
 
     private var capacity: Int { given.capacity ?? 1_024 }
-    /// Whether to include the standalone mailboxes by default. Programs that read the JSON or CSV files expect their
-    /// rows.
+    /// Whether to measure all mailboxes by default, and not only the ones that training runs use. Programs that read
+    /// the JSON or CSV files expect a row for every mailbox.
     private var measuresAll: Bool { given.json != nil || given.csv != nil || given.capacity != nil }
 
     func run() throws {
@@ -38,8 +38,8 @@ struct BenchMailboxesCommand: VerbCommand {
         _ = try given.placementPolicy()
         let output = try OutputPlan(given)
         let largest = sizes.max() ?? 0
-        // Memory is needed for the sender's message, the receiver's copy and a window, or for two rings of two slots
-        // each.
+        // A round trip through rings needs four buffers: two rings of two slots each. The other cases need three: the
+        // sender's message, the receiver's copy and a window.
         try given.requireMemory((contests.contains(.ringRoundTrip) ? 4 : 3) * largest, at: largest)
         let grid = try arguments.grid()
         let placed = try grid.variants.map { try $0.given.place(workers: 2) }
@@ -92,8 +92,9 @@ struct BenchMailboxesCommand: VerbCommand {
         try rounds.run(across: single) { round, _ in
             for (place, placement) in placements.enumerated() {
                 let team = try WorkerTeam(placement: placement)
-                // Measure the load of other programs directly. It slows all batches alike, so their spread does not
-                // reveal it. Skip this if workers share cores, because they would count each other as load.
+                // Measure the load of other programs directly. Such load slows all batches alike, so the spread of the
+                // batch times would not reveal it. Skip this if workers share cores, because they would count each
+                // other as load.
                 if placement.oversubscription == 1 { loads.append(CoreLoad.ofOthers(on: team, seconds: 0.03)) }
                 for (index, (contest, bytes)) in cases.enumerated() where !stop.isRequested {
                     let done = Double((round * placements.count + place) * cases.count + index)

@@ -53,7 +53,8 @@ extension GivenOptions {
         return value * (factor ?? 1)
     }
 
-    /// The items that `text` names, separated by commas. Throws at `option` for an unknown name, and for a repeated one.
+    /// Parses `text`, a list of names separated by commas, into items of `all`. Throws an error about `option` if a
+    /// name is unknown or repeated.
     static func list<Item: Hashable>(
         _ text: String, of all: [Item], at option: DeclaredOption<String>, _ noun: String, name: (Item) -> String
     ) throws(InputError) -> [Item] {

@@ -7,14 +7,14 @@ import Planning
 import Platform
 import Training
 
-/// The rounds of a benchmark. Each round measures all rows once, so the times of one row come from different moments,
-/// threads and memory. Their spread tells `bench compare` how much the row varies by chance.
+/// The rounds of a benchmark. Each round measures all rows once, so a row is timed at several moments, with different
+/// threads and memory. The spread of these times tells `bench compare` how much the row varies by chance.
 struct BenchRounds {
     /// The number of rounds that are planned.
     let count: Int
     /// Ctrl-C sets this request. The benchmark then ends with the rows measured so far.
     let stop: StopRequest
-    /// A round that begins after this time is the last.
+    /// The time limit in seconds. A round that begins after the limit is the last one.
     private let seconds: Double
     /// The time to pass a cache line between the workers, as the median over the rounds; nil if it was not measured.
     private(set) var cacheLineSeconds: Double?

@@ -27,8 +27,8 @@ struct CodecChoices {
     }
 
     let all: [Choice]
-    /// The codec with the fewest bytes among those whose error is within the user's limit in every tensor. Nil if there
-    /// is no such codec or no limit.
+    /// The codec that produces the fewest bytes while its error stays within the user's limit in every tensor. Nil if
+    /// no codec qualifies, or if the user set no limit.
     let smallest: CodecTotal?
     /// The choices that would result if the error limit did not apply to tiny tensors.
     private let withoutTiny: [Choice]
@@ -38,8 +38,8 @@ struct CodecChoices {
 
     /// Bandwidths for which a codec is recommended, in bits per second.
     private static let networks = [1e9, 1e10, 1e11]
-    /// `csgd` needs an unbiased codec. `ec-sgd` can use any codec, because it has error feedback. Each has a default for
-    /// the largest relative squared error.
+    /// The algorithms for which a codec is recommended, each with its default limit on the relative squared error.
+    /// `csgd` needs an unbiased codec. `ec-sgd` can use any codec, because it has error feedback.
     private static let algorithms = [
         (name: "csgd", allowsBias: false, largestError: 1.0), (name: "ec-sgd", allowsBias: true, largestError: 0.9),
     ]

@@ -37,8 +37,8 @@ struct CodecPlan {
     /// The bytes that all workers need for vectors of `count` floats.
     func memory(for count: Int) -> Int { count.multiplied(by: 4 * CodecBench.vectorsPerWorker * workers) }
 
-    /// Throws if a codec cannot encode one of the shapes, or if the workers' longest messages take more than a third of
-    /// the free memory. The rest is for the codec's buffers.
+    /// Throws if a codec cannot encode one of the shapes, or if its messages could be too large. The messages of all
+    /// workers together may take a third of the free memory, which leaves room for the codec's buffers.
     func check(_ shapes: [[Int]]) throws(InputError) {
         let most = availableMemoryBytes().map { $0 / 3 / workers } ?? .max
         for configuration in configurations {
@@ -69,8 +69,8 @@ struct CodecPlan {
 }
 
 extension CodecConfiguration {
-    /// Runs `body`, which encodes the numbers at `place`. Returns an error that says why if the codec refuses them, and
-    /// nil otherwise.
+    /// Runs `body`, which encodes some numbers with this codec. If the codec refuses the numbers, returns an error that
+    /// explains why; otherwise nil. `place` tells the user where the numbers came from.
     func refusal(at place: String, _ body: () throws -> Void) throws -> InputError? {
         do { try body() } catch CodecError.notFinite(let index, let value) {
             return InputError(

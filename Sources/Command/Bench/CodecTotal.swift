@@ -17,12 +17,12 @@ struct CodecTotal: JSONRecord {
     let relativeError: Double
     /// The largest relative error of a tensor, and that tensor's name. A vector has no name.
     let worst: (error: Double, tensor: String?)
-    /// The largest relative error among the tensors that have at least 0.1% of all values. If those tensors hold less
-    /// than 95% of the values, it is the largest error of all tensors.
+    /// The largest relative error of a tensor, ignoring tiny tensors. A tensor is tiny if it has less than 0.1% of all
+    /// values. If the tiny tensors together have more than 5% of the values, none is ignored.
     let worstOfLarge: Double
     /// The error of a compressed training step (see `TrainingError`); nil if it was not measured.
     var trainingError: Double?
-    /// The sums of the median times.
+    /// The median times of the tensors, summed over all tensors.
     let seconds: (encode: Double, decode: Double, copy: Double)
     /// The codec's name with all its settings. If the settings depend on the tensor, it is the name as the user gave
     /// it.

@@ -1,4 +1,4 @@
-// Reads which collectives `relaxed bench collectives` measures. It runs on the main thread.
+// Reads which collectives `relaxed bench collectives` measures. Runs on the main thread.
 
 import Benchmarks
 import Collectives

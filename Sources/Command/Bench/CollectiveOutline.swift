@@ -116,8 +116,8 @@ struct CollectiveOutline {
         return notes + spread(sweeps.map { $0[$0.count - 1] })
     }
 
-    /// A line on the fastest and slowest rank, for the fastest of `rows` at the largest worker count. Empty for a
-    /// single worker.
+    /// A line that names the fastest and the slowest rank. It describes the row with the shortest median time at the
+    /// largest worker count. Empty for a single worker.
     private func spread(_ rows: [CollectiveRow]) -> [String] {
         let most = rows.filter { $0.workers > 1 && $0.workers == rows.last?.workers }
         guard let row = most.min(by: { $0.seconds.p50Seconds < $1.seconds.p50Seconds }) else { return [] }

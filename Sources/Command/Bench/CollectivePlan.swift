@@ -1,4 +1,4 @@
-// Turns the options of `relaxed bench collectives` into sweeps, and refuses those that cannot run. It runs on the main
+// Turns the options of `relaxed bench collectives` into sweeps, and refuses those that cannot run. Runs on the main
 // thread.
 
 import Benchmarks
@@ -25,7 +25,8 @@ struct CollectivePlan {
     let collectives: [SweptCollective]
     /// The worker counts in ascending order.
     let workerCounts: [Int]
-    /// The placement of the largest worker count, at each distance if distances are compared.
+    /// The placement of the workers at the largest worker count. With `--placement distances`, there is one placement
+    /// for each distance.
     let placements: [Placement]
     /// The sizes in bytes, which are the same for all worker counts.
     let sizes: [Int]
@@ -35,13 +36,14 @@ struct CollectivePlan {
     private(set) var notes: [String] = []
 
     private let given: GivenOptions
-    /// The number of messages in one round of all parts, on a modelled clock. `modelledSeconds` is their duration.
+    /// The number of messages that one round of the benchmark sends on a modelled clock. `modelledSeconds` is the
+    /// duration of that round.
     private var messages = 0.0
     private var modelledSeconds = 0.0
 
     /// The longest sweep that the wall clock accepts, in seconds.
     private static let longestWait = 3600.0
-    /// Default sizes are limited so that the workers' vectors, one each, total at most this many bytes.
+    /// A limit on the default sizes: the vectors of all workers together take at most this many bytes.
     private static let mostBytes = 512 << 20
     /// By default, all rounds of one size take about this long on the native clock.
     private static let secondsPerSize = 0.2
@@ -79,8 +81,8 @@ struct CollectivePlan {
                 }
             }
         }
-        // Collect the notices of each distance. A server is one more rank, so it may get its own CPU only at some
-        // distances.
+        // Collect the notices of all placements, because they can differ between distances. A parameter server is an
+        // extra rank, and may get a CPU of its own only at some distances.
         for case let placement? in parts.map(\.placement) where variants.count > 1 {
             notes = (notes + placement.notices.map { "\(placement.rule): \($0)" }).distinct
         }
@@ -93,8 +95,8 @@ struct CollectivePlan {
         }
     }
 
-    /// The worker counts of `--workers`, in ascending order. The default is as many as fit with `--clock mpi`, 8 in
-    /// virtual time, and otherwise nil.
+    /// The worker counts of `--workers`, in ascending order. Without that option, the count depends on the clock: as
+    /// many workers as fit for `--clock mpi`, and 8 for the virtual clock. For other clocks the result is nil.
     private static func workerCounts(_ given: GivenOptions, _ collectives: [SweptCollective]) throws(InputError)
         -> [Int]?
     {
@@ -222,7 +224,7 @@ struct CollectivePlan {
         var predicted: [Double] = []
         for i in sizes.indices {
             let timed = sweep.steps(size: i)
-            // Count one more iteration for the verification run. It really takes less, because its workers do not
+            // Count the verification run as one more iteration. This overestimates its time, because its workers do not
             // compute.
             if given.checksResults { modelledSeconds += first[i] }
             let start = timed.lowerBound - UInt64(sweep.warmups)
@@ -234,10 +236,11 @@ struct CollectivePlan {
         return predicted
     }
 
-    /// The number of timed iterations, `-n` or by default:
-    /// - wall clock: about a second, from 5 to 200 iterations,
-    /// - virtual clock: 1, because all take the same time. With random stragglers 2 to 20, and with a codec 2 to 5, for
-    ///   about 300,000 messages.
+    /// The number of timed iterations. `-n` sets it. The default depends on the clock:
+    /// - Wall clock: as many iterations as take about a second, from 5 to 200.
+    /// - Virtual clock: 1, because all iterations take the same time. Random stragglers and codecs make the times vary.
+    ///   The sweep then gets enough iterations for about 300,000 messages: 2 to 20 with stragglers, or 2 to 5 with a
+    ///   codec.
     private func modelledIterations(_ sweep: CollectiveSweep, predicted: Double, _ straggler: Straggler) -> Int {
         if let n = given.n { return n }
         if given.clockKind == .wall { return min(max(Int(1 / max(predicted, 1e-4)), 5), 200) }

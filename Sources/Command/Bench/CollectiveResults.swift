@@ -93,7 +93,8 @@ extension CollectiveRow: PlacedBenchRow {
         return fields + (algorithms.contains { $0.codec != nil } ? codecFields : [])
     }
 
-    /// Lines that compare each AllReduce with that of MPI; empty if that was not measured.
+    /// Lines that compare each of our AllReduce algorithms with the MPI library's own AllReduce. Empty if the library
+    /// was not measured.
     static func againstLibrary(_ rows: [Self]) -> String {
         let library = rows.filter { $0.algorithm == .library }
         return AllReduceAlgorithm.allCases.map { algorithm in

@@ -151,8 +151,8 @@ extension Checkpoint {
         return (tensors.filter { names.contains($0.name) }, otherMembers.filter(names.contains))
     }
 
-    /// The tensors that match `--tensors` and that codecs can encode, and the names of the other matches. Throws if
-    /// there is no such tensor.
+    /// Splits the entries that match `--tensors` into the tensors that codecs can encode, and the names of the rest.
+    /// Throws if no tensor can be encoded.
     func floats(matching pattern: String?) throws(InputError) -> (tensors: [StoredTensor], skipped: [String]) {
         let (selected, others) = try selection(matching: pattern)
         let floats = selected.filter(\.isEncodable)

@@ -1,4 +1,4 @@
-// `relaxed codecs` lists the codecs, and encodes numbers or files with one of them. It runs on the main thread.
+// `relaxed codecs` lists the codecs, and encodes numbers or files with one of them. Runs on the main thread.
 
 import ArgumentParser
 import CommandOptions
@@ -51,7 +51,8 @@ struct CodecsCommand: VerbCommand {
         return try EncodedFile(decoding: path, to: out, given)
     }
 
-    /// The name of the codec, which `option` needs.
+    /// The name of the codec on the command line. Throws if none was given, with an error that says that `option` needs
+    /// one.
     private func codecName(for option: DeclaredOption<String>) throws(InputError) -> String {
         if let name { return name }
         throw InputError(at: "\(option)", "needs a codec, as in `relaxed codecs quantize:bits=2`")

@@ -1,11 +1,11 @@
-// Shows how a codec encodes and decodes a few numbers, for `relaxed codecs CODEC --encode`. It runs on the main thread.
+// Shows how a codec encodes and decodes a few numbers, for `relaxed codecs CODEC --encode`. Runs on the main thread.
 
 import CommandOptions
 import Compression
 import Platform
 import Reporting
 
-/// A vector, its message, and the vector that a receiver decodes (Figure 3.1).
+/// A vector, its message, and the vector that a receiver decodes (Figure 3.1 of the book).
 struct EncodedExample: JSONRecord {
     private let codec: String
     private let seed: UInt64

@@ -1,5 +1,5 @@
-// Encodes the tensors of a file and decodes them again, for `relaxed codecs --encode-file` and `--decode-file`. It runs
-// on the main thread.
+// Encodes the tensors of a file and decodes them again, for `relaxed codecs --encode-file` and `--decode-file`. Runs on
+// the main thread.
 
 import CommandOptions
 import Compression
@@ -63,8 +63,8 @@ struct EncodedFile: JSONRecord {
         if !others.isEmpty { given.note("skipped what is not an array of numbers: \(others.abridged)") }
     }
 
-    /// Decodes the tensors in the container `path` that `--tensors` selects, and writes them to `out`. If that names an
-    /// index, the tensors go to shards next to it.
+    /// Decodes the tensors that `--tensors` selects from the container at `path`, and writes them to `out`. If `out`
+    /// names an index file, the tensors go to shard files in the same folder.
     init(decoding path: String, to out: String, _ given: GivenOptions) throws {
         let (option, suffix) = ("\(Options.output.out)", CheckpointLayout.indexSuffix)
         let hasShards = out.hasSuffix(suffix)
@@ -162,8 +162,8 @@ struct EncodedFile: JSONRecord {
         return try CheckpointLayout(parsing: text, name: file.name)
     }
 
-    /// The tensor that an entry decodes to. Its type is float32, unless the entry was not encoded or had 8-bit floats.
-    /// Those keep their type, because other programs recognise quantised weights by it.
+    /// The tensor that an entry decodes to. Its type is usually float32. An entry that was not encoded keeps its type.
+    /// So does an entry of 8-bit floats, because other programs recognise quantised weights by their type.
     private static func decoded(_ entry: TensorContainer.Entry, of container: TensorContainer) throws -> StoredTensor {
         let own = TensorType(entry.type)
         let type = entry.codec == nil || own.byteFloat != nil ? own : .float32

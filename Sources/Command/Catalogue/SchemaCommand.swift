@@ -1,4 +1,4 @@
-// `relaxed schema` prints the JSON schema of records, or explains one of their keys. It runs on the main thread.
+// `relaxed schema` prints the JSON schema of records, or explains one of their keys. Runs on the main thread.
 
 import ArgumentParser
 import Datasets

@@ -1,4 +1,4 @@
-// `relaxed data` describes, converts and generates data sets. It runs on the main thread.
+// `relaxed data` describes, converts and generates data sets. Runs on the main thread.
 
 import ArgumentParser
 import CommandOptions

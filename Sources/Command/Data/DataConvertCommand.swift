@@ -1,4 +1,4 @@
-// `relaxed data convert` writes sparse or dense rows as LIBSVM text or CSV. It runs on the main thread.
+// `relaxed data convert` writes sparse or dense rows as LIBSVM text or CSV. Runs on the main thread.
 
 import ArgumentParser
 import CommandOptions
@@ -115,8 +115,8 @@ struct DataConvertCommand: VerbCommand {
         if !names.isEmpty { given.note("\(data): labels are numbered \(shown.joined(separator: ", "))") }
     }
 
-    /// Prints the numbers of classes and categories, and how to get the same numbers for another file. CSV needs neither, because
-    /// it contains the names of the classes.
+    /// Prints which number each class and category was given, and how to number another file in the same way. The
+    /// classes are not listed for CSV output, which keeps their names.
     private func sayNumbers(of rows: DenseDataset, _ target: Target) {
         let names = target == .csv ? [] : rows.classNames ?? []
         sayNumbers(ofClasses: names)

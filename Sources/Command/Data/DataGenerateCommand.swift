@@ -1,4 +1,4 @@
-// `relaxed data generate` writes artificial data sets with known constants. It runs on the main thread.
+// `relaxed data generate` writes artificial data sets with known constants. Runs on the main thread.
 
 import ArgumentParser
 import CommandOptions

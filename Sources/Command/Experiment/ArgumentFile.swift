@@ -7,9 +7,9 @@ import Training
 
 /// A text file with one argument of `train` or `staleness` on each line.
 enum ArgumentFile {
-    /// An option with its value, or the data.
+    /// One argument: an option with its value, or the path of the data.
     private struct Argument {
-        /// What the argument sets: an option, a swept name, or "" for the data.
+        /// What the argument sets: the name of an option or of a swept setting. Empty for the path of the data.
         let subject: String
         let words: [String]
         var isFromFile = false
@@ -33,7 +33,7 @@ enum ArgumentFile {
                 next = [Argument(subject: "", words: [word] + rest)]
                 rest = []
             } else if word.hasPrefix("@"), unsafe access(word, F_OK) != 0 {
-                // If a file's own name begins with @, the check above leaves it to be read as data.
+                // No file has the literal name `@FILE`, so this word is not a data file. Read the arguments from FILE.
                 next = try read(String(word.dropFirst()))
             } else {
                 let takesValue = word.hasPrefix("--") && Options.named(String(word.dropFirst(2)))?.isFlag == false

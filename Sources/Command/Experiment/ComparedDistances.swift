@@ -18,8 +18,8 @@ struct ComparedDistances {
 
     private static let place = "\(Options.run.placement) \(name)"
 
-    /// Finds the distances at which `asked` workers fit. By default, N is the largest count that fits at all distances.
-    /// Throws if there is no such distance.
+    /// Finds the distances at which the machine has room for `asked` workers, and throws if there is none. If `asked`
+    /// is nil, it chooses a worker count that fits at all distances.
     init(workers asked: Int?, for verb: Verb, on machine: Topology) throws(InputError) {
         let present = CPUDistance.allCases.filter { $0.capacity(on: machine) > 0 }
         guard let most = present.map({ $0.capacity(on: machine) }).max(), asked != 1 else {
@@ -45,15 +45,15 @@ struct ComparedDistances {
     private static func defaultWorkers(for verb: Verb, fitting: Int) -> Int {
         switch verb {
         case .benchMailboxes: 2
-        // Take the largest power of two below the limit. A parameter server needs one more core, and some collectives
-        // take extra steps for other N.
+        // Take the largest power of two below `fitting`. This leaves a core free for a parameter server, and some
+        // collectives take extra steps unless N is a power of two.
         case .benchCollectives: Array(sequence(first: 2) { 2 * $0 }.prefix { $0 < fitting }).last ?? 2
         default: fitting
         }
     }
 
-    /// Removes `--placement distances` from `texts`, the options by name, and stores the worker count there. Returns
-    /// nil without that option.
+    /// Removes `--placement distances` from `texts`, which maps option names to values, and sets `--workers` in
+    /// `texts`. Returns nil if that placement was not given.
     static func take(from texts: inout [String: String], for verb: Verb, beside axes: [SweepAxis]) throws(InputError)
         -> ComparedDistances?
     {

@@ -75,7 +75,8 @@ final class ExperimentRun {
         self.environment = environment
         self.file = file
         self.kept = kept
-        // A finished run may come from another machine, so the notes on its placement here would be untrue.
+        // Print the notices on placement only for runs that will execute here. A resumed run may have run on another
+        // machine.
         let missing = runs.indices.filter { experiment.records[$0] == nil }
         let unused = Set(runs.flatMap(\.placement.notices)).subtracting(missing.flatMap { runs[$0].placement.notices })
         say((grid.compared?.notes ?? []).map { Note($0) } + planned.notes.filter { !unused.contains($0.text) })

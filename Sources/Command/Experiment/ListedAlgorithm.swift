@@ -47,22 +47,23 @@ struct ListedAlgorithm {
     var facts: AlgorithmFacts { algorithm.facts }
     func hasSetting(_ key: String) -> Bool { facts.settings.contains { $0.key == key } }
 
-    /// What a sweep changes for an algorithm.
+    /// The target of a sweep: a setting of the algorithm, or an option of the command.
     enum Target {
         case setting(String)
         case option(OptionFacts)
     }
 
-    /// The setting or option that `axis` changes for this algorithm. Nil if the algorithm has its own value for it or
-    /// cannot use it; the algorithm then runs only once.
+    /// The setting or option that the sweep `axis` changes for this algorithm. Nil if the sweep does not apply, because
+    /// the algorithm has a fixed value of its own or cannot use the option. The algorithm then runs once for the whole
+    /// axis.
     func target(of axis: SweepAxis, in verb: Verb) -> Target? {
         if hasSetting(axis.key) { return algorithm.tree[axis.key] != nil ? nil : .setting(axis.key) }
         guard let option = axis.option, option.canVary(in: verb),
             !options.contains(where: { $0.option.name == option.name }),
             option.setting != .workers || !facts.isSerial
         else { return nil }
-        // Keep an option that all compared algorithms must support, so that the plan can report an algorithm that does
-        // not.
+        // Some options must be supported by all compared algorithms. Return such an option even if this algorithm
+        // cannot use it, so that the plan reports the error later.
         let use = SettingUse.all.first { $0.setting == option.setting }
         return use.map { $0.isForAll || $0.suits(facts) } ?? true ? .option(option) : nil
     }

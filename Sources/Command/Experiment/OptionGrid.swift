@@ -102,7 +102,7 @@ struct OptionGrid {
 
     private static func name(of axis: SweepAxis) -> String { axis.option?.name ?? axis.key }
 
-    /// The number of runs per variant, as far as the options alone determine it.
+    /// The number of runs per variant: the number of seeds, times the number of worker counts for `staleness`.
     private func repeats(_ texts: [String: String]) throws(InputError) -> Int {
         let names = [Options.run.seed.facts, Options.run.seeds.facts, Options.run.workers.facts].flatMap(\.allNames)
         let given = try GivenOptions(texts.filter { names.contains($0.key) }, for: verb)

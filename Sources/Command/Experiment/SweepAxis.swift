@@ -20,8 +20,8 @@ struct SweepAxis {
         self.values = values
     }
 
-    /// Reads `NAME=A,B,C`. In `codec=qsgd:levels=4,bucket=64,sign`, `bucket=64` belongs to the value before it. If
-    /// there is a semicolon, it separates the values instead of the comma.
+    /// Parses `NAME=A,B,C`. A value may have commas of its own: `codec=qsgd:levels=4,bucket=64,sign` has the two values
+    /// `qsgd:levels=4,bucket=64` and `sign`. If the list contains a semicolon, only semicolons separate the values.
     init(parsing text: String) throws(InputError) {
         let halves = text.split(separator: "=", maxSplits: 1).map(String.init)
         guard halves.count == 2 else {
@@ -46,7 +46,7 @@ struct SweepAxis {
         (self.key, self.values) = (key, values)
     }
 
-    /// Removes all sweeps from `texts`, the options of a command line by name, and returns them.
+    /// Removes all sweeps from `texts`, which maps option names to values. Returns the sweeps.
     static func take(from texts: inout [String: String], for verb: Verb) throws(InputError) -> [SweepAxis] {
         let workers = Options.run.workers.facts
         var axes: [SweepAxis] = []
@@ -66,7 +66,7 @@ struct SweepAxis {
             }
             if option.name == workers.name {
                 // A list of worker counts is a sweep only for `train`. `staleness` iterates over the counts itself,
-                // because their defaults depend on the largest one.
+                // because the defaults of its runs depend on the largest count.
                 guard verb == .train, list.contains(",") || list.wholeMatch(of: /\d+-(\d+|all)/) != nil else {
                     continue
                 }

@@ -18,8 +18,8 @@ extension Host {
         (Options.data.options + Options.model.options).map(\.facts.name)
             + [Options.files.modelIn.facts, Options.files.modelOut.facts, Options.run.jobs.facts].map(\.name))
 
-    /// The options that no host program can use. A host resumes through RELAXED_PLAN instead, because the host stores
-    /// the parameters.
+    /// The options that no host program can use. Instead of `--resume`, a host uses the call RELAXED_PLAN, because the
+    /// host stores the parameters of finished runs itself.
     private static let forCommand = [Options.output.resume.facts, Options.clock.ranksPerProcess.facts]
 
     /// The version and the options as JSON; `relaxed.h` explains the keys.

@@ -49,7 +49,7 @@ package final class Host: Console {
     /// The problem that takes the place of the data; nil for a built-in model.
     let problem: HostedProblem?
     fileprivate let ownParts: HostedParts?
-    /// The queue for calls to a host that follows the runs; nil for other hosts.
+    /// The queue for calls that tell the host program about its runs. Nil unless the host has asked for these calls.
     let follower: RequestQueue?
     package let stop = StopRequest()
     private let reported = Locked(Report())
@@ -126,7 +126,8 @@ package final class Host: Console {
     func show(_ state: ProgressLine.State) {
         reported.withLock {
             ($0.activity, $0.loss) = (state.label, state.loss)
-            // Never move the progress backwards, as a step size search or a run that ends early otherwise could.
+            // Never move the progress backwards. A step size search, or a run that ends early, can lower the reported
+            // fraction.
             $0.fraction = max($0.fraction, min(1, state.fraction))
         }
     }

@@ -1,5 +1,5 @@
-// `relaxed machine` shows the cores and memory nodes of a machine, and where a run would place its workers. It runs on
-// the main thread.
+// `relaxed machine` shows the cores and memory nodes of a machine, and where a run would place its workers. Runs on the
+// main thread.
 
 import ArgumentParser
 import Benchmarks

@@ -1,4 +1,4 @@
-// Checks the options of one variant of `train` or `staleness`. It runs on the main thread.
+// Checks the options of one variant of `train` or `staleness`. Runs on the main thread.
 
 import CommandOptions
 import Planning

@@ -1,4 +1,4 @@
-// Reads the options about time: the clock, the network and computation. It runs on the main thread.
+// Reads the options about time: the clock, the network and computation. Runs on the main thread.
 
 import Collectives
 import CommandOptions
@@ -58,7 +58,7 @@ extension GivenOptions {
         return try NetworkLinks(reading: path == MeasuredNetwork.name ? MeasuredNetwork.path : path)
     }
 
-    /// The number of ranks, up to the highest one that --network names.
+    /// The highest rank that --network names, plus 1. It is 0 if no rank is named.
     func ranksOfNetwork() throws(InputError) -> Int { try networkCost().links?.namedRanks.max().map { $0 + 1 } ?? 0 }
 
     /// The sizes of --gradient-megabytes and --model-megabytes; nil without them.
@@ -83,7 +83,8 @@ extension GivenOptions {
         let uniform = try secondsPerMegabyte(rate)
         guard links?.slowest.secondsPerMegabyte ?? uniform > most else { return }
         let size = scale == 1 ? "" : " for a model of this size"
-        // The printed limit is rounded. The factors 0.99 and 1.01 keep it on the accepted side.
+        // The error message rounds the limit. The factors 0.99 and 1.01 make sure that the printed value is accepted if
+        // the user types it.
         if let transferPerMb = self.transferPerMb {
             throw InputError(
                 at: "\(Options.clock.transferPerMb)", found: "\(transferPerMb) seconds",

@@ -1,4 +1,4 @@
-// Translates the options about data and model into a plan. It runs on the main thread.
+// Translates the options about data and model into a plan. Runs on the main thread.
 
 import CommandOptions
 import Datasets
@@ -10,8 +10,8 @@ import Platform
 import Preparation
 
 extension DataPlan {
-    /// Makes the plan from the options. `hasAutomaticAlgorithm` is true for `relaxed train` without `--algorithm`,
-    /// which chooses how to train a good model unless options say otherwise.
+    /// Makes the plan from the options. `hasAutomaticAlgorithm` is true for `relaxed train` without `--algorithm`. That
+    /// command chooses its own defaults to train a good model.
     ///
     /// Throws if an option is invalid, as far as this can be checked without data.
     init(_ given: GivenOptions, path: String?, hasAutomaticAlgorithm: Bool = false) throws(InputError) {
@@ -107,7 +107,8 @@ extension DataPlan {
         if let other { throw InputError(at: other, "cannot be combined with %d in the name of the data") }
     }
 
-    /// Reads the training rows for verbs that analyse a problem, and prints the notes. Also returns the threads.
+    /// Reads the training rows for verbs that analyse a problem, and prints the notes about the data. Also returns a
+    /// team of threads for evaluating the problem.
     func readProblem(_ output: OutputPlan) throws -> (rows: any TrainingRows, team: WorkerTeam) {
         let machine = try Topology.ofThisMachine()
         func team(_ threads: Int) throws -> WorkerTeam {

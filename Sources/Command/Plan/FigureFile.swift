@@ -1,4 +1,4 @@
-// Writes a single figure to the file of --out. It runs on the main thread.
+// Writes a single figure to the file of --out. Runs on the main thread.
 
 import CommandOptions
 import Platform
@@ -64,7 +64,8 @@ struct FigureFile {
         try file.commit()
     }
 
-    /// Throws if the extension of `path` names a well-known format in which a page cannot be written.
+    /// Throws if `path`, which is meant for an HTML page, has the extension of another well-known format, such as
+    /// `.docx`.
     static func refuseOtherFormats(_ path: String) throws(InputError) {
         let endings = "doc docx xls xlsx ppt pptx odt ods odp rtf md json tsv jpg jpeg gif webp tif tiff eps ps".split(
             separator: " ")
@@ -75,7 +76,8 @@ struct FigureFile {
 }
 
 extension GivenOptions {
-    /// The file for the only figure that a verb can draw; nil without --figure. Throws if --figure names another one.
+    /// The output path for a verb that can draw only the figure `name`. Nil without --figure. Throws if --figure names
+    /// a different figure.
     func file(ofFigure name: String) throws(InputError) -> String? {
         guard let figure = self.figure else { return nil }
         guard figure == name else { throw InputError(at: "\(Options.tools.figure)", unknown: figure, expected: [name]) }

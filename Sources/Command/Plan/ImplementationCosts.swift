@@ -28,7 +28,7 @@ struct ImplementationCosts {
         }
     }
 
-    /// The fastest implementations: several if they differ only by rounding.
+    /// The fastest implementation. There are several if their times differ only by rounding errors.
     var fastest: [Line] {
         let least = lines.map(\.seconds).min() ?? 0
         return lines.filter { $0.seconds <= least * (1 + 1e-9) }

@@ -1,4 +1,4 @@
-// Writes the results and notes of a verb. It runs on the main thread.
+// Writes the results and notes of a verb. Runs on the main thread.
 
 import CommandOptions
 import Datasets

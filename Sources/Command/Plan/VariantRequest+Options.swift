@@ -1,4 +1,4 @@
-// Translates the options of `train` and `staleness` into typed values. It runs on the main thread.
+// Translates the options of `train` and `staleness` into typed values. Runs on the main thread.
 
 import CommandOptions
 import Compression
@@ -11,7 +11,7 @@ import SwitchModel
 import Training
 
 extension VariantRequest {
-    /// Options that decide how rows are read, and those that decide the model.
+    /// `dataOptions` decide how rows are read, and `modelOptions` describe the model.
     private static let dataOptions = Set(Options.data.options.map(\.facts.name) + [Setting.objective.name])
     private static let modelOptions = Set(Options.model.options.map(\.facts.name))
 

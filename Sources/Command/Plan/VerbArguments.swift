@@ -1,4 +1,4 @@
-// Passes the declared options of a verb to ArgumentParser, and collects the parsed values. It runs on the main thread.
+// Passes the declared options of a verb to ArgumentParser, and collects the parsed values. Runs on the main thread.
 //
 // ArgumentParser finds options by reflecting on properties. `VerbArguments` has a custom mirror that shows each
 // declared option as such a property.
@@ -137,7 +137,8 @@ extension ParsableCommand {
     }
 }
 
-/// The words that look like options, without their dashes, during the first attempt of `parsed`; otherwise nil.
+/// The option names that occur on the command line, without their dashes. It is set only during the first attempt of
+/// `parsed`, and is nil otherwise.
 private let typedNames = TaskLocal<Set<String>?>(wrappedValue: nil)
 
 /// Whether the command writes a completion script. Options must not be hidden then, or ArgumentParser would omit them.

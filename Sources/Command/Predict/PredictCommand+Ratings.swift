@@ -1,4 +1,4 @@
-// `relaxed predict` with a matrix factorisation predicts ratings, or lists the best items for each user. It runs on the
+// `relaxed predict` with a matrix factorisation predicts ratings, or lists the best items for each user. Runs on the
 // main thread.
 
 import CommandOptions

@@ -1,4 +1,4 @@
-// `relaxed predict` scores sparse and dense rows. It runs on the main thread.
+// `relaxed predict` scores sparse and dense rows. Runs on the main thread.
 
 import CommandOptions
 import Datasets
@@ -36,8 +36,8 @@ extension PredictCommand {
         }
     }
 
-    /// Returns the rows with their targets. If the labels are absent or do not suit the model, it returns nil with
-    /// `--out`, and throws otherwise.
+    /// Returns the rows with their targets. Missing or unsuitable labels are an error, unless `--out` is given. With
+    /// `--out` the result is then nil, because predictions can be written without labels.
     private func targets(
         of file: DataReader.File, for model: SavedModel, _ preparation: DataPreparation, positive: [String]?
     ) throws(InputError) -> StoredRows? {

@@ -1,4 +1,4 @@
-// `relaxed predict` scores data with a saved model. It runs on the main thread.
+// `relaxed predict` scores data with a saved model. Runs on the main thread.
 
 import ArgumentParser
 import CommandOptions

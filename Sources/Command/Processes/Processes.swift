@@ -47,7 +47,8 @@ enum Processes {
         for given in variants { try group?.requireSame(sharedOptions(given)) }
     }
 
-    /// Each option that affects other processes, as it was typed. Paths may differ between machines.
+    /// The options that must be equal in all processes, as they were typed. The values of file options are left out,
+    /// because paths may differ between machines.
     static func sharedOptions(_ given: GivenOptions) -> [(name: String, text: String)] {
         let files = Options.files
         let own = Options.output.options.map(\.facts) + [Options.run.placement.facts, files.modelOut.facts]

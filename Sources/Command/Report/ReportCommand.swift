@@ -1,4 +1,4 @@
-// `relaxed report` draws the figures of records, as one HTML page or a single file. It runs on the main thread.
+// `relaxed report` draws the figures of records, as one HTML page or a single file. Runs on the main thread.
 
 import ArgumentParser
 import CommandOptions

@@ -7,7 +7,7 @@ import Platform
 import Reporting
 import SwitchModel
 
-/// An exchange with its programs, its closed form, and what the output says about it.
+/// An exchange to simulate: the program of each rank, the closed form of its time, and its part of the output.
 struct CompoundExchange {
     /// The values of --pattern in addition to the cases of `Pattern`.
     static let names = [Hierarchy.name] + Implementation.allCases.map(\.rawValue)
@@ -77,7 +77,7 @@ struct CompoundExchange {
             })
     }
 
-    /// One iteration: the computation, and the gradient as a whole or layer by layer.
+    /// One iteration, in which the workers compute a gradient and sum it, either as a whole or layer by layer.
     private static func layered(_ layers: LayerSizes, _ sum: AllReduce, _ given: GivenOptions) throws(InputError)
         -> Self
     {
@@ -120,9 +120,11 @@ struct CompoundExchange {
     private struct AllReduce {
         let workers: Int
         let messageCount: Int
-        /// The programs for a number of floats, in the chunks that a run would use.
+        /// Returns the ranks' programs for summing the given number of floats. They split the vector into the same
+        /// chunks as a training run would.
         let programs: (Int) -> any RankPrograms
-        /// The closed form for a number of megabytes; nil unless all workers end the exchange together.
+        /// Returns the closed-form time for summing the given number of megabytes. The result is nil if the workers do
+        /// not all finish at the same time.
         let seconds: (Double) -> Double?
 
         init(_ name: String, _ hierarchy: Hierarchy?, workers: Int, over cost: NetworkCost) throws(InputError) {

@@ -1,4 +1,4 @@
-// `relaxed simulate` sends messages through the switch model in virtual time. It runs on the main thread.
+// `relaxed simulate` sends messages through the switch model in virtual time. Runs on the main thread.
 
 import ArgumentParser
 import CommandOptions

@@ -1,4 +1,4 @@
-// `relaxed staleness` measures staleness by algorithm and number of workers. It runs on the main thread.
+// `relaxed staleness` measures staleness by algorithm and number of workers. Runs on the main thread.
 
 import ArgumentParser
 import CommandOptions

@@ -28,7 +28,7 @@ final class StalenessDisplay {
     private var algorithm = ""
     /// The table's lines, which `--details` holds back until the details of all runs are printed.
     private var heldBack = ""
-    /// The seeds that have not been shown yet.
+    /// The records of the current table line, one for each seed that has finished. They have not been shown yet.
     private var pending: [RunRecord] = []
 
     init(_ output: OutputPlan, _ loaded: LoadedVariant, workers: [Int], marksTurns: Bool) {
@@ -85,7 +85,8 @@ final class StalenessDisplay {
 
     private func add(_ lines: String) { if isDetailed { heldBack += lines } else { running?.show(lines) } }
 
-    /// Names the number of epochs if the command has chosen it.
+    /// A suffix such as `, 5 epochs` if the command has chosen the number of epochs itself. Empty if the user gave
+    /// `--epochs`.
     private func epochs(of run: RunRecord) -> String {
         run.settings.options?[Options.run.epochs.facts.name] == nil ? ", \(run.settings.epochs) epochs" : ""
     }

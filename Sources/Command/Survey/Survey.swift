@@ -47,8 +47,8 @@ struct Survey {
         // Training comes first, so that unusable data are refused at once.
         parts = [
             Part(name: "training", share: 0.55, rounds: budget >= 20 ? 5 : 1) { seconds, round in
-                // A round has three runs per worker count, plus control runs that take as long as two more. The time
-                // limit per run allows as much time again for evaluations.
+                // A round has three runs per worker count, and its control runs take as long as two more runs. The
+                // divisor below is twice that total, which leaves half of the time for evaluations.
                 ["staleness", "--algorithm", SurveyFacts.algorithms.joined(separator: ","), "--with-train"] + rows
                     + ["--workers", counts.map { "\($0)" }.joined(separator: ","), "--seed", "\(round + 1)"]
                     + limit(seconds / Double(6 * counts.count + 4)) + (data.map { ["--", $0] } ?? [])

@@ -1,4 +1,4 @@
-// `relaxed survey` measures a machine within a budget of time, and writes one record and one page. It runs on the main
+// `relaxed survey` measures a machine within a budget of time, and writes one record and one page. Runs on the main
 // thread.
 
 import ArgumentParser

@@ -1,5 +1,5 @@
 // `relaxed theory` prints the constants of a problem, and the step sizes, iterations and times that the book's theorems
-// give for it. These are Tables 1.1 and 1.2 with numbers. It runs on the main thread.
+// give for that problem. This fills in Tables 1.1 and 1.2 of the book with numbers. Runs on the main thread.
 
 import ArgumentParser
 import CommandOptions

@@ -21,11 +21,12 @@ struct TheoryRecord: JSONRecord {
     /// The time that one worker takes for a minibatch.
     let computeSeconds: Double
     let computeWasMeasured: Bool
-    /// The exchanges of the three implementations of section 2.1.2, if gradient and model have given sizes.
+    /// The exchange times of the three implementations in section 2.1.2 of the book. Nil unless the user gave the sizes
+    /// of the gradient and the model.
     var implementations: ImplementationCosts?
 
-    /// The squared gradient norm to reach, called epsilon. Default: a hundredth of its value at x_1. If that is below
-    /// `leastAccuracy`, training starts at a stationary point, and the default is 0.
+    /// The squared gradient norm to reach, called epsilon. The default is a hundredth of the squared norm at the
+    /// initial point x_1. A default below `leastAccuracy` becomes 0, because x_1 is then already a stationary point.
     private var accuracy: Double {
         let hundredth = constants.places[0].gradientNormSquared / 100
         return givenAccuracy ?? (hundredth < Self.leastAccuracy ? 0 : hundredth)
@@ -62,8 +63,8 @@ struct TheoryRecord: JSONRecord {
     /// What a theorem says about one algorithm.
     private struct Row: JSONRecord {
         let forecast: RateForecast
-        /// Whether the bound uses the geometric mean of the mean and the largest delay. The theorem itself uses the
-        /// largest delay, which gives a looser bound.
+        /// Whether the bound uses sqrt(mean delay * largest delay) as its delay. The theorem itself uses the largest
+        /// delay, which gives a looser bound.
         let byMeanDelay: Bool
         let iterationsToAccuracy: Double
         let dominantTerm: String
@@ -84,7 +85,8 @@ struct TheoryRecord: JSONRecord {
         }
         /// The number of row gradients in `iterationsToAccuracy`.
         var queriesToAccuracy: Double { iterationsToAccuracy * forecast.rowsPerIteration }
-        /// The floating-point operations of these gradients: the computation complexity of section 1.1.3.
+        /// The floating-point operations needed to compute `queriesToAccuracy` gradients. Section 1.1.3 of the book
+        /// calls this the computation complexity.
         var operationsToAccuracy: Double { queriesToAccuracy * operationsPerRow }
         var secondsToAccuracy: Double? { forecast.secondsPerIteration.map { $0 * iterationsToAccuracy } }
 

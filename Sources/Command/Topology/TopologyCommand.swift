@@ -1,5 +1,5 @@
-// `relaxed topology` shows the communication graphs of section 5.1, how fast models agree on them, and the time of a
-// round. It runs on the main thread.
+// `relaxed topology` shows the communication graphs in section 5.1 of the book. For each graph, it says how fast the
+// workers' models agree, and how long a round takes. Runs on the main thread.
 
 import ArgumentParser
 import CommandOptions

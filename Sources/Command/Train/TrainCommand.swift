@@ -1,4 +1,4 @@
-// `relaxed train` trains a model with one algorithm, or compares several on the same data. It runs on the main thread.
+// `relaxed train` trains a model with one algorithm, or compares several on the same data. Runs on the main thread.
 
 import ArgumentParser
 import CommandOptions

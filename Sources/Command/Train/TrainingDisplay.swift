@@ -10,12 +10,15 @@ import Preparation
 import Reporting
 import Training
 
-/// Prints a line per evaluation for a single run, a line per seed for one algorithm, and otherwise one table that
-/// compares the algorithms and swept values. With `--details`, a comparison without a sweep has other columns.
+/// Prints the table that suits the runs:
+/// - A single run gets a line per evaluation.
+/// - One algorithm with several seeds gets a line per seed.
+/// - Several algorithms, or a sweep, get one table that compares them. With `--details`, a comparison without a sweep
+///   has different columns.
 final class TrainingDisplay {
     private let running: RunningOutput?
     private let algorithms: [String]
-    /// The first seed of each series.
+    /// The first run of each series. The other runs of a series differ only in their seeds.
     private let runs: [PreparedRun]
     private let given: GivenOptions
     /// The names of the axes of the sweep.
@@ -37,7 +40,7 @@ final class TrainingDisplay {
     private static let mostEvaluations = 20
     /// The records of the finished runs.
     private var records: [RunRecord] = []
-    /// The seeds whose summary has not been shown yet.
+    /// The records that the next summary over seeds will cover.
     private var pending: [RunRecord] = []
 
     /// Prints nothing if `running` is nil.
@@ -53,7 +56,8 @@ final class TrainingDisplay {
         kind = runs.allSatisfy(\.options.algorithm.facts.isDataParallel) ? .exchange : .shared
     }
 
-    /// Prints the data and the model, and the loss if it was not given.
+    /// Prints the description of the data and the model. If the user did not choose the loss function, it also says
+    /// which one is used.
     func begin(_ rows: any TrainingRows, _ placement: Placement, _ workers: String) {
         let source =
             given.modelIn == nil

@@ -19,7 +19,8 @@ struct BenchNoise {
     private static let floor = 0.03
     /// For normally distributed numbers, the standard error of the median is this many times that of the mean.
     private static let medianFactor = (Double.pi / 2).squareRoot()
-    /// The scatter is estimated only from this many rows on. With fewer, real changes would be mistaken for scatter.
+    /// The minimum number of rows for estimating the scatter. With fewer rows, real changes would be mistaken for
+    /// scatter.
     private static let leastRowsForScatter = 8
     /// The memcpy time is ignored below this size. The collectives benchmark times a single memcpy, and a short one
     /// mostly measures the clock.
@@ -81,8 +82,8 @@ struct BenchNoise {
     func error(ofRow row: Int) -> RatioError {
         // Use the memcpy of the adjacent rows, too. They ran at about the same time, and so under the same load.
         let copy = (row - 1...row + 1).filter(pairs.indices.contains).map { abs(copyChanges[$0]) }.max() ?? 0
-        // Use a third of the rows as degrees of freedom, because a median of absolute differences is that much less
-        // precise than a standard deviation.
+        // Use a third of the number of rows as the degrees of freedom. The scatter is a median of absolute differences,
+        // which needs about three times as many samples as a standard deviation to be equally precise.
         let scatter = RatioError.Part(source: .scatter, standardError: furtherScatter, freedom: Double(pairs.count) / 3)
         return RatioError(
             parts: [rounds[row], scatter, .init(source: .outlier, standardError: outlier(row))] + common(copy: copy))
@@ -111,8 +112,8 @@ struct BenchNoise {
         return RatioError(parts: [both, rows] + common(copy: log(copyTimeRatio ?? 1)))
     }
 
-    /// The error parts that all rows share. A control, such as memcpy, that has changed by c adds an error of c / 2.
-    /// That is the standard error of two estimates that differ by c.
+    /// The parts of the error that all rows share: drift and floor. If a reference time, such as that of memcpy, has
+    /// changed by c, the drift is c / 2. This is the standard error of the mean of two values that differ by c.
     private func common(copy: Double) -> [RatioError.Part] {
         [
             .init(source: .drift, standardError: hypot(copy, log(latencyRatio ?? 1)) / 2),
@@ -120,9 +121,10 @@ struct BenchNoise {
         ]
     }
 
-    /// The error from signs that only this row was disturbed. One sign is a median that moved without the minimum,
-    /// because slower code would move both. In runs without rounds, another sign is a change that the neighbouring
-    /// sizes do not share: an unlucky memory layout can double the time of a single size.
+    /// The extra error of a row that seems to have been disturbed on its own. There are two signs of this:
+    /// - The row's median time changed, but its minimum did not. Slower code would change both.
+    /// - The row changed, but the neighbouring sizes did not. An unlucky memory layout can double the time of a single
+    ///   size. This sign is used only for runs without rounds.
     ///
     /// The result is at most 10 times the scatter, because such disturbances are unlikely if all other rows agree
     /// closely.

@@ -72,9 +72,11 @@ package struct RunVerdict: Encodable, Sendable {
         }
     }
 
-    /// Warns if one contestant computed gradients for far more rows than another, counting those that a server dropped.
-    /// Only runs of a fixed length are compared. Returns nil for small differences, because runs round their lengths to
-    /// whole steps and end with gradients in flight.
+    /// Warns if one contestant computed gradients for over 25% more rows than another. Gradients that a server dropped
+    /// count, too. Only runs that completed their full length are compared.
+    ///
+    /// Smaller differences are normal, because runs round their lengths to whole steps and end with gradients in
+    /// flight.
     private static func unequalWork(of all: [Contestant], best: String) -> (text: String, favoursBest: Bool)? {
         func rows(_ run: RunRecord) -> Double {
             Double(run.samples) + Double(run.exchange?.droppedGradients ?? 0) * Double(run.settings.batchSize)
@@ -120,7 +122,8 @@ package struct RunVerdict: Encodable, Sendable {
         guard sum > 0 else { return true }
         let share = variances[0] / sum
         let freedom = 1 / (share * share / Double(a.count - 1) + (1 - share) * (1 - share) / Double(b.count - 1))
-        // With few seeds, Welch's degrees of freedom are too low on average, so most fractions are rounded up.
+        // Round the degrees of freedom up, unless they are barely above a whole number. With few seeds, Welch's formula
+        // underestimates them on average.
         return lead > sum.squareRoot() * RatioError.quantile(above: 0.025, freedom: (freedom - 0.05).rounded(.up))
     }
 }

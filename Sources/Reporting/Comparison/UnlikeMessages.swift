@@ -3,7 +3,8 @@
 import Measurement
 import Platform
 
-/// Finds the runs of a comparison that lose time because of a default that the other runs do not have.
+/// Finds the runs of a comparison that send their messages more slowly than the others only because their defaults
+/// differ.
 struct UnlikeMessages {
     /// Messages are ignored if they take less than this share of a run's time.
     private static let smallestShare = 0.1
@@ -27,7 +28,8 @@ struct UnlikeMessages {
 
     private var onZeros: (fact: String, option: String)? {
         let names = Set(dense.map(\.settings.algorithmName))
-        // Only other algorithms count. Within a sweep of one algorithm, the table already shows the codec.
+        // Look for sparse messages only in other algorithms. Within a sweep of one algorithm, the table already shows
+        // the codec.
         let sparse = runs.filter { $0.exchange?.codec == "nonzeros" && !names.contains($0.settings.algorithmName) }
         guard !dense.isEmpty, let name = sparse.map(\.settings.algorithmName).min() else { return nil }
         let others = names.count > 2 ? "\(names.count) others" : names.sorted().listed("and")

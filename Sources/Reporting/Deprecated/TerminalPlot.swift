@@ -1,4 +1,5 @@
-// Plots values against the number of workers on a terminal. Only programs of earlier versions use it.
+// Plots values against the number of workers on a terminal. This code remains only for programs that were written
+// against earlier versions.
 
 import Writers
 

@@ -33,8 +33,9 @@ extension CurveLook {
         }
     }
 
-    /// Whether there are enough dash patterns and shades for the curves to keep these hues. If all curves have the same
-    /// hue, the limit is lower, because different colours then distinguish them better.
+    /// Whether the curves can keep these hues and still be told apart by dash pattern and shade. Up to `mostOfOneHue`
+    /// curves may share a hue. If the figure has only one hue, the limit is 5, because the unused colours would
+    /// distinguish the curves better.
     static func fit(_ hues: [Int]) -> Bool {
         let counts = hues.grouped { $0 }.map(\.count)
         return counts.allSatisfy { $0 <= (counts.count == 1 ? 5 : mostOfOneHue) }

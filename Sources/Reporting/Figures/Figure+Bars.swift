@@ -4,8 +4,8 @@ import Glibc
 internal import Platform
 
 extension Figure {
-    /// The gnuplot commands that fit both axes to histograms of whole numbers and their fitted lines. `marks` limits
-    /// the number of labels after the first on a linear axis.
+    /// The gnuplot commands that set the ranges of both axes, so that the histograms `own` and their fitted lines fit.
+    /// `marks` is the maximum number of labels on a linear axis, not counting the first label.
     func ranges(ofBars own: [Curve], _ colors: FigurePalette, marks: (x: Int, y: Int) = (6, 6)) -> String {
         let right = max(2.5, (sharesRanges ? curves : own).map(\.rightEnd).max() ?? 0)
         // Labels of one or two digits need less room.

@@ -19,7 +19,8 @@ extension Figure {
             (figure.y.least, figure.y.most) = (y.least.map { min($0, target) }, y.most.map { max($0, target) })
         }
         let heights = curves.flatMap(drawnPoints).flatMap { [$0.low ?? $0.y, $0.y, $0.high ?? $0.y] }
-        // The horizontal axis would hide a target that lies on it.
+        // Extend the vertical range a little below the target. Otherwise the horizontal axis could hide the target
+        // line.
         let below =
             target.flatMap {
                 y.scale == .linear && $0 != 0 ? [$0 - 0.01 * ((figure.y.most ?? heights.max() ?? $0) - $0)] : nil
@@ -36,12 +37,14 @@ extension Figure {
         }
     }
 
-    /// The size of a dot on the target line. The dot is larger for each later curve whose dot would cover it.
+    /// The size of the dot where a curve reaches the target. The dot grows for each `later` curve that has a dot at the
+    /// same place, so that it stays visible under them.
     func dotSize(at place: Double, under later: ArraySlice<Curve>) -> Double {
         0.8 + 0.4 * Double(min(4, later.count { $0.reachedAt.contains { abs($0 - place) <= 0.02 * place } }))
     }
 
-    /// The size of the markers of a curve. It grows if later markers would hide one of them.
+    /// The size of a curve's markers. They are enlarged if a `later` curve, which is drawn on top, would hide one of
+    /// them.
     func markerSize(of curve: Curve, under later: ArraySlice<Curve>) -> Double {
         let (bottom, top) = (y.least ?? .nan, y.most ?? .nan)
         func height(_ point: Point) -> Double { y.share(of: point.y, from: bottom, to: top) }

@@ -3,8 +3,8 @@
 internal import Glibc
 
 extension Figure {
-    /// The figure without the point labels that do not fit into a plot of this size. Labels that qualify their values
-    /// (`hasMarksInTable`) are always kept.
+    /// The figure without the point labels that do not fit into a plot of this size. If the labels are needed to
+    /// interpret the values (`hasMarksInTable`), all are kept.
     func withRoomForNames(plot: (width: Double, height: Double)) -> Figure {
         guard case .curves(var curves, let marks) = content, !hasMarksInTable,
             curves.contains(where: { !$0.pointNames.isEmpty })

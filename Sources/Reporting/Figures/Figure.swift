@@ -144,7 +144,8 @@ public struct Figure: Sendable {
     public internal(set) var content: Content
     /// The figure's numbers as CSV; nil for the standard columns of `csv`.
     var table: String?
-    /// Whether the point labels qualify the values, for example as bounds. The CSV then includes the labels.
+    /// Whether the point labels are needed to interpret the values, for example to mark a value as a lower bound. The
+    /// CSV then includes the labels.
     var hasMarksInTable = false
     /// The heading above the drawing when it is saved as a file; nil for none.
     package var heading: String?
@@ -154,8 +155,8 @@ public struct Figure: Sendable {
     var heatMap: HeatMap?
     /// Whether each panel has its own axis ranges and legend.
     var hasSeparatePanels = false
-    /// Whether separate panels still share their horizontal range. They then also share the vertical range if their
-    /// heights are similar.
+    /// Whether all panels have the same horizontal range, even with `hasSeparatePanels`. They then also share the
+    /// vertical range if their values are similar.
     var sharesRanges = false
     /// The number of panels per row when the figure is saved as a file; nil to derive it from the number of panels.
     var panelColumns: Int?

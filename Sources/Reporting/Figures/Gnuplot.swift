@@ -75,8 +75,9 @@ public enum Gnuplot {
 
     /// Draws a figure for an HTML page, in the page's colours, with the legend below.
     ///
-    /// The page does not scale drawings, so that all have the same font size. Instead, a figure gets one drawing per
-    /// panel, or one for wide screens and one for narrow screens.
+    /// Scaling a drawing would change its font size, so the page shows all drawings at their own size. To fit any
+    /// screen, a figure with several panels gets one drawing per panel. Other figures are drawn twice, for wide and for
+    /// narrow screens.
     static func element(_ figure: Figure) throws -> String {
         func drawing(_ panel: String?, width: Int, height: Int, screens: String) throws -> String {
             let drawn = try run(
@@ -95,8 +96,8 @@ public enum Gnuplot {
         return "<div class=\"panels\">" + panels.joined() + "</div>" + key
     }
 
-    /// The text as a gnuplot string in single quotes. A single quote in the text is concatenated by its character code,
-    /// because gnuplot misreads adjacent doubled quotes.
+    /// The text as a gnuplot string in single quotes. A single quote within the text is written as its character code.
+    /// Doubling it would not work, because gnuplot misreads several doubled quotes in a row.
     static func text(_ text: String) -> String {
         "'" + text.printable.replacing(scalar: "'", with: #"'."\047".'"#) + "'"
     }
@@ -122,7 +123,7 @@ extension Figure {
         return (640 + 7 * Double(longest), max(400, 100 + 24 * Double(curves.count)))
     }
 
-    /// The number of rows and columns of panels; 0 if the figure is not divided into panels.
+    /// The number of rows and columns of panels; (0, 0) if the figure is not divided into panels.
     private var panelLayout: (rows: Int, columns: Int) {
         let columns = min(panelColumns ?? (panels.count == 4 ? 2 : 3), panels.count)
         return columns == 0 ? (0, 0) : ((panels.count + columns - 1) / columns, columns)
@@ -241,7 +242,8 @@ extension Figure {
         }
         let (diverged, units) = (curves.filter { !$0.divergedAt.isEmpty }, units)
         var script = ""
-        // The range includes values at which all runs diverged.
+        // Set the range from the axis labels, so that it includes the values of x at which all runs diverged and no
+        // point is drawn.
         if !x.ticNames.isEmpty, let first = x.tics.first, let last = x.tics.last, first < last {
             script += "set offsets 0, 0, 0, 0\n"
             script +=
@@ -451,8 +453,8 @@ extension Figure.Curve {
     /// The dash pattern, from 0 for solid to 4. It distinguishes curves with the same colour, such as the first and the ninth.
     var dashes: Int { (dash + (isDashed ? 1 : 0) + 3 * (color / FigurePalette.placeholder.curves.count)) % 5 }
 
-    /// How many times all combinations of colour and dash pattern were used up before this curve. From 1 on, markers
-    /// tell the curves apart.
+    /// The number of times that earlier curves have used up all combinations of colour and dash pattern. If it is above
+    /// 0, the curve needs markers to be told apart.
     var round: Int { color / (5 * FigurePalette.placeholder.curves.count) }
 
     /// The shape of the curve's points, as gnuplot's point type and as an SVG path: a disc, a triangle, a square, a

@@ -8,7 +8,8 @@ public struct RunRecords: Encodable, Sendable {
     public let runs: [RunRecord]
     /// The means over the seeds, one entry per algorithm; nil if there is one seed.
     public let summary: [RunSummary]?
-    /// For each run, its line in the table of all worker counts, counted from 1; nil if the runs are in the order of the table.
+    /// For each run, the number of its line in the printed table, counted from 1. Nil if the runs are already in the
+    /// order of that table.
     private(set) var tableLines: [Int]?
     package var verdict: RunVerdict?
     private let isList: Bool

@@ -25,8 +25,8 @@ public enum StalenessFile {
         try write(RunRecords(runs, isList: true), to: path)
     }
 
-    /// Writes several runs. If the records know their lines in the printed table, it adds the column or key
-    /// `tableLine`.
+    /// Writes several runs. If `records` has the runs' line numbers in the printed table, they are added as the column
+    /// or key `tableLine`.
     package static func write(_ records: RunRecords, to path: String) throws {
         let runs = records.runs.enumerated().map { (run: $1, line: records.tableLines?[$0]) }
         if try isCSV(path) {

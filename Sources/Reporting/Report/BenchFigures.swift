@@ -35,8 +35,9 @@ extension ReportFigures {
         ].filter { !$0.isEmpty }
     }
 
-    /// Makes a figure with a curve of `value` for each sweep, and dashed reference curves. The reference is either
-    /// memcpy, once per record, or the prediction for each sweep.
+    /// Makes a figure with a curve of `value` for each sweep, and dashed reference curves of `limit`. With
+    /// `isPrediction`, each sweep has its prediction as a reference. Otherwise each record has one reference, its
+    /// memcpy.
     private static func figure(
         _ name: String, title: String, caption: String, y: String, _ sweeps: [BenchSweep],
         _ value: (StoredRecord.BenchRow) -> Double?, limit: (StoredRecord.BenchRow) -> Double?,

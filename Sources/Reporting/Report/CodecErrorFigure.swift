@@ -23,7 +23,8 @@ extension ReportFigures {
         let bits = curves.flatMap(\.points).map(\.x)
         var x = Figure.Axis("bits per value", .logarithmic)
         if let least = bits.min(), let most = bits.max(), let lowest = curves.flatMap(\.points).map(\.y).min() {
-            // The limit curve extends past the points on both sides, but not far below the lowest error.
+            // Draw the reference curve 2^(-2 bits) a little past the points on both sides. End it early if it would
+            // fall far below the lowest error.
             let first = least / 1.25
             let last = min(most * 1.25, max(2 * first, -log2(lowest / 100) / 2))
             let limit = (0...48).map { first * pow(last / first, Double($0) / 48) }

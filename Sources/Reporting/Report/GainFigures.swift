@@ -13,7 +13,7 @@ extension RunGroup {
     /// The mean speed-up over one worker in reaching the target loss; nil if a run has diverged.
     var speedUp: Estimate? { summary.divergedRuns > 0 ? nil : Estimate(any: speedUps.compactMap(\.inTimeToLoss)) }
 
-    /// The marks that qualify `speedUp`, such as ">" for a bound; empty if it needs none.
+    /// The marks that are printed with `speedUp`, such as ">" if it is only a lower bound. Empty if none is needed.
     var speedUpMarks: String { speedUps.boundMark + speedUps.missMark + Quantity.some(speedUps.count, of: runs.count) }
 }
 

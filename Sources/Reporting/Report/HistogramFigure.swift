@@ -18,7 +18,7 @@ extension ReportFigures {
             return staleness.countsTau && (staleness.all.max > 0 || isRace && staleness.fit != nil)
         }
         let groups = groups.compactMap { $0.filter(hasDistribution) }
-        // The first swept setting changes along a row of panels.
+        // The panels are ordered so that the first swept setting changes along each row.
         let settings = SweptSetting.all(in: groups)
         let series = groups.series(without: Set(settings.map(\.name)))
         var entries = series.enumerated().flatMap { number, own in

@@ -5,8 +5,8 @@ import Platform
 
 /// The sections of a page. A section is one figure, or one measure against several axes.
 struct PageLayout {
-    /// The sections above the table of runs. They answer the question of the command that wrote the first record with
-    /// runs: staleness for `relaxed staleness`, otherwise the loss.
+    /// The sections above the table of runs, which show the main result. For `relaxed staleness` that is the staleness,
+    /// and otherwise the loss. With several records, the first record that has runs decides.
     let answers: [[Figure]]
     let details: [[Figure]]
 

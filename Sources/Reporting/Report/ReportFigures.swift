@@ -81,7 +81,8 @@ public struct ReportFigures: Sendable {
         throw InputError(at: option, unknown: name, expected: all.map(\.name) + timelineNames)
     }
 
-    /// The timeline with this name, and the path of its record: `timeline`, then `timeline-2` and so on.
+    /// The timeline with this name. Its `title` is the path of its record. The names are `timeline`, `timeline-2` and
+    /// so on.
     package func timeline(named name: String) -> (title: String, timeline: Timeline, isRing: Bool)? {
         timelineNames.firstIndex(of: name).map { timelines[$0] }
     }

@@ -51,9 +51,9 @@ struct RunGroup {
     let name: SeriesName
     /// The indices of the group's runs among the runs of all records.
     let places: [Int]
-    /// The look of the curve that joins all groups with this `algorithm`.
+    /// The colour, dash and shade of the curve across worker counts, which joins all groups with this `algorithm`.
     private var seriesLine = CurveLook(color: 0)
-    /// The look of this group's own curves. It is unique among the groups.
+    /// The colour, dash and shade of this group's own curves. No other group has the same combination.
     private var line = CurveLook(color: 0)
     /// The colour of the group's algorithm, regardless of its settings.
     private(set) var hue = 0
@@ -127,8 +127,8 @@ struct RunGroup {
                 let count = counts.firstIndex(of: groups[index].workers) ?? 0
                 groups[index].hue = hues[index]
                 groups[index].seriesLine = seriesLines[number]
-                // There are 7 colours, 5 dash patterns and 3 shades. If they suffice, either the dash pattern or the
-                // colour shows N.
+                // There are 7 colours, 5 dash patterns and 3 shades. Where these are enough, give each worker count its
+                // own dash pattern or its own colour.
                 groups[index].line =
                     switch (keepsHues, series.count, counts.count) {
                     case (true, _, 2...5) where variants.count <= 3:
@@ -141,8 +141,9 @@ struct RunGroup {
         }
     }
 
-    /// Adds the witness, a fingerprint of a host program's first steps, to the identities of runs whose witnesses
-    /// differ. Such runs then do not count as repetitions of one experiment.
+    /// Separates runs of a host program that seem to be repetitions of one experiment, but are not. Each such run
+    /// records a witness, which is a fingerprint of its first steps. If the witnesses within a series differ, they are
+    /// added to the runs' identities.
     private static func separatingWitnesses(_ runs: [RunRecord]) -> [RunRecord] {
         let witnesses = runs.map { run -> String? in run.figures["witness"] }
         var separated = runs
@@ -179,14 +180,14 @@ struct RunGroup {
         seriesLine.curve(label, points, style: style)
     }
 
-    /// The mean of `figure` over the runs, with a point for each evaluation that all runs have. The error range is ±
-    /// one standard error. With `isOfRows`, points that were estimated from a sample of the rows are marked.
+    /// The mean of the metric `figure` over the runs, with a point for each evaluation that all runs have. The error
+    /// range is ± one standard error. With `isOfRows`, points that were estimated from a sample of the rows are marked.
     func curvePoints(_ axis: ProgressAxis, isOfRows: Bool = false, _ figure: (TrainingPoint) -> Double?) -> [Figure
         .Point]
     {
         var points = runs.map(\.evaluations)
-        // Keep only the epochs that all seeds evaluated. The default schedule depends on measured times, so it can
-        // differ.
+        // Keep only the epochs that all seeds evaluated. The default evaluation schedule depends on measured times, so
+        // it can differ between seeds.
         if Set(runs.map(\.epochsPerEvaluation)).count > 1 {
             let epochs = points.map { Set($0.map(\.epoch)) }
             points = points.map { $0.filter { point in epochs.allSatisfy { $0.contains(point.epoch) } } }

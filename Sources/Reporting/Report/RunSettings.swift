@@ -4,9 +4,11 @@ import Measurement
 import Platform
 import Writers
 
-/// The settings of a run by the names of their options, without the algorithm, its codec, N, the seed and the network.
+/// The settings of a run, by the names of their options. The algorithm, its codec, N, the seed and the network are not
+/// included.
 ///
-/// For records without a canonical `RunIdentity`, they also decide which runs are seeds of one series.
+/// Some records have no canonical `RunIdentity`. For them, these settings also decide which runs are seeds of one
+/// series.
 struct RunSettings {
     /// The values that the run used. A flag has an empty value.
     private(set) var values: [String: String]
@@ -54,8 +56,8 @@ struct RunSettings {
 
     /// The settings of each run of a record.
     ///
-    /// One command can choose a different default, such as the step size, for each N or seed. Those runs still belong
-    /// together, so such a setting is replaced by the option as the user gave it.
+    /// One command can choose a different default, such as the step size, for each N or seed. These runs still belong
+    /// to one series. So the differing values are replaced by the text that the user typed, or by "default".
     static func all(of record: StoredRecord) -> [RunSettings] {
         let runs = record.runs
         var all = runs.map { RunSettings($0, in: record.content) }
@@ -70,11 +72,12 @@ struct RunSettings {
         return all
     }
 
-    /// The names of the settings that distinguish the series, in alphabetical order. `peers` has the indices of runs
-    /// with the same algorithm and N.
+    /// The names of the settings that distinguish the series, in alphabetical order. Each element of `peers` has the
+    /// indices of runs with the same algorithm and N.
     ///
-    /// A default is left out if it differs only between algorithms or worker counts. A default or tuned step size or
-    /// number of epochs is left out if it differs only because other options differ.
+    /// Two kinds of differences are ignored:
+    /// - Defaults that differ only between algorithms or worker counts.
+    /// - Step sizes and epoch counts that the user did not give, if they differ only because other options differ.
     static func distinguishing(_ all: [RunSettings], peers: [[Int]]) -> [String] {
         var names = differing(all.map(\.given)).intersection(differing(all.map(\.values)))
         for members in peers.map({ $0.map { all[$0] } }) {
@@ -109,8 +112,8 @@ struct RunSettings {
         Set(all.flatMap(\.keys)).filter { name in all.contains { $0[name] != all[0][name] } }
     }
 
-    /// Collects the settings from the record's own fields. These come first, because records of older versions and of
-    /// other programs list no options.
+    /// Collects the settings from the record's own fields. These fields take precedence over the record's list of
+    /// options, because records of older versions and of other programs have no such list.
     private mutating func note(_ record: RunRecord) {
         let settings = record.settings
         set(.stepSize, settings.stepSize)

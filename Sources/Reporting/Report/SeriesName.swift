@@ -29,8 +29,8 @@ struct SeriesName {
     private init(_ run: RunRecord, network: String?, options: [RunSettings.Part]) {
         (algorithm, codec) = (run.settings.algorithm, run.exchange?.codec)
         (self.network, self.options) = (network, options)
-        // A setting's value can have settings of its own. The record stores each value in full, which tells the parser
-        // which keys are nested.
+        // A setting's value can have nested settings, as in `codec=qsgd:levels=4,bucket=64`. The record also stores
+        // each value separately. Use these values to tell the parser which keys are nested.
         let parts = (run.settings.algorithmSettings ?? [:]).mapValues { SettingTree(parsing: $0) }.filter {
             $1.entries.count > 1
         }
@@ -131,7 +131,7 @@ struct Series: Hashable {
     private let workers: Int
     private let machine: [String?]
 
-    /// Returns nil for a record without an identity.
+    /// Returns nil unless the run has a canonical identity.
     init?(_ run: RunRecord, _ settings: RunSettings) {
         guard let identity = run.identity, identity.isCanonical else { return nil }
         self.identity = identity.series

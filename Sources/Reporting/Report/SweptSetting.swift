@@ -14,8 +14,8 @@ struct SweptSetting {
     private let numbers: [Double]?
     private let indices: [String: Int]
 
-    /// Axis labels for common settings. A key is the setting's name, followed by any text that precedes the number in
-    /// its values.
+    /// Axis labels for common settings, by the setting's name. If the values have a prefix before their number, such as
+    /// `constant:` in `constant:8`, the key includes that prefix.
     private static let labels = [
         Setting.workers.name: "workers N", Setting.stepSize.name: "step size", Setting.batchSize.name: "batch size B",
         "law constant:": "delay tau (updates)",

@@ -27,7 +27,8 @@ extension ReportFigures {
             if measure.falls { y.most = end } else { y = Figure.Axis(label, least: end) }
             note = " The initial value is outside the plot."
         }
-        // On a linear axis, the shortest curves would be squeezed against its left end.
+        // Use a logarithmic horizontal axis if the curves differ tenfold in length. A linear axis would squeeze the
+        // shortest curves against its left end.
         let ends = (hasBlownUp ? stable : curves).compactMap(\.points.last?.x).filter { $0 > 0 }
         let isWide = (ends.max() ?? 0) >= 10 * (ends.min() ?? 1) && curves.allSatisfy { $0.points.count != 2 }
         let unit = axis.names.label + (axis == .iterations ? batchSizes : "")

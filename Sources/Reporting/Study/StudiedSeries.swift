@@ -70,7 +70,8 @@ struct StudiedSeries {
             return "Cause: cache lines move between cores, although none is hot. \(lines.text.asTitle)."
         }
         let isInterceptAlone = lines.hot.count == 1 && lines.hot[0].features == nil
-        // Blame the intercept only if little else is shared. Many moderately used cache lines can together cost more.
+        // Blame the intercept only if the workers share little else. Many moderately used cache lines can together cost
+        // more than the intercept.
         let cause = isInterceptAlone && lines.inCommon < 1.5 ? "the intercept" : "frequent features"
         return "Cause: \(cause). \(lines.text.asTitle)."
     }
@@ -90,8 +91,9 @@ struct StudiedSeries {
 
     // MARK: The loss
 
-    /// The share of a single worker's loss reduction that these runs failed to achieve; infinite if a run diverged. Nil
-    /// unless both trained equally long.
+    /// The share of progress that these runs lost compared with a single worker, where progress is the reduction of the
+    /// loss. Infinite if a run diverged. Nil unless these runs and the single worker trained for the same number of
+    /// epochs.
     var lostProgress: Double? {
         guard runs[0].settings.workers > 1, !singles.isEmpty, singles.allSatisfy({ $0.status == .completed }) else {
             return nil

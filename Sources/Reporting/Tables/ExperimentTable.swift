@@ -34,8 +34,8 @@ package struct ExperimentTable {
     private let swept: [String]
     private let showsExchange: Bool
     private let shared: SharedSettings
-    /// The maximum number of lines in the short table of a sweep. It keeps the runs that reached the target first, or
-    /// those with the lowest loss.
+    /// The maximum number of lines in the short table of a sweep. If there are more, the table shows the runs that
+    /// reached the target first, or else those with the lowest loss.
     private static let mostRows = 22
 
     /// `swept` has the names of the swept settings. With `showsExchange`, the table shows the cost of an iteration
@@ -121,8 +121,8 @@ package struct ExperimentTable {
         if differ(\.settings.batchSize) && !swept.contains(Setting.batchSize.name) {
             columns.append((5, .number("batch") { Quantity.grouped($0.runs[0].settings.batchSize) }))
         }
-        // In a sweep, the step size column is never dropped. Otherwise it may be, because a line below the table can
-        // list the step sizes.
+        // A narrow table may drop the step size column, because a line below the table can list the step sizes. In a
+        // sweep, the column is never dropped.
         let rank = swept.isEmpty ? (isTuned ? 1 : 11) : 0
         if showsSteps { columns.append((rank, .number(Self.stepHeader) { $0.runs[0].settings.stepSize })) }
         return columns

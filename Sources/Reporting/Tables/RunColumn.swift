@@ -7,8 +7,8 @@ import Measurement
 struct RunColumn: Sendable {
     /// How the values of several seeds are combined.
     enum Pooling {
-        /// The mean, but no result if any seed has diverged. A diverged run keeps an earlier model, whose loss would
-        /// mislead, and the mean of the other seeds would look too good.
+        /// The mean over the seeds, but no value at all if any seed has diverged. The loss of a diverged run would
+        /// mislead, because the run keeps an earlier model. Leaving that run out would make the mean look too good.
         case result
         case mean
         case largest
@@ -104,7 +104,7 @@ extension RunColumn {
         return all.filter { !unused.contains($0.key) }
     }
 
-    /// Whether the column is the loss in some unit.
+    /// Whether the column shows the loss, either directly or as the RMSE.
     var isLoss: Bool { pooling == .result && rank == 0 }
 
     /// The header in a table of runs like `run`.

@@ -159,7 +159,8 @@ extension Quantity {
     /// A suffix such as " (3 of 5)" for a mean over only `count` of `all` seeds; empty if the mean covers all seeds.
     static func some(_ count: Int, of all: Int) -> String { count < all ? " (\(count) of \(all))" : "" }
 
-    /// The mean of the seeds that have a value, followed by their count unless all have one. Nil if none has.
+    /// Formats the mean of the `values` that are not nil. If some are nil, a suffix such as " (3 of 5)" follows.
+    /// Returns nil if all are nil.
     static func mean(ofSome values: [Double?], _ format: (Double) -> String) -> String? {
         let known = values.compactMap(\.self)
         return known.isEmpty ? nil : format(Double.mean(of: known)) + some(known.count, of: values.count)

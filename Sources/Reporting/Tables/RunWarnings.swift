@@ -8,7 +8,8 @@ enum RunWarnings {
     /// If interruptions cause at least this share of the mean tau, then tau reflects the machine's load more than the
     /// algorithm.
     private static let largeInterruptedShare = 0.25
-    /// Shorter runs are never reported as busy, because just waking the workers can cause a large interrupted share.
+    /// A shorter run never causes the warning about a busy machine. In such a run, just waking the workers can look
+    /// like a large share of interruptions.
     private static let shortestBusySeconds = 0.01
     static let busyMachine = "over a quarter of tau comes from interruptions: the machine was busy"
 
@@ -61,8 +62,8 @@ enum RunWarnings {
         runs.flatMap { [$0.tuning?.warning, overfitting($0), $0.pilot?.warning] }.compactMap(\.self).distinct
     }
 
-    /// Warns if the tuned step size overfits: it loses more than a tenth of the improvement that a smaller one achieved
-    /// on the test rows.
+    /// Warns if the tuned step size overfits. The test compares it with the best of the smaller step sizes, and warns
+    /// if it improves the test loss by over 10% less.
     private static func overfitting(_ run: RunRecord) -> String? {
         guard let tuning = run.tuning,
             let chosen = tuning.trials.first(where: { $0.stepSize == tuning.stepSize && $0.schedule == tuning.schedule }
@@ -70,7 +71,8 @@ enum RunWarnings {
             chosen.secondsToTarget == nil, let own = chosen.testLoss,
             let best = tuning.trials.filter({ $0.stepSize < tuning.stepSize }).compactMap(\.testLoss).min()
         else { return nil }
-        // Only built-in models record this loss, and only their rows can be held out.
+        // Only built-in models record the loss of a constant prediction. They are also the only models for which
+        // `by=held-out` works.
         let constant: Double? = run.figures["constantLoss"]
         guard own - best > 0.1 * abs((constant ?? run.points[0].loss) - best) else { return nil }
         return "the tuned step size overfits: a smaller one has a lower test loss"
@@ -92,8 +94,8 @@ enum RunWarnings {
         }
     }
 
-    /// Warns if runs ended with a higher loss than they started with, or than a constant prediction has; nil if none
-    /// did.
+    /// Warns if runs ended with a loss above their initial loss, or above the loss of a constant prediction. Nil if no
+    /// run did.
     static func poorEnd(_ runs: [RunRecord]) -> String? {
         let risen = runs.filter { run in
             let first = run.points[0]
@@ -151,9 +153,8 @@ enum RunWarnings {
         return "latency slows ring-allreduce down; try \(Setting.collective) recursive-doubling"
     }
 
-    /// The warning above a comparison of algorithms whose step sizes are not tuned; otherwise nil.
-    ///
-    /// There is no warning if the user swept the step size, or gave one step size to all algorithms.
+    /// The warning that a comparison of algorithms uses default step sizes, which can change the ranking. Nil if the
+    /// step sizes of all runs were tuned, swept or given by the user.
     private static func untunedSteps(of runs: [RunRecord]) -> String? {
         guard runs.contains(where: { $0.algorithmLabel != runs[0].algorithmLabel }) else { return nil }
         let defaults = runs.filter { run in

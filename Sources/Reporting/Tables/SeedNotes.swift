@@ -4,7 +4,8 @@ import Measurement
 
 /// The lines below a table that say something about single runs.
 enum SeedNotes {
-    /// One note, with its text for each run of an algorithm that has it. The texts differ at most in their numbers.
+    /// A note that applies to one or more runs of an algorithm. Each run has its own text, but the texts differ at most
+    /// in their numbers.
     private struct Note {
         let algorithm: String
         let words: String

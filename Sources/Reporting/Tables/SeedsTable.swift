@@ -18,7 +18,8 @@ public struct SeedsTable: Sendable {
     /// A short table has at most 80 characters per line.
     public init(first: RunRecord, algorithms: [String]? = nil, isShort: Bool = false) {
         isByAlgorithm = algorithms != nil
-        // Racing threads in shared memory may use replicas in later runs, even if they did not in the first.
+        // A run of concurrent threads in shared memory may choose to use model replicas. Later seeds may do so even if
+        // the first did not, so they need a column for the merge delay.
         let mayUseReplicas = first.variesBy == .threads && first.exchange == nil
         let hasMergeDelay = algorithms != nil || mayUseReplicas || first.staleness.counts == .mergeDelay
         let all: [RunColumn?] = [
@@ -30,7 +31,8 @@ public struct SeedsTable: Sendable {
             algorithms.map { names in
                 [.text("algorithm", width: names.map(\.count).max() ?? 0), .number("workers"), .number("runs")]
             } ?? [.text("seed", width: Self.deviation.count)]
-        // A line per algorithm has cells such as `0.69 ± 0.01`: two numbers and three characters.
+        // With a line per algorithm, cells look like `0.69 ± 0.01`. They need room for two numbers and the three
+        // characters between them.
         let columns = fields.map { field in
             TextTable.Column.number(
                 field.header(for: first), width: algorithms == nil ? field.width : 2 * field.width + 3)

@@ -25,8 +25,8 @@ struct SharedSettings {
         return tree.description
     }
 
-    /// Whether the entry stands alone. It does not if its value has nested settings, such as `qsgd:levels=4`, because
-    /// the following entries may belong to that value.
+    /// Whether the entry can be moved without its neighbours. It cannot if its value has nested settings, such as
+    /// `qsgd:levels=4`, because the following entries may belong to that value.
     private static func isOwn(_ entry: SettingTree.Entry) -> Bool {
         if case .words = entry.value { false } else { true }
     }

@@ -28,8 +28,8 @@ package enum StalenessRemarks {
         RunWarnings.wasBusy(duringAnyOf: records) ? "in some runs, " + RunWarnings.busyMachine : nil
     }
 
-    /// The remark that waiting for the server's port adds nothing to tau, because a waiting worker has not read the
-    /// model yet.
+    /// The remark that the server's ports limit tau in some runs; nil if they do not. A worker that queues for a port
+    /// has not read the model yet, so its wait adds nothing to tau.
     private static func ports(_ records: [RunRecord]) -> String? {
         let limited = records.filter { record in
             let staleness = record.staleness

@@ -8,8 +8,8 @@ package struct StalenessSpeedUps {
     /// The runs in the given order, each with its `speedUp` and `speedUpOverFastest`.
     package private(set) var runs: [RunRecord]
 
-    /// The tolerance for reaching a single worker's final loss, as a share of that worker's loss reduction. Without it,
-    /// half of all equally good runs would never reach the target, because they end slightly above it.
+    /// The tolerance for reaching a single worker's final loss, as a share of that worker's loss reduction. Without a
+    /// tolerance, half of all equally good runs would end slightly above that loss, and so never reach it.
     static let slack = 0.01
 
     /// A single-worker run helps to set the common target loss only if it achieved at least this share of the best
@@ -31,8 +31,8 @@ package struct StalenessSpeedUps {
         let singles = Dictionary(grouping: records.indices.filter { records[$0].settings.workers == 1 }) {
             key(records[$0])
         }
-        // Prefer the single-worker run with the same algorithm settings, so that its own speed-up is exactly 1. Other
-        // layouts compute the same with one worker, but their timing differs.
+        // Prefer the single-worker run with the same algorithm settings as the baseline. Each single-worker run then
+        // has a speed-up of exactly 1. Runs with another layout compute the same steps, but their timing differs.
         let baselines = records.map { run -> Int? in
             let same = key(run).flatMap { singles[$0] } ?? []
             return same.first { records[$0].settings.algorithm == run.settings.algorithm } ?? same.first
@@ -60,14 +60,15 @@ package struct StalenessSpeedUps {
             .values.sorted { $0[0] < $1[0] }
     }
 
-    /// The target loss that a run sets for others: its final loss plus `slack`. Nil if its loss did not fall.
+    /// The target loss that a run sets for others. It is the run's final loss, plus the share `slack` of its loss
+    /// reduction. Nil if the loss did not fall.
     private static func goal(of run: RunRecord) -> Double? {
         let (first, last) = (run.points[0].loss, run.kept.loss)
         return last < first && run.status != .diverged ? last + slack * (first - last) : nil
     }
 
-    /// Returns the common target loss, which is the worst final loss among the good single-worker runs, and the
-    /// single-worker run that reaches it first.
+    /// Returns the common target loss, and the single-worker run that reaches it first. The target is the worst final
+    /// loss of the single-worker runs. Runs that made too little progress (see `leastProgress`) do not count.
     private static func fastestSingle(among runs: [RunRecord]) -> (run: RunRecord, loss: Double)? {
         let singles = runs.filter { $0.settings.workers == 1 && $0.status != .interrupted && goal(of: $0) != nil }
         func progress(_ run: RunRecord) -> Double { run.points[0].loss - run.kept.loss }
@@ -148,9 +149,11 @@ package struct StalenessSpeedUps {
         return "\n" + table.rendered(width: Terminal.shortWidth) + line.wrapped() + "\n"
     }
 
-    /// Finds the series whose seeds all reached the common target loss soonest. Returns one of its runs and its mean
-    /// speed-up. More workers win only if their gain exceeds the noise. Nil if the evaluations were too far apart to
-    /// tell.
+    /// Finds the series with the highest mean speed-up to the common target loss, and returns one of its runs with that
+    /// speed-up. A series counts only if all its seeds reached the target. Among the series within 5% of the best, the
+    /// one with the fewest workers wins.
+    ///
+    /// Returns nil if the evaluations were too far apart to tell.
     static func fastest(among race: [RunRecord]) -> (run: RunRecord, speedUp: Double)? {
         let series = Dictionary(grouping: race) { "\($0.variantName) \($0.settings.workers)" }.sorted {
             $0.key < $1.key

@@ -68,8 +68,8 @@ public enum TrainingTables {
         return ComparisonTable(.exchange, first: first).rendered(records) + notes(below: records)
     }
 
-    /// A warning if runs ended with a higher loss than they started with, or than a constant prediction has. It is for
-    /// tables that are printed while the runs continue.
+    /// A warning if runs ended with a loss above their initial loss, or above the loss of a constant prediction. Tables
+    /// that are printed while the runs continue use this warning.
     package static func warning(on records: [RunRecord]) -> String {
         let texts = [RunWarnings.poorEnd(records)] + RunWarnings.onStepSize(of: records)
         return texts.compactMap(\.self).distinct.map { "warning: \($0)".wrapped() + "\n" }.joined()

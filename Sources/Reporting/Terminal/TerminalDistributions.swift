@@ -15,7 +15,7 @@ package struct TerminalDistributions {
     /// Longer names get a line of their own.
     private static let longestName = 36
     private static let widestBar = 7
-    /// The width of ` 100%`, the share of a histogram's highest bar.
+    /// The width of the label ` 100%`, which gives the share of updates in a histogram's highest bar.
     private static let peakWidth = 6
     private let series: [Series]
 

@@ -11,7 +11,8 @@ public struct TerminalMatrix: Sendable {
     /// The number of updates by each worker.
     private let updates: [UInt64]
 
-    /// `counts[i][j]` is the sum over all updates by worker i, and `updates[i]` is their number.
+    /// `counts[i][j]` is the total number of updates by worker j that the updates of worker i have missed. `updates[i]`
+    /// is the number of updates by worker i.
     public init(_ counts: [[UInt64]], updates: [UInt64]) {
         precondition(counts.count == updates.count, "\(counts.count) rows for \(updates.count) workers")
         self.counts = counts

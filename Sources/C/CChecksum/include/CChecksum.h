@@ -1,4 +1,4 @@
-// Shortens the input of a CRC-32 with carry-less multiplication. Any thread may call it.
+// Shortens the input of a CRC-32 with carry-less multiplication. Any thread may call this code.
 #ifndef CCHECKSUM_H
 #define CCHECKSUM_H
 

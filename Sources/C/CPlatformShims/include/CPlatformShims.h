@@ -131,9 +131,9 @@ static inline void relaxed_prefetch_for_writing(const void *address) {
 #endif
 }
 
-/// Returns `found`, an address that another core has written and that nearly always equals `known`. The comparison lets
-/// the processor speculate: it reads from `known` before the load of `found` has completed. This saves a tenth of the
-/// time of a short AllReduce.
+/// Returns `found` in a way that lets the processor speculate. `found` is an address that another core has written, so
+/// loading it is slow, but it nearly always equals `known`. The processor predicts the comparison, and reads from
+/// `known` before `found` has arrived. This saves a tenth of the time of a short AllReduce.
 static inline uintptr_t relaxed_foreseen(uintptr_t found, uintptr_t known) {
     uintptr_t foreseen = known;
     // Hides from the compiler that both branches return `found`.

@@ -36,7 +36,7 @@ RELAXED_VECTOR relaxed_word16 relaxed_round16(relaxed_float16 v) {
 #endif
 }
 
-/// Rounds values of either sign to the nearest integers, ties to even. Values beyond +-2^30 are clamped to that.
+/// Rounds values of either sign to the nearest integers, ties to even. Values are first clamped to -2^30 ... 2^30.
 typedef int32_t relaxed_integer8 __attribute__((vector_size(32)));  // SIMD8<Int32>
 RELAXED_VECTOR relaxed_integer8 relaxed_limited_whole8(relaxed_float8 v) {
     typedef float lanes __attribute__((ext_vector_type(8)));
@@ -143,8 +143,8 @@ RELAXED_VECTOR void relaxed_transpose4(const float *from, long from_stride, floa
     for (int i = 0; i < 4; i++) __builtin_memcpy(to + i * to_stride, &r[i], 16);
 }
 
-/// Selects `then` in the lanes where a condition holds, and `otherwise` in the others. The condition is a mask of all
-/// ones, x > y, or x == y. Swift would compare lane by lane.
+/// The next three functions select `then` in the lanes where a condition holds, and `otherwise` in the other lanes.
+/// Their conditions are that `mask` is all ones, that x > y, and that x == y. Swift would compare lane by lane.
 RELAXED_VECTOR relaxed_float8 relaxed_choose8(relaxed_word8 mask, relaxed_float8 then, relaxed_float8 otherwise) {
     return (relaxed_float8)((mask & (relaxed_word8)then) | (~mask & (relaxed_word8)otherwise));
 }

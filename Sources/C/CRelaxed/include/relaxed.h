@@ -36,8 +36,8 @@ enum relaxed_result {
     RELAXED_UNAVAILABLE = -6
 };
 
-/// The reason for the calling thread's last negative result, in one line. The text is never null, and is valid until
-/// the thread's next call. Options are spelled as on the command line, such as --step-size. Text in double quotes
+/// Returns the reason for the calling thread's last negative result, in one line. The text is never null, and is valid
+/// until the thread's next call. Options are spelled as on the command line, such as --step-size. Text in double quotes
 /// repeats the user's input.
 const char *relaxed_last_error(void);
 
@@ -111,10 +111,11 @@ typedef struct relaxed_progress {
     double fraction;
     /// The loss at the last evaluation; NaN if there is none.
     double loss;
-    /// The largest number of workers of a run in real time; 0 if all runs are in virtual time. To measure real staleness,
-    /// serve each of these ranks with a thread. Known before the first request.
+    /// The largest worker count among the job's runs in real time; 0 if all runs are in virtual time. To measure real
+    /// staleness, answer the requests of each worker on its own thread. This is known before the first request.
     int64_t threads;
-    /// The number of finished runs, whose results can be read. It is 0 until the job has ended, successfully or not.
+    /// The number of finished runs, whose results can be read. It stays 0 until the job has ended, whether it succeeded
+    /// or failed.
     int64_t runs;
 } relaxed_progress;
 
@@ -246,9 +247,11 @@ enum relaxed_home {
     RELAXED_MEAN = 0,
     /// The x of rank 0, because all workers have the same. The run fails if they differ at an evaluation.
     RELAXED_RANK_ZERO = 1,
-    /// The window (shared vector) of a passive server, which runs no program. A step is one push.
+    /// The model is the window (shared vector) of a passive server, which runs no program. Each push to the window
+    /// counts as one step.
     RELAXED_WINDOW = 2,
-    /// The x of a server, which is rank N. Only the server takes steps, one per round. When it ends, the workers end.
+    /// The model is the x of a server, which is rank N. Only the server takes steps, one per round. When the server
+    /// ends, the workers end too.
     RELAXED_SERVER = 3
 };
 
@@ -283,7 +286,7 @@ typedef struct relaxed_setting {
     const char *value;
     /// Whether the value is text with any characters. Otherwise it is read as on the command line.
     int32_t is_text;
-    /// Whether the value counts as given by the user after the algorithm's name. Otherwise it is a default.
+    /// Whether to treat the value as if the user had typed it after the algorithm's name. Otherwise it is a default.
     int32_t is_given;
 } relaxed_setting;
 
@@ -324,12 +327,12 @@ typedef struct relaxed_additions {
     int64_t shape_count;
     /// The fingerprint of the problem. See `fingerprint` in `relaxed_part_details`.
     const char *fingerprint;
-    /// Whether the job also makes RELAXED_PLAN and the calls listed after it.
+    /// Whether the job also sends RELAXED_PLAN and the calls that follow it in `relaxed_call_kind`.
     int32_t follows_runs;
 } relaxed_additions;
 
-/// `relaxed_job_start` with additions. If such a job is cancelled during a run of your problem, the results end with
-/// that run: its status is "interrupted", and its last point has no loss.
+/// Like `relaxed_job_start`, with additional inputs. If such a job is cancelled during a run of your problem, that run
+/// becomes the last of the results. Its status is "interrupted", and its last point has no loss.
 int relaxed_job_start_with(int count, const char *const *words, const relaxed_problem *problem,
                            const relaxed_additions *additions, relaxed_job *job);
 
@@ -343,7 +346,7 @@ enum relaxed_call_kind {
     RELAXED_ENCODE = 1,
     /// Decode the `length` `bytes` to `count` `values`.
     RELAXED_DECODE = 2,
-    /// Write the sizes of the `count` steps from `first` on to `values`. Steps count as --steps does.
+    /// Write the step sizes of `count` steps to `values`, starting at step `first`. Steps are counted as for --steps.
     RELAXED_STEP_SIZES = 3,
     /// Start the program of `rank`, and answer with its first operation. `values` and `gradient` are the rank's x and
     /// gradient for the whole run, and `relaxed_hold` can keep them mapped. `number` is N, `first` is the rank's number
@@ -371,7 +374,8 @@ enum relaxed_call_kind {
     /// Worker `rank` of a built-in algorithm begins local steps from the common model. `number` increases whenever that
     /// model is updated.
     RELAXED_ROUND = 11,
-    /// Write the labels of the `count` rows to `values`, and answer with `number` 1; or with 0 if there are none.
+    /// Write the labels of the `count` rows to `values`, and answer with `number` 1. If the rows have no labels, answer
+    /// with `number` 0.
     RELAXED_LABELS = 12,
     /// With --clock mpi, before an evaluation: `relaxed_reply_content` may describe the state of this process's worker.
     RELAXED_EXPORT_STATE = 13,
@@ -423,12 +427,14 @@ enum relaxed_operation {
     RELAXED_SUM = 5,
     /// Averages `values` with the neighbours in the graph's next round. Result: `values`.
     RELAXED_MIX = 6,
-    /// Describes the graph's next round. Result: `values` with `number` targets, then the sources, then their weights.
-    /// `bytes` has the same ranks as int64_t.
+    /// Describes the graph's next round. Result: `values` has the ranks to send to, then the ranks to receive from,
+    /// then the weights of the received models. `number` is the count of ranks to send to. `bytes` has the same ranks
+    /// as int64_t.
     RELAXED_NEIGHBOURS = 7,
     RELAXED_BARRIER = 8,
-    /// Sends `length` bytes to rank `number`. Their content stays with you, unless you use `relaxed_reply_content`.
-    /// Result: `number` is -1 if a fault keeps the message from arriving. The same holds for a push.
+    /// Sends a message of `length` bytes to rank `number`. The library only models the transfer, and carries no content
+    /// unless you use `relaxed_reply_content`. Result: `number` is -1 if an injected fault loses the message. A push
+    /// reports a loss in the same way.
     RELAXED_SEND = 9,
     /// Waits for a message of rank `number`, or of any rank if that is -1. Result: the sender as `number`.
     RELAXED_RECEIVE = 10,
@@ -438,17 +444,20 @@ enum relaxed_operation {
     RELAXED_PULL = 12,
     /// Moves the window along the gradient `values` with the run's optimizer. Result: tau as `number`.
     RELAXED_PUSH = 13,
-    /// Sends `length` bytes to the window. When they arrive, an extra RELAXED_RESUME has the window as `values`, tau as
-    /// `number`, and `step_size`: change the window, and answer, or drop the push. Result: tau as `number`.
+    /// Pushes an update of `length` bytes that you apply yourself. When the push arrives, you get an extra
+    /// RELAXED_RESUME with the window as `values`, the staleness tau as `number`, and `step_size`. Change the window
+    /// and answer, or discard the push with RELAXED_DROP. Result: tau as `number`.
     RELAXED_PUSH_OWN = 14,
     /// Result: the ranks that `participants` draws for the current step, as `values`, and in `bytes` as int64_t.
     RELAXED_DRAW_CLIENTS = 15,
-    /// Records the staleness `number`. A server records it for the sender of its latest message. A window measures its own.
+    /// Records `number` as the staleness of an update. On a server, the staleness is attributed to the sender of the
+    /// latest message. A window needs no such call, because it measures staleness itself.
     RELAXED_RECORD_STALENESS = 16,
     /// Like RELAXED_RECEIVE, but waits only until the time `real`. Result: `number` is -1 if no message arrived.
     RELAXED_RECEIVE_UNTIL = 17,
-    /// Begins a task, which communicates beside the program. Result: its `number`, from 1. It gets RELAXED_RESUME until it
-    /// returns, and exchanges messages only with the same task of other ranks.
+    /// Starts a task, which communicates concurrently with the rank's program. Result: the task's `number`, counted
+    /// from 1. The task gets RELAXED_RESUME calls until it returns. It exchanges messages only with the same task of
+    /// other ranks.
     RELAXED_START_TASK = 18,
     /// Waits for the end of task `number`.
     RELAXED_AWAIT_TASK = 19,
@@ -462,7 +471,8 @@ enum relaxed_operation {
     RELAXED_DROP = 23,
     /// Add this to an operation whose messages do not grow with --as-parameters.
     RELAXED_FIXED_SIZE = 256,
-    /// Add this until the program has used a step size. If none ever does, the run notes that --step-size had no effect.
+    /// A flag to add to every operation until the program has used a step size. If no program ever uses one, the run
+    /// notes that --step-size had no effect.
     RELAXED_WITHOUT_STEP_SIZE = 512
 };
 
@@ -488,18 +498,22 @@ int relaxed_reply_content(relaxed_job job, uint64_t id, const relaxed_answer *an
 
 // MARK: MPI
 
-/// Loads MPI, and starts it unless it runs already. Jobs can then have --clock mpi: one at a time, and the same in all
-/// processes. Each process has one rank, and process 0 has the results. Later calls only store the two numbers.
+/// Loads MPI, starts it unless it is running, and stores this process's number and the number of processes. Later calls
+/// only store these numbers.
+///
+/// Jobs can then use --clock mpi. All processes must run the same job, one job at a time. Each process runs one rank,
+/// and process 0 has the results.
 int relaxed_mpi_start(int64_t *process, int64_t *count);
 /// Copies `length` bytes from process `root` to all others. All processes call it, between jobs.
 int relaxed_mpi_broadcast(int64_t root, void *bytes, size_t length);
-/// With 0, waits for all processes, and ends MPI if `relaxed_mpi_start` has started it. Any other `code` ends all
-/// processes at once with that exit code. Do that if a job fails, because the others may wait for it.
+/// If `code` is 0, waits for all processes, and ends MPI if `relaxed_mpi_start` has started it. Any other `code` ends
+/// all processes at once with that exit code. Use a nonzero code if a job fails, because the other processes may be
+/// waiting for this one.
 int relaxed_mpi_end(int code);
 /// Stores how many processes mpiexec or srun has started: 1 without them. It does not start MPI.
 int relaxed_mpi_launched(int64_t *count);
-/// Lets `report` print the warnings about long waits for other processes. The waiting thread calls it, and it must not
-/// call the library. With NULL, they go to standard error.
+/// Sets the function that prints warnings about long waits for other processes. `report` runs on the waiting thread,
+/// and must not call the library. If `report` is NULL, the warnings go to standard error.
 int relaxed_mpi_on_stall(void (*report)(const char *line));
 
 // MARK: Codecs
@@ -525,8 +539,9 @@ int relaxed_encoded_bound(relaxed_codec codec, const int64_t *shape, int dimensi
 int relaxed_encode(relaxed_codec codec, const float *values, const int64_t *shape, int dimensions, uint64_t seed,
                    uint64_t step, double step_size, void *bytes, size_t capacity, size_t *length);
 
-/// Stores the shape of the array in a container. `shape` has room for RELAXED_MAX_DIMENSIONS extents. To be fast, this
-/// compares the checksum only if the array has more than 256 floats for each byte.
+/// Stores the shape of the array in a container. `shape` has room for RELAXED_MAX_DIMENSIONS extents. For speed, this
+/// usually skips the checksum. It verifies the checksum only if the container claims more than 256 floats for each of
+/// its bytes.
 int relaxed_encoded_shape(const void *bytes, size_t length, int64_t *shape, int *dimensions);
 
 /// Checks a container of one array and decodes it to exactly `count` floats. The container names its own codec, so any
