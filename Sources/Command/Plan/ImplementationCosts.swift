@@ -1,5 +1,5 @@
-// Compares the three implementations of section 2.1.2, for `simulate`, `advise` and `theory`. The main thread uses this
-// code.
+// Compares the three implementations of distributed SGD in section 2.1.2 of the book, for `simulate`, `advise` and
+// `theory`. The main thread uses this code.
 
 import Reporting
 import SwitchModel

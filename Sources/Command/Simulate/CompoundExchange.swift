@@ -1,5 +1,5 @@
 // Plans the exchanges of `relaxed simulate` that consist of several patterns: the hierarchical exchange, the
-// implementations of section 2.1.2, and exchanges layer by layer. The main thread uses this code.
+// implementations in section 2.1.2 of the book, and exchanges layer by layer. The main thread uses this code.
 
 import Collectives
 import CommandOptions

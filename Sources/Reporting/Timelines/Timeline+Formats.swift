@@ -1,4 +1,5 @@
-// The formats in which a timeline is shown or saved. Their loops are in Writers. Any thread may use this code.
+// Offers the formats in which a timeline is shown or saved. The module Writers implements them. Any thread may use this
+// code.
 
 public import Platform
 public import SwitchModel
