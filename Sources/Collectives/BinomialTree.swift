@@ -1,4 +1,4 @@
-// AllReduce and broadcast along a binomial tree with root 0 (section 5).
+// AllReduce and broadcast along a binomial tree with root 0 (section 5 of the book).
 //
 // To get the parent of rank n, clear the lowest set bit of n. The children of n are n + 2^j for each j below that bit.
 // The whole vector travels up the tree in ceil(log2 N) rounds, and down in as many.

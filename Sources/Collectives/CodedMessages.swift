@@ -3,7 +3,7 @@ internal import Kernels
 internal import Messaging
 internal import Platform
 
-/// How long encoding and decoding take on a modelled clock. Section 3.1.2 assumes that they take no time.
+/// How long encoding and decoding take on a modelled clock. Section 3.1.2 of the book assumes that they take no time.
 @_documentation(visibility: internal)
 public enum CodecTime: Sendable, Equatable {
     case none
@@ -12,7 +12,8 @@ public enum CodecTime: Sendable, Equatable {
     /// This many seconds for each megabyte that is encoded, and the same for each that is decoded. A megabyte is 10^6 bytes, or 250,000 floats.
     case perMegabyte(seconds: Double)
 
-    /// The seconds to encode or decode this many floats once; nil if they are measured.
+    /// The seconds to encode or decode this many floats once. Nil for `measured`, where the time is not known in
+    /// advance.
     public func seconds(floats: Int) -> Double? {
         switch self {
         case .none: 0
@@ -79,8 +80,8 @@ final class CodingClock {
             dice = dice &* 1_664_525 &+ 1_013_904_223
             callsUntilTimed = Int(dice >> 27)
         }
-        // Long calls use processor time, which excludes other threads. Short calls use real time, because reading the
-        // processor time is a slow system call.
+        // Long calls are measured in processor time, which excludes other threads. Short calls are measured in real
+        // time, because reading the processor time is a slow system call.
         let start = isShort ? Double(monotonicNanoseconds()) / 1e9 : threadSeconds()
         let failure = Self.failure(of: body)
         seconds = (isShort ? Double(monotonicNanoseconds()) / 1e9 : threadSeconds()) - start
@@ -118,7 +119,7 @@ public class CodedMessages {
     public var codecTime: CodecTime { coding.codecTime }
     /// Seconds of processor time spent on encoding and decoding. For short vectors this is an estimate from the elapsed time of some calls.
     public var codecSeconds: Double { coding.seconds }
-    /// The number of floats that were encoded or decoded in that time.
+    /// The number of floats that were encoded or decoded during `codecSeconds`.
     public var codedFloats: Int { coding.floats }
     /// The size of everything that was encoded, at 4 bytes for each float.
     public private(set) var uncompressedBytes = 0
@@ -126,7 +127,7 @@ public class CodedMessages {
     public private(set) var encodedBytes = 0
     /// Bytes of the messages that this rank has sent and received.
     public private(set) var exchangedBytes = 0
-    /// The number of those messages.
+    /// The number of messages that this rank has sent and received.
     public private(set) var exchangedMessages = 0
 
     let seed: UInt64
@@ -134,7 +135,7 @@ public class CodedMessages {
     let messages: MessageSlots
     let coding: CodingClock
 
-    /// Creates `slots` message slots, by default one for each site.
+    /// `slots` is the number of encoded messages that the instance can hold. Default: one for each compression site.
     init(
         sites: CompressionSites, slots: Int? = nil, elements: Int, rank: Int, workers: Int, hasFeedback: Bool,
         seed: UInt64, codecTime: CodecTime
@@ -239,7 +240,7 @@ final class MessageSlots {
     private let memory: PageBuffer<UInt8>
     private let count: Int
     private let capacity: Int
-    /// Bytes from one slot to the next, and from the start of a slot to its message.
+    /// `stride` is the distance in bytes between two slots. `offset` is the position of the message within its slot.
     private let stride: Int
     private let offset: Int
 

@@ -60,8 +60,10 @@ internal import Messaging
     }
 }
 
-/// The payload of an all-gather: each rank's encoded message is forwarded unchanged. In the second half of a ring,
-/// chunk c stands for the message of rank c - 1 (mod N).
+/// The payload of an all-gather: each rank's encoded message is forwarded unchanged.
+///
+/// It reuses the second half of the ring AllReduce. Where the ring would send chunk c, this payload sends the whole
+/// message of rank c - 1 (mod N).
 struct GatheredPayload: Payload {
     let average: CompressedAverage
     let communicator: Communicator

@@ -6,11 +6,11 @@ public import SwitchModel
 
 /// How compressed vectors are averaged. In the formulas, Q is the codec and v_n is the vector of worker n.
 public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
-    /// Q(1/N sum of Q(v_n)), where each worker is the server of one chunk (eq. 3.2).
+    /// Q(1/N sum of Q(v_n)), where each worker is the server of one chunk (eq. 3.2 of the book).
     case multiServer = "multi-server"
-    /// Q(1/N sum of Q(v_n)) through one dedicated server, rank N (section 3.3).
+    /// Q(1/N sum of Q(v_n)) through one dedicated server, rank N (section 3.3 of the book).
     case parameterServer = "parameter-server"
-    /// Q(... Q(Q(v_1) + v_2) ... + v_N) / N, chunk by chunk around a ring (eq. 3.3; the book has the sum).
+    /// Q(... Q(Q(v_1) + v_2) ... + v_N) / N, chunk by chunk around a ring. This is eq. 3.3 of the book, divided by N.
     case ring = "ring-allreduce"
     /// The aggregation that suits the codec. With a linear codec (`low-rank`, `count-sketch`, `random-k`), the
     /// compressed floats are summed directly. With a sparse codec, each worker sends its message to all.
@@ -23,8 +23,8 @@ public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
     /// The number of ranks that N workers need: one more if there is a dedicated server.
     public func ranks(workers: Int) -> Int { pattern?.ranks(workers: workers) ?? workers }
 
-    /// Whether the collective has servers. After the first half of an average, a server holds the mean of the vector or
-    /// of its chunk, not yet compressed again.
+    /// Whether the collective has servers. A server computes the mean of the whole vector or of one chunk. It holds
+    /// that mean uncompressed after the first half of an average.
     public var hasServers: Bool { self == .multiServer || self == .parameterServer }
 }
 
@@ -34,7 +34,7 @@ public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
 /// rank. All ranks call the same functions in the same order. An instance can be reused on a later fabric.
 ///
 /// `CodecTime` says how long encoding and decoding take on a modelled clock. By default they take no time, as in
-/// section 3.1.2. `codecSeconds` is how long they really took.
+/// section 3.1.2 of the book. `codecSeconds` is how long they really took.
 ///
 /// Each point at which a rank compresses is called a site. A site has its own random draws and, with error feedback,
 /// its own residual (eq. 3.8 to 3.11). A worker has one site for each chunk, and a server has one for the result that
@@ -64,8 +64,8 @@ public final class CompressedAverage: CodedMessages {
             workers: workers, seed: seed, codecTime: codecTime)
     }
 
-    /// With `gathers`, `natural` sends each worker's message to all workers, whatever the codec. This is the exchange
-    /// `all-gather`.
+    /// Like the public initialiser. If `gathers` is true, the collective `natural` sends each worker's message to all
+    /// workers, whatever the codec. Users select this exchange as `all-gather`.
     package init(
         _ collective: CompressedCollective, gathers: Bool, codec configuration: CodecConfiguration, hasFeedback: Bool,
         elements: Int, rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime
@@ -184,8 +184,8 @@ public final class CompressedAverage: CodedMessages {
         }
     }
 
-    /// Adds this rank's share of the total residual Omega_t (Lemma 3.4.1) to `sum`. The share is the rank's residuals
-    /// as a server, plus 1/N of its residuals as a worker.
+    /// Adds this rank's share of the total residual Omega_t (Lemma 3.4.1 of the book) to `sum`. The share is the rank's
+    /// residuals as a server, plus 1/N of its residuals as a worker.
     ///
     /// The result of an average is the exact mean + (gamma_(t-1) / gamma_t) Omega_(t-1) - Omega_t.
     public func addResiduals(to sum: inout [Double]) {
@@ -210,7 +210,7 @@ public final class CompressedAverage: CodedMessages {
         try exchange(over: communicator, body)
     }
 
-    /// The factor of one vector in the mean.
+    /// The weight of one worker's vector in the mean, 1/N.
     var share: Float { 1 / Float(workers) }
 
     /// The payload for this collective. The ring divides the sum by N at the end, whereas a server divides each vector

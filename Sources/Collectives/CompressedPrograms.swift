@@ -11,8 +11,8 @@ public struct CompressedPrograms: RankPrograms {
         case ring(messageBytes: [Int])
         case parameterServer(messageBytes: Int)
         case gathered(messageBytes: Int)
-        /// One ring AllReduce per entry of `floats`, which gives its length. The codec runs before each AllReduce and
-        /// after the last one.
+        /// Several ring AllReduces in a row. Each entry of `floats` is the vector length of one AllReduce. The codec
+        /// runs before each AllReduce and after the last one.
         case sums(floats: [Int])
     }
 
@@ -61,8 +61,10 @@ public struct CompressedPrograms: RankPrograms {
 
     public var rankCount: Int { messages.rankCount }
 
-    /// The seconds of one average, by a formula. Returns nil unless all ranks are equally fast and end together. The
-    /// result is exact if all chunks are equally long, and approximate if they differ by one float.
+    /// The seconds of one average, computed by a formula. The result is exact if all chunks are equally long, and
+    /// approximate if they differ by one float.
+    ///
+    /// Returns nil if the ranks differ in speed, for a parameter server, and with `isPush`.
     public func closedForm(over cost: NetworkCost) -> Double? {
         guard !isPush, Set(factors).count <= 1 else { return nil }
         let (n, factor) = (Double(workers), factors.first ?? 1)

@@ -29,8 +29,8 @@ final class CompressionSites {
     private let seed: UInt64
     private let rank: Int
     private let workers: Int
-    /// One codec per distinct site length, shortest first; the lengths differ by at most 1. If codecs keep state, each
-    /// site has its own codec.
+    /// The codecs. Stateless codecs are shared: there is one for each site length, the shortest first. Site lengths
+    /// differ by at most 1. If the codecs keep state, each site has its own codec instead.
     private let codecs: [SiteCodec]
     private let isBySite: Bool
     private let shortest: Int
@@ -54,7 +54,8 @@ final class CompressionSites {
         shortest = lengths.min() ?? 0
         var codecs: [SiteCodec] = []
         func codec(_ length: Int) throws(InputError) -> SiteCodec {
-            // A codec's object and settings take a few hundred bytes, which matters if each site has one.
+            // Counts a few hundred bytes for the codec object and its settings. They add up if each site has its own
+            // codec.
             try MemoryCount.add(512)
             let before = MemoryCount.bytes
             let codec = try configuration.makeCodec(count: length)
@@ -93,7 +94,7 @@ final class CompressionSites {
 
     func codec(of site: Int) -> SiteCodec { codec(of: site, count: range(of: site).count) }
 
-    /// The weight of a site's residual in the total residual, Omega_t of Lemma 3.4.1.
+    /// The weight of a site's residual in the total residual, Omega_t of Lemma 3.4.1 of the book.
     private func weight(of site: Int) -> Double {
         switch elements {
         case .whole(let weight): weight

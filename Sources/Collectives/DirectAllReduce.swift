@@ -1,11 +1,12 @@
-// AllReduce in which ranks read and write each other's memory directly. It is the speed limit for the other algorithms.
+// AllReduce in which ranks read and write each other's memory directly. It shows how fast the other algorithms could be
+// at best.
 //
 // Between two barriers, rank r adds chunk r of all vectors and writes the sum to all of them. Chunks are whole cache
 // lines.
 //
 // For short vectors the barriers would take most of the time. So each rank publishes a copy and adds up all copies,
-// which needs only one barrier. More than eight ranks with cores of their own sum level by level: see `TreeSum`. All
-// variants give the same bits.
+// which needs only one barrier. If there are more than eight ranks and they have their own cores, they sum along a tree
+// instead: see `TreeSum`. All variants give the same bits.
 
 internal import Kernels
 public import Messaging
@@ -135,6 +136,6 @@ struct LineShares {
         return start..<min(elements, start + perRank)
     }
 
-    /// The rank that has an element.
+    /// The rank whose share contains `element`.
     @inline(__always) func owner(of element: Int) -> Int { first + element / perRank }
 }

@@ -1,4 +1,4 @@
-// AllReduce by recursive halving, followed by the same rounds backwards (section 5).
+// AllReduce by recursive halving, followed by the same rounds backwards (section 5 of the book).
 //
 // With N ranks and d elements, chunk c has the elements d c / N ..< d (c + 1) / N. There are ceil(log2 N) halving
 // rounds, counted from 1. Let m = ceil(N / 2^k) in round k. Rank n keeps the m chunks that start at chunk n (mod N). It

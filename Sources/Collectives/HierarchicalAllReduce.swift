@@ -1,12 +1,12 @@
-// AllReduce within groups first, then between groups (section 6.5). `Hierarchy` defines the schedule, and the switch
-// model uses the same one.
+// AllReduce within groups first, then between groups (section 6.5 of the book). `Hierarchy` defines the schedule, and
+// the switch model uses the same schedule.
 
 public import Messaging
 public import SwitchModel
 
 extension Communicator {
     /// Replaces every rank's vector by the sum of all. All ranks must call it with the same number of elements and the
-    /// same hierarchy, which must have all ranks.
+    /// same hierarchy. The hierarchy must contain every rank.
     public func hierarchicalAllReduce(_ vector: FloatVector, in hierarchy: Hierarchy) throws(FabricError) {
         precondition(hierarchy.workers == count, "\(hierarchy.workers) workers in groups, \(count) ranks")
         let elements = vector.count

@@ -1,5 +1,5 @@
-// AllReduce through N servers, where each worker is the server of one chunk (Example 1.3.4; compressed: eq. 3.2, Figure
-// 3.2).
+// AllReduce through N servers, where each worker is the server of one chunk (Example 1.3.4 of the book). For the
+// compressed form, see eq. 3.2 and Figure 3.2.
 //
 // Phase 1 has N - 1 steps. In step k, rank n sends one chunk to that chunk's server, and receives chunk n from another
 // rank. If N is a power of two, both peers are rank n xor k. Otherwise they are n + k and n - k (mod N). In step k of
@@ -11,8 +11,8 @@
 //
 // If one worker is late, all messages to and from it queue at its ports. Clearing the queues takes the port time of 2
 // (N - 1) messages, as on the ring. But the waiting ranks also lose their lockstep, so their later messages collide at
-// receive ports. With one worker that is three times slower, this takes up to 10% longer than the ring. It would take
-// up to 90% longer if each send waited for a receive.
+// receive ports. With one worker that is three times slower, this takes up to 10% longer than the ring. The AllReduce
+// would take up to 90% longer if each send waited for a receive.
 //
 // A server adds its own chunk first, and then the others in the order of the steps. With compression its own chunk is
 // encoded and decoded too. The server encodes the mean once, and all ranks, itself included, decode the same bytes.

@@ -1,4 +1,4 @@
-// AllReduce through one dedicated server (section 1.3.2; compressed: EC-SGD of section 3.3).
+// AllReduce through one dedicated server (section 1.3.2 of the book). The compressed form is the EC-SGD of section 3.3.
 //
 // Ranks 0..<N are the workers, and rank N is the server. N messages come in and N go out, all through the server's two
 // ports. The server adds the vectors in rank order. With compression it encodes the mean once, and all ranks, itself

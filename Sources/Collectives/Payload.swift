@@ -88,7 +88,8 @@ extension Communicator {
     func receive(
         into vector: FloatVector, adding: Bool, from peer: Int, releasing: Bool = true
     ) throws(FabricError) {
-        // Only long messages can arrive in place, so short ones skip the call.
+        // Offers the vector as the receive buffer, which saves a copy across processes. Only long messages can be
+        // received that way, so short ones skip the call.
         if !adding && vector.count > 512 { unsafe expect(UnsafeMutableRawBufferPointer(vector), from: peer) }
         try unsafe receive(byteCount: 4 * vector.count, from: peer, releasing: releasing) { bytes in
             unsafe vector.take(bytes.baseAddress, adding: adding)

@@ -1,4 +1,4 @@
-// AllReduce by exchanges between ranks whose numbers differ in one bit (section 5).
+// AllReduce by exchanges between ranks whose numbers differ in one bit (section 5 of the book).
 //
 // There are floor(log2 N) rounds, and in each a rank sends its whole vector. If N exceeds a power of two by m, the
 // first m even ranks sit out. Each of them sends its vector to the next rank before the rounds, and gets the sum back

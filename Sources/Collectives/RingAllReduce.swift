@@ -1,9 +1,9 @@
-// AllReduce on a ring, chunk by chunk (Example 1.3.3; compressed: eq. 3.3, Figure 3.3).
+// AllReduce on a ring, chunk by chunk (Example 1.3.3 of the book). For the compressed form, see eq. 3.3 and Figure 3.3.
 //
 // With N ranks and d elements, chunk c has the elements d c / N ..< d (c + 1) / N. There are 2 (N - 1) steps. In step
 // k, rank n sends chunk n - k to rank n + 1 and receives chunk n - k - 1 from rank n - 1 (all mod N). In the first N -
-// 1 steps it adds the received chunk to its own, and in the others it copies it. In total, a rank sends 2 (N - 1) / N
-// times the vector.
+// 1 steps it adds the received chunk to its own, and in the other steps it overwrites its own chunk. In total, a rank
+// sends 2 (N - 1) / N times the vector.
 //
 // With compression each rank decodes the partial sum, adds its own chunk and encodes the result. So a chunk is
 // compressed N times. The last message goes around the ring unchanged, and every rank decodes it, including the rank
@@ -63,16 +63,17 @@ extension Communicator {
         countAsMessages(2 * rings, byteCount: 4 * vector.count)
     }
 
-    /// The default number of rings. A vector that exceeds the caches uses several, and each handles half a megabyte of
-    /// every chunk. In measurements this was 20% faster for vectors of 64 MB, but slower for 16 MB.
+    /// The default number of passes around the ring. A vector that exceeds the caches takes several passes, each of
+    /// which handles half a megabyte of every chunk. In measurements, several passes were 20% faster than one for
+    /// vectors of 64 MB, but slower for 16 MB.
     private func defaultRingCount(for vector: FloatVector) -> Int {
         let bytes = 4 * vector.count
         let partBytes = 512 << 10
         return !sharesMemory || bytes <= 32 << 20 ? 1 : (bytes / count + partBytes - 1) / partBytes
     }
 
-    /// Throws if the left neighbour's vector has another length. The messages of the ring may not show this, because
-    /// chunks of different vectors can be equally long.
+    /// Throws if the left neighbour's vector has a different length. The ring's own messages may not reveal the
+    /// mismatch, because vectors of different lengths can have equally long chunks.
     private func checkNeighbourLength(_ elements: Int) throws(FabricError) {
         // The message has nine bytes, so it cannot be mistaken for a message of floats.
         var message = (Int64(elements), UInt8(0))
@@ -115,7 +116,7 @@ extension Payload {
             return try unpack(whole, as: .result)
         }
         let (left, right) = (communicator.left(), communicator.right())
-        // The messages of the last four steps of the reduce-scatter, by step mod 4.
+        // The messages that this rank posted in the last four steps of the reduce-scatter, indexed by step mod 4.
         var recentPosts = InlineArray<4, Communicator.Posted?>(repeating: nil)
         var index = communicator.left(by: steps.lowerBound)
         // The chunk numbers go down, so each chunk ends where the previous one began.
@@ -127,8 +128,8 @@ extension Payload {
             // Sends the current chunk to the right. After step N - 1 it is a finished sum, which travels on unchanged.
             if step < count { try pack(chunk) }
             let posted = try post(chunk, to: right)
-            // Releases the previous message after the post, so that the right neighbour gets its chunk as early as
-            // possible.
+            // Releases the previously received message only after posting, so that the right neighbour gets its chunk
+            // as early as possible.
             if step > steps.lowerBound { try communicator.release(from: left) }
             if step == count - 1 { try unpack(chunk, as: .result) }
 
@@ -145,9 +146,10 @@ extension Payload {
                 continue
             }
 
-            // All-gather: overwrites the chunk with the finished sum. This rank posted the chunk N - 1 steps ago, and
-            // the right neighbour must have read it by now. With N > 4 it has, because at most four messages may be
-            // unread. With N = 2 it has, because it reads before it sends. Only N = 3 and N = 4 need to wait.
+            // All-gather: overwrites the chunk with the finished sum. This rank posted the chunk N - 1 steps ago, so
+            // the right neighbour must first have read that message. With N > 4 that is guaranteed, because at most
+            // four messages can be unread. With N = 2 it is guaranteed, because the neighbour reads before it sends.
+            // Only N = 3 and N = 4 need to wait.
             let postingStep = step - (count - 1)
             if count > 2 && count <= Communicator.messagesUnderWay, steps.contains(postingStep),
                 let posted = recentPosts[postingStep & 3]
@@ -169,10 +171,10 @@ extension Range<Int> {
     }
 }
 
-// AllReduce on a ring without partitions (section 1.3.3).
+// AllReduce on a ring without chunks (section 1.3.3 of the book).
 //
-// The whole vector travels from rank 0 to rank N - 1, and each rank adds its own. Then the sum goes around once more. This takes 2 (N - 1) messages
-// of d elements, one after the other.
+// The whole vector travels from rank 0 to rank N - 1, and each rank adds its own. Then the sum goes around once more.
+// This takes 2 (N - 1) messages of d elements, one after the other.
 
 extension Communicator {
     /// Replaces every rank's vector by the sum of all. All ranks must call it with the same number of elements.
@@ -181,7 +183,8 @@ extension Communicator {
         let last = count - 1
         if rank == 0 {
             try unsafe lend(vector, to: 1)
-            // The sum will overwrite the vector. Waiting for the reader costs no time, because the sum cannot arrive before that.
+            // Waits until rank 1 has read the vector, because the sum will overwrite it. The wait costs no time: the
+            // sum cannot arrive before rank 1 has read the vector.
             try completeAll()
         } else {
             try unsafe receive(into: vector, adding: true, from: left())

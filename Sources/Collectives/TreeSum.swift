@@ -5,7 +5,8 @@ internal import Messaging
 
 /// One rank's part in a sum of vectors that all ranks can read and write.
 struct TreeSum {
-    /// The floats that are summed at a time, so that the sum stays in the first-level cache.
+    /// The number of floats that are summed at a time. It is small enough for their sums to stay in the first-level
+    /// cache.
     private static var blockCount: Int { 1_024 }
 
     private let shared: MemoryRendezvous

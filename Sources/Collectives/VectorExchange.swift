@@ -6,12 +6,14 @@ public struct NeighbourRound: Sendable {
     /// The target of each time slot; nil if the rank idles for that slot.
     let targets: [Int?]
     let sources: [(place: Int, peer: Int)]
-    /// Whether the rank must wait until its last message has left. This is so if it receives fewer messages than it has
-    /// time slots, because it would otherwise begin the next round before the other ranks.
+    /// Whether the rank must wait until its last message has left the send port. A rank that receives fewer messages
+    /// than it has time slots must wait. Otherwise it would begin the next round before the other ranks.
     var awaitsLastMessage: Bool { sources.count < targets.count }
 
-    /// A round that sends to `targets` in their order, and receives from `sources` in the order of the indices in
-    /// `order`. A rank may be listed twice, for two messages. For a nil target, this rank idles for the duration of one
+    /// Creates a round. The rank sends to `targets` in the given order. `order` lists the indices of `sources` in the
+    /// order in which the rank receives from them.
+    ///
+    /// A peer that is listed twice stands for two messages. For a nil target, the rank idles for the duration of one
     /// message on a modelled clock.
     public init(targets: [Int?], sources: [Int], receivingOrder order: [Int]) {
         precondition(order.sorted() == Array(sources.indices), "\(order) must list \(sources.count) sources once")
@@ -33,7 +35,8 @@ public struct NeighbourRound: Sendable {
 }
 
 extension Communicator {
-    /// Replaces every worker's vector by the sum of all; otherwise like the function of the same name for a `FloatVector`.
+    /// Replaces every worker's vector by the sum of all. This is the `Vector` version of `allReduce` for a
+    /// `FloatVector`.
     public func allReduce(_ vector: Vector, by algorithm: AllReduceAlgorithm = .ring) throws {
         try unsafe allReduce(vector.floats, by: algorithm)
     }
@@ -152,9 +155,10 @@ extension Communicator {
     }
 }
 
-// The exchange of vectors with both neighbours on a ring (section 5.1).
+// The exchange of vectors with both neighbours on a ring (section 5.1 of the book).
 //
-// Each rank sends its vector to the right, then to the left, and gets the vectors of both neighbours: 2 messages of d elements per rank.
+// Each rank sends its vector to the right, then to the left, and gets the vectors of both neighbours: 2 messages of d
+// elements per rank.
 
 extension Communicator {
     /// Calls `combine` with the left neighbour's vector, then with the right neighbour's, both in place. Returns once the neighbours have read this
@@ -192,7 +196,7 @@ public enum RingSide: Sendable {
 }
 
 extension Communicator {
-    /// Bytes of the number, which precedes the floats.
+    /// The size in bytes of the number at the start of a numbered message. The floats follow the number.
     private static var numberBytes: Int { MemoryLayout<UInt64>.size }
 
     /// Bytes of a message with a number and `count` floats.

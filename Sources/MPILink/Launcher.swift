@@ -10,9 +10,9 @@ package enum Launcher {
         let environment = environment ?? ProcessInfo.processInfo.environment
         // The variables of mpirun are checked first, because mpirun may itself run under Slurm.
         var names = ["OMPI_COMM_WORLD_SIZE", "PMI_SIZE"]
-        // A Slurm batch script also has SLURM_NTASKS, although it is a single process. It is recognised by SLURM_PROCID
-        // 0 without a step ID, or by a reserved step ID such as -5. Some versions of Slurm write that ID as an unsigned
-        // number.
+        // A Slurm batch script also has SLURM_NTASKS, although it is a single process. A batch script has either a
+        // reserved step ID such as -5, or no step ID and a SLURM_PROCID of 0. Some versions of Slurm write the reserved
+        // ID as an unsigned number.
         let step = environment["SLURM_STEP_ID"] ?? environment["SLURM_STEPID"]
         if step.map({ Int32($0).map { $0 >= 0 } ?? false }) ?? true {
             names.append("SLURM_STEP_NUM_TASKS")
@@ -21,8 +21,9 @@ package enum Launcher {
         return names.compactMap { environment[$0].flatMap { Int($0) } }.first ?? 1
     }
 
-    /// Makes MPICH's launcher end the other processes, by killing this one with a signal. Call this when a process
-    /// fails before it has started MPI. After a normal exit, the others would wait for it indefinitely.
+    /// Kills this process with a signal, which makes MPICH's launcher end the other processes too. Call this when a
+    /// process fails before it has started MPI. If the process exited normally, the others would wait for it
+    /// indefinitely.
     ///
     /// Pass true for `mayBeIndependent` if the program may not use MPI at all. The user can then keep the others
     /// running with RELAXED_INDEPENDENT_TASKS=1.

@@ -12,8 +12,8 @@ package enum MPILibrary {
     package struct Kind: Sendable {
         fileprivate let abi: cmpi_kind
         package let name: String
-        /// `sign` is an environment variable that only this MPI's launcher sets. `slurmProtocol` is the prefix of its
-        /// protocol's name under `srun`.
+        /// These identify the kind of MPI. `sign` is an environment variable that only this MPI's launcher sets. Under
+        /// Slurm's `srun`, the name of the start-up protocol begins with `slurmProtocol`.
         fileprivate let sign, slurmProtocol: String
         fileprivate let files: [String]
         package let remedy: String
@@ -29,9 +29,11 @@ package enum MPILibrary {
             files: ["libmpi.so.12", "libmpich.so.12", "libmpi.so.0"], remedy: "pip install mpich"),
     ]
 
-    /// The kinds of MPI that may work with the launcher, grouped by preference. All locations are searched for one
-    /// group before the next. Under `srun`, the other kind is a fallback, because a cluster may have built it for the
-    /// same protocol.
+    /// The kinds of MPI that may work with the launcher, in groups. The preferred group comes first, and all locations
+    /// are searched for it before the next group is tried.
+    ///
+    /// Under `srun`, the kind that usually has Slurm's start-up protocol is preferred. The other kind is a fallback,
+    /// because a cluster may have built it for the same protocol.
     package static func candidates(in environment: [String: String]) -> [[Kind]] {
         if let kind = kinds.first(where: { environment[$0.sign] != nil }) { return [[kind]] }
         let spoken =

@@ -10,7 +10,7 @@ package import Platform
 package enum MPIWorld {
     private static let started = Locked<(group: ProcessGroup, owner: pid_t)?>(nil)
     private static let hasEnded = Locked(false)
-    /// If set, this closure gets the warnings about stalls instead of standard error.
+    /// If this closure is set, warnings about stalls go to it and not to standard error.
     package static let onStall = Locked<(@Sendable (String) -> Void)?>(nil)
 
     /// The running group; nil before `start`, after `end`, and in a forked child.
@@ -52,7 +52,8 @@ package enum MPIWorld {
         return StallWatch(seconds: seconds) { (onStall.withLock { $0 } ?? Launcher.tell)("warning: " + $0) }
     }
 
-    /// Waits until all processes have ended. `error` is the line that process 0 prints for this process.
+    /// Closes the group, and waits until all other processes have closed it too. If this process has failed, pass its
+    /// message as `error`, and process 0 will print it.
     package static func end(error: String? = nil) {
         guard let group else { return }
         group.close(error: error)
@@ -60,7 +61,8 @@ package enum MPIWorld {
         hasEnded.withLock { $0 = true }
     }
 
-    /// Ends all processes that could wait for this one, even if it has not started MPI yet.
+    /// Ends the other processes after a failure, so that they do not wait for this one. This also works before this
+    /// process has started MPI.
     package static func fail(code: Int32) {
         if group != nil { abort(code: code) }
         if !hasEnded.withLock({ $0 }) { Launcher.endOthers(mayBeIndependent: true) }

@@ -2,18 +2,20 @@ public import CPlatformShims
 package import Platform
 public import Synchronization
 
-/// Decides which side pays for the fences that prevent a lost wake-up.
+/// Decides which side pays for the memory fences that prevent a lost wake-up.
 ///
-/// The waker changes a condition, then looks for sleepers. The sleeper announces its sleep, then looks at the condition again. Without a full fence
-/// on both sides each may miss the other's write, and the sleeper never wakes up.
+/// The waker changes a condition, then looks for sleepers. The sleeper announces its sleep in a futex word, then checks
+/// the condition again. Without a full fence on both sides each may miss the other's write, and the sleeper never wakes
+/// up.
 ///
 /// If every thread has a processor, threads rarely sleep and send many messages. Then the sleeper asks the kernel to
-/// fence all threads, and the waker pays nothing. If threads outnumber processors, or the kernel has no such fence,
-/// both sides fence for themselves. In that case the word that the waker reads is never 0, and the waker reads it again
-/// after a fence.
+/// fence all threads, and the waker pays nothing.
+///
+/// If threads outnumber processors, or the kernel has no such fence, each side executes its own fence. The futex word
+/// is then never 0. So the waker always takes the slow path, in which it fences and reads the word again.
 @usableFromInline package struct AsymmetricFence: Sendable {
-    /// The value of the futex word while no thread sleeps on it. It is 0 if wakers need no fence. Otherwise it is the
-    /// top bit, which no token uses.
+    /// The value of the futex word while no thread sleeps on it. The value is 0 if wakers need no fence. Otherwise only
+    /// its top bit is set. A sleeper stores a token in the word, and tokens never use that bit.
     @usableFromInline package let idle: UInt32
 
     /// With `sleepsRarely`, the sleeper pays for both fences, if the kernel supports that.
@@ -56,12 +58,14 @@ public import Synchronization
         unsafe Futex.wake(1, on: word)
     }
 
-    /// Waits until `condition` holds: spins, yields, then sleeps without a time limit. The caller has already found that it does not hold yet.
+    /// Waits until `condition` holds: spins, yields, then sleeps without a time limit. The caller must already have
+    /// found the condition false.
     ///
-    /// While the thread sleeps, `word` holds `token`, which must be in 1 ..< 2^31. The thread may wake up for no reason, so it checks the condition
-    /// again.
+    /// While the thread sleeps, `word` holds `token`, which must be in 1 ..< 2^31. The thread may wake up for no
+    /// reason, so it checks the condition again.
     ///
-    /// The first spins are inlined: an answer often comes within 50 ns, and a function call at each look would take part of that.
+    /// The first spins are inlined: an answer often comes within 50 ns, so a function call for each check would be a
+    /// noticeable cost.
     @inline(__always) package func wait(
         at word: UnsafeMutablePointer<Atomic<UInt32>>, token: UInt32, _ spinning: Spinning, until condition: () -> Bool
     ) {
@@ -88,7 +92,7 @@ public import Synchronization
             if condition() { return }
         }
         while !condition() {
-            // Relaxed: the fence below orders it, and the kernel compares the word under its own lock.
+            // Relaxed: the fence below orders this store, and the kernel compares the word under its own lock.
             unsafe word.pointee.store(token | idle, ordering: .relaxed)
             beforeFinalCheck()
             if condition() { break }

@@ -18,7 +18,8 @@ extension Communicator {
     }
 
     /// Like `compute(seconds:isStep:_:)`, but the computation counts as having begun `lead` seconds ago, while this
-    /// rank was waiting for messages. Subtracts its duration from `lead`. The native clock ignores `lead`.
+    /// rank was waiting for messages. Afterwards `lead` is reduced by the computation's duration, but not below 0. The
+    /// native clock ignores `lead`.
     package func compute(seconds: Double?, lead: inout Double, _ body: () -> Void) throws {
         guard isModel else { return unmodelled(body) }
         let start = now - lead
@@ -29,11 +30,13 @@ extension Communicator {
         fabric.scheduler?.recorder?.note(rank, isCoding: false, from: start, to: start + duration)
     }
 
-    /// Runs `body`, and lets the other ranks pause without this one meanwhile. This is for servers. Whenever another
-    /// rank pauses, this rank must be waiting for a message, or be about to wait.
+    /// Runs `body`. Meanwhile, a pause of the run does not wait for this rank to call `pause`. This is for servers,
+    /// which have no steps of their own.
+    ///
+    /// Whenever another rank pauses, this rank must be waiting for a message, or be about to wait.
     package func withoutPauses(_ body: () throws -> Void) rethrows {
         if let processes {
-            // Across processes the rank must pause by itself, because its process may have no other rank that does.
+            // Across processes this rank must still join each pause, because it may be the only rank in its process.
             processes.followsPauses = true
             defer { processes.followsPauses = false }
             return try body()

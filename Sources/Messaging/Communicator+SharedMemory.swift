@@ -102,7 +102,7 @@ extension Communicator {
     @inline(never) private func refusal(of outcome: MemoryRendezvous.Outcome, _ shared: MemoryRendezvous) -> FabricError
     {
         if case .misses(let rank) = outcome { return lost(rank) }
-        // All ranks find the mismatch, so none reads or writes another's memory.
+        // The lengths differ. Every rank detects this mismatch, so no rank reads or writes another rank's memory.
         let expected = shared.byteCount(of: 0)
         let other = (1..<count).first { shared.byteCount(of: $0) != expected }!
         let found = shared.byteCount(of: other)

@@ -3,7 +3,8 @@ internal import SwitchModel
 
 /// The interface of a worker program: its rank, its peers, messages, windows, a barrier and a clock.
 ///
-/// Messages between two ranks arrive in the order in which they were sent. All calls block, and only the rank's own thread may make them.
+/// Messages between two ranks arrive in the order in which they were sent. All calls block. Only the rank's own thread
+/// may use its communicator.
 @safe public final class Communicator {
     /// This rank, in 0..<count.
     public let rank: Int
@@ -132,8 +133,8 @@ internal import SwitchModel
         return isAtItsEnd ? result : nil
     }
 
-    /// Runs `body` as the start of a computation on a modelled clock. Returns its result and how long the computation takes, straggler's factor
-    /// included.
+    /// Begins a computation on a modelled clock and runs `body`. Returns the result of `body` and the modelled
+    /// duration, which includes the straggler's factor. The caller must end the computation.
     func timed<Result>(
         _ seconds: Double?, _ isStep: Bool, _ body: () throws -> Result
     ) throws -> (Result, seconds: Double) {
@@ -143,7 +144,8 @@ internal import SwitchModel
         // A trace records the durations of whole steps, so it does not apply to the smaller computations within a step.
         let factor = isStep || !straggler.isTrace ? straggler.factor(rank: rank, step: max(steps, 1) - 1) : 1
         transport.beginComputation()
-        // Reading the thread's processor time is a system call, which can take longer than a small gradient.
+        // If the duration is given, this skips measuring it. Reading the thread's processor time is a system call,
+        // which can take longer than computing a small gradient.
         if let seconds { return (try body(), factor * seconds) }
         let start = threadSeconds()
         let result = try body()
@@ -332,12 +334,13 @@ internal import SwitchModel
         try call { () throws(FabricError) in try transport.beginTogether() }
     }
 
-    /// Pauses the run until the coordinator lets it continue; see `PausableRun.advance`. No clock moves meanwhile, and messages stay in flight.
+    /// Pauses the run until the coordinator lets it continue; see `PausableRun.advance`. No clock moves meanwhile, and
+    /// messages stay in flight.
     ///
-    /// On the virtual clock one rank calls this, and all ranks pause where they are at this instant. On the native and the wall clock all ranks that
-    /// have not ended must call it, and they wait for each other.
+    /// On the virtual clock one rank calls this, and all ranks pause where they are at this instant. On the native and
+    /// the wall clock every rank that is still running must call this, and they wait for each other.
     public func pause() throws(FabricError) {
-        // On the virtual clock no rank waits for a pause.
+        // Only real threads log the pause as a wait. On the virtual clock all ranks pause at the same instant.
         threadLog?.enter(.waiting)
         try call { () throws(FabricError) in try transport.pause() }
         threadLog?.enter(.computing)
@@ -345,8 +348,8 @@ internal import SwitchModel
 
     /// The step before which this rank stops. This value is how a stop request spreads between ranks.
     ///
-    /// Every message, window operation, barrier and rendezvous in shared memory carries it. A rank that receives a
-    /// lower value adopts it before the call returns. The lowest value thus reaches every rank that depends on the
+    /// Every message, window operation, barrier and rendezvous in shared memory carries the value. A rank that receives
+    /// a lower value adopts it before the call returns. The lowest value thus reaches every rank that depends on the
     /// sender, directly or indirectly.
     public internal(set) var endsBefore: UInt64 {
         get { native?.endsBefore ?? transport.endsBefore }
@@ -370,8 +373,8 @@ internal import SwitchModel
     /// Counts an update of a model that is spread over several windows. Returns the number of updates that all ranks
     /// had counted before.
     ///
-    /// This takes no modelled time, because the algorithm does not use the count. It only decides when the run ends.
-    /// Across processes it takes a round trip.
+    /// This takes no modelled time, because the algorithm does not use the count. The count only decides when the run
+    /// ends. Across processes the call takes a round trip.
     @discardableResult
     public func countUpdate() -> UInt64 {
         // Ignores an error here, because after a failure the rank's next call throws anyway.
@@ -410,8 +413,9 @@ internal import SwitchModel
         return version
     }
 
-    /// Adopts the `endsBefore` of the ranks that have ended. Call this when a window's condition holds, because it may
-    /// hold only as a result of those ranks stopping.
+    /// Lowers this rank's `endsBefore` to that of the ranks that have ended. Call this after waiting for a window's
+    /// condition. The condition may have become true only because those ranks stopped, and then this rank must stop
+    /// too.
     func noteLeavers() { end(before: signals.endKnownToLeavers) }
 
     /// Calls `apply`, which may change the window's vector and returns whether it made an update. Returns the window's

@@ -37,7 +37,8 @@ internal import Synchronization
         unsafe line(rank, round + 1).assumingMemoryBound(to: Atomic<UInt64>.self)
     }
 
-    /// The writer's `Communicator.endsBefore`, on the same line as its flag.
+    /// The `Communicator.endsBefore` of the peer that signals `rank` in this round. It shares a cache line with the
+    /// flag.
     private func end(of rank: Int, _ round: Int) -> UnsafeMutablePointer<Atomic<UInt64>> {
         unsafe (line(rank, round + 1) + 8).assumingMemoryBound(to: Atomic<UInt64>.self)
     }
@@ -52,7 +53,8 @@ internal import Synchronization
         let now = unsafe epoch.pointee
         for round in 0..<rounds {
             let peer = (rank + 1 << round) % count
-            // Relaxed: released with the flag. A rank that is already in the next barrier may lower the value once more, which does no harm.
+            // Relaxed: the store of the flag below releases this value. This rank may lower the value again in the next
+            // barrier before the peer has read it, which does no harm.
             unsafe end(of: peer, round).pointee.store(endsBefore, ordering: .relaxed)
             // Releases this rank's writes, and those that it has acquired from other ranks: pairs with the peer's
             // acquiring load below.

@@ -55,9 +55,10 @@ public final class Fabric: Sendable {
     private let activeCount: Int
     /// Whether ranks synchronise in shared memory through a `TreeRendezvous`.
     private let meetsByTree: Bool
-    /// Nil unless the fabric spans processes.
+    /// The state that this process's ranks share with the link to other processes; nil unless the fabric spans
+    /// processes.
     let processState: ProcessState?
-    /// One for each rank of this process, if the fabric spans processes.
+    /// The recorded activity of each rank of this process. It is only kept if the fabric spans processes.
     package let activities: [RankActivity]
     /// The activity log of each rank, if ranks run on real threads in one process. A rank has a log if the run records
     /// a timeline, or if the rank is a straggler on the native clock.
@@ -107,8 +108,8 @@ public final class Fabric: Sendable {
             keptEvents: keptEvents, processes: nil)
     }
 
-    /// With `processes`, this process runs only some of the ranks, and `placement` describes only those. The clock must
-    /// then be native.
+    /// Like the public initialiser. With `processes`, this process runs only some of the ranks, and `placement`
+    /// describes only the local ranks. The clock must then be native.
     ///
     /// - `passiveRanks`: how many of the last ranks run no program and only own windows.
     /// - `lanes`: on the virtual clock, how many background tasks each rank can run at a time: see `VirtualRank`.
@@ -138,7 +139,7 @@ public final class Fabric: Sendable {
         self.arenas = arenas
         blocks = try PageBuffer(count: arenas.count)
         for (rank, arena) in arenas.enumerated() { unsafe blocks.pointer[rank] = UInt(bitPattern: arena.block.pointer) }
-        // No rank sleeps on the virtual clock, which has no arenas.
+        // The virtual clock needs no information about cores, because its ranks never spin or sleep.
         cores =
             clock.isVirtual
             ? RankCores([])
@@ -213,8 +214,9 @@ public final class Fabric: Sendable {
         }
     }
 
-    /// Makes the ranks take the window's lock in rank order, if there are more than eight and all share one window.
-    /// Call this while no rank runs.
+    /// Makes the ranks take a shared window's lock in rank order. Call this while no rank runs.
+    ///
+    /// It has an effect only on the native clock in one process, with more than eight ranks and exactly one window.
     func lineUpRanks() {
         guard !clock.isModel, processState == nil, activeCount > RankTree.span(1) else { return }
         let opened = openedWindows
@@ -256,7 +258,8 @@ public final class Fabric: Sendable {
     ) throws(InputError) -> Vector {
         precondition((0..<self.count).contains(owner), "a window on rank \(owner) of \(self.count)")
         let vector = try Vector(count: count)
-        // The vector is bound explicitly, because the coordinator touches it first and may run on another node.
+        // Binds the vector to the owner's memory node. Otherwise its pages would lie on the node of the coordinator,
+        // which touches them first.
         if let node = memoryNodes[owner] { vector.place(onNodes: [node]) }
         let memory = try WindowMemory(
             owner: owner, vector: vector, serverState: Vector(count: serverState), ranks: self.count,
@@ -341,8 +344,8 @@ extension Fabric {
             // full. Each message takes a header and a copy of its bytes.
             return ranks.multiplied(by: 8 << 10) + pairs.multiplied(by: 72) + messages.multiplied(by: 48) + bytes
         }
-        // Peers read posted messages in place, so only the mailboxes take memory. If a receiver has few senders, count the pages that each mailbox
-        // touches.
+        // Peers read posted messages in place, so only the mailboxes take memory. If few pairs exchange messages, only
+        // the pages of their mailboxes are touched, so the second estimate is the smaller one.
         let all = ranks.multiplied(by: PageBuffer<UInt8>.byteCount(of: ranks.multiplied(by: mailboxBytes)))
         return min(all, pairs.multiplied(by: PageBuffer<UInt8>.byteCount(of: mailboxBytes)))
     }

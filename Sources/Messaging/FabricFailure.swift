@@ -93,8 +93,8 @@ final class FabricFailure: Sendable {
         sleepers.wakeAll(awaiting: rank)
     }
 
-    /// The smallest `endsBefore` of all ranks that have left. It is stored as its complement, so that zeroed memory
-    /// means that none is known.
+    /// The smallest `endsBefore` of all ranks that have left. The value is stored with its bits inverted, so that
+    /// zeroed memory stands for `UInt64.max`, which means no stop.
     private var leaversEnd: UnsafeMutablePointer<Atomic<UInt64>> {
         unsafe (flags + 64).assumingMemoryBound(to: Atomic<UInt64>.self)
     }
@@ -140,8 +140,8 @@ public enum FabricError: Error, Sendable, Equatable, CustomStringConvertible {
     case windowClosed
     /// The coordinator has ended the run.
     case cancelled
-    /// No rank can continue. Each rank in `waiting` waits for the peer at the same index in `for`. The ranks in
-    /// `forAnybody` wait for a message from any of several peers, and those in `atWindow` wait for a window to change.
+    /// No rank can continue. Rank `waiting[i]` waits for rank `for[i]`. The ranks in `forAnybody` wait for a message
+    /// from any of several peers, and those in `atWindow` wait for a window to change.
     indirect case deadlock(waiting: [Int], for: [Int], inBarrier: [Int], forAnybody: [Int] = [], atWindow: [Int] = [])
 
     public var description: String {

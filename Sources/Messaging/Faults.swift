@@ -5,8 +5,8 @@ public import Platform
 /// the same on every clock. A round is an iteration, counted from 0.
 ///
 /// A lost message takes its usual time but is unreadable. If a link is cut or a rank is stopped, an empty message
-/// replaces the real one in each direction. It tells the receiver not to wait. It takes one latency, because no rank
-/// could learn of the fault sooner.
+/// replaces the real one in each direction. The empty message tells the receiver not to wait. It takes one latency,
+/// because no rank could learn of the fault sooner.
 public struct Faults: Sendable, Equatable, CustomStringConvertible {
     /// What happens to a message.
     public enum Passage: Sendable {

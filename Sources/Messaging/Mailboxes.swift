@@ -23,7 +23,7 @@ internal import Synchronization
     private let receiverWait: WaitPoint
 
     /// Creates a mailbox with at least `capacity` slots of `slotCount` elements, on memory node `node` if one is given.
-    /// `threads` is the number of threads that compete for the CPUs. It decides whether a wait spins.
+    /// `threads` is the number of threads that compete for the CPUs. That number decides whether a wait spins.
     public init(capacity: Int, slotCount: Int = 1, node: Int? = nil, threads: Int = 2) throws(InputError) {
         precondition(capacity > 0 && slotCount > 0, "\(capacity) slots of \(slotCount) elements")
         var slots = 1
@@ -88,7 +88,8 @@ internal import Synchronization
     /// Waits for a published slot. Throws if the mailbox is closed and empty.
     public func waitToPeek() throws(MailboxClosed) -> UnsafePointer<Element> {
         while true {
-            // This is read before `peek`, so that slots published before the close are still delivered.
+            // Reads the closed flag before calling `peek`, so that slots published before the close are still
+            // delivered.
             let ended = isClosed
             if let slot = unsafe peek() { return unsafe slot }
             if ended { throw MailboxClosed(reason: "the mailbox is closed") }

@@ -38,8 +38,8 @@ internal import Synchronization
         var phase: UInt64 = 0
         /// The memory that the rank shows.
         var memory = unsafe UnsafeMutableRawBufferPointer(start: nil, count: 0)
-        /// The address that `memory(of:)` returned last. It predicts the next one, because with two ranks the peer
-        /// usually shows the same memory again.
+        /// The address that `memory(of:)` returned last. It serves as a prediction of the next address, because with
+        /// two ranks the peer usually shows the same memory again.
         var lastAddress: UInt = 0
     }
 
@@ -116,8 +116,8 @@ internal import Synchronization
 
     /// Shows `memory`, by its address or as a copy of its bytes, and waits until all other ranks have shown theirs.
     ///
-    /// Lowers `endsBefore` to the smallest value of all ranks. `isLost` says whether a rank will never come. It
-    /// defaults to the fabric's failure signals, which are read only while a rank is missing.
+    /// Lowers `endsBefore` to the smallest value of all ranks. `isLost` says whether a rank will never come. By default
+    /// the fabric's failure signals decide that. They are read only while a rank is missing.
     @inline(__always) func show(
         _ memory: UnsafeMutableRawBufferPointer, asBytes: Bool, endsBefore: inout UInt64,
         or isLost: ((Int) -> Bool)? = nil
@@ -170,8 +170,9 @@ internal import Synchronization
         let (rank, count) = (rank, count)
         // Releases what this rank shows or has written: pairs with the acquire in `hasArrived`.
         unsafe reached(place(rank, phase)).pointee.store(phase, ordering: .releasing)
-        // A rank wakes the sleepers only once it has seen all ranks arrive. Because of this fence, the last rank to
-        // arrive sees every sleeper. A rank that is about to sleep after that sees all ranks itself, and stays awake.
+        // Orders the store above before the checks below, so that no wake-up is lost. A rank wakes the sleepers only
+        // after it has seen all ranks arrive. With this fence, the last rank to arrive sees every rank that is already
+        // asleep. Any other rank sees that all have arrived, and does not go to sleep.
         unsafe state.pointee.sleepers.order.afterChange()
         var hasWaited = false
         for other in 0..<count where other != rank && !hasArrived(other, phase) {
@@ -213,8 +214,8 @@ internal import Synchronization
 
     /// Whether the other rank has reached `phase`. Acquires that rank's writes: pairs with the release in `meet`.
     ///
-    /// The test is `>=`, because that rank may already be ahead. It reuses the place two phases later, but only after
-    /// this rank has reached the phase in between.
+    /// The test is `>=`, because the other rank may already be ahead. The other rank overwrites its place two phases
+    /// later, but only after this rank has reached the phase in between.
     private func hasArrived(_ rank: Int, _ phase: UInt64) -> Bool {
         unsafe reached(place(rank, phase)).pointee.load(ordering: .acquiring) >= phase
     }

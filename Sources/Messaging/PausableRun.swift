@@ -3,7 +3,8 @@ internal import Synchronization
 
 /// A run that pauses where its ranks call `Communicator.pause`, and continues with `advance`.
 ///
-/// In a pause messages stay in flight and no clock moves. A run that is released before its end is cancelled.
+/// In a pause messages stay in flight and no clock moves. If this object is deallocated before the run has ended, the
+/// run is cancelled.
 @_documentation(visibility: internal)
 public final class PausableRun<Result: Sendable> {
     private enum Stage {
@@ -80,7 +81,8 @@ public final class PausableRun<Result: Sendable> {
 
     deinit {
         cancel()
-        // Detaches the link before the communicators are released, because it may still be reading their last messages.
+        // Detaches the link before the communicators are released, because the link may still be reading their last
+        // messages.
         served = nil
     }
 

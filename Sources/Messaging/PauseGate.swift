@@ -25,13 +25,14 @@ internal import Synchronization
     /// Whether the ranks wait for each other after a pause. Waking 128 threads takes longer than a short epoch. Without
     /// this wait the first ranks would train alone, and the reported time would include the waking.
     private let resumesTogether: Bool
-    /// One more than the number of ranks that have not woken up since the gate opened; 0 once all may continue.
+    /// A countdown for resuming together. It is 1 plus the number of paused ranks that have not woken up yet. The last
+    /// rank to wake up sets it to 0, which lets all ranks continue.
     private let resuming = PaddedCounter()
     private let state = Locked(State())
     /// The number of times that the gate has opened. Paused ranks sleep on it.
     ///
-    /// It changes only under the lock of `state`, together with `State.paused`. Otherwise a rank could see just one of
-    /// the two changes, and return from its next pause at once while it still counts as paused.
+    /// The count changes only under the lock of `state`, together with `State.paused`. Otherwise a rank could see just
+    /// one of the two changes, and return from its next pause at once while it still counts as paused.
     private let generation = Futex(0)
     /// Nanoseconds that pauses have taken so far.
     private let paused: UnsafeMutablePointer<Atomic<UInt64>>
@@ -60,7 +61,7 @@ internal import Synchronization
     func pause(unless isOver: () -> Bool) {
         var seen: UInt32 = 0
         note { state in
-            // Relaxed: it changes only under this lock.
+            // Relaxed: `generation` changes only under this lock.
             seen = unsafe generation.word.pointee.load(ordering: .relaxed)
             state.paused += 1
         }
@@ -90,8 +91,8 @@ internal import Synchronization
     /// Records that the program of a rank has ended, so that pauses no longer wait for this rank.
     func leave() { note { $0.ended += 1 } }
 
-    /// Records that a rank begins to wait for another rank. It does nothing else until `endWait`, so a pause can begin
-    /// without it.
+    /// Records that a rank begins to wait for another rank. The waiting rank does nothing else until `endWait`, so a
+    /// pause can begin without it.
     func beginWait() { note { $0.waiting += 1 } }
 
     /// Ends a wait that `beginWait` began. If the other ranks have paused meanwhile, this blocks until they resume.
@@ -100,7 +101,7 @@ internal import Synchronization
             var seen: UInt32 = 0
             let mayContinue = state.withLock { state in
                 if isClosed(state) && !isOver() {
-                    // Relaxed: it changes only under this lock.
+                    // Relaxed: `generation` changes only under this lock.
                     seen = unsafe generation.word.pointee.load(ordering: .relaxed)
                     return false
                 }
@@ -123,7 +124,7 @@ internal import Synchronization
             state.since = monotonicNanoseconds()
             return true
         }
-        // The lock has made the other ranks' writes visible to this rank. `callBack` releases them all to the
+        // The lock has made the other ranks' writes visible to this rank. `callBack` then publishes those writes to the
         // coordinator.
         if isLast { bell.withLock { $0 }?.callBack() }
     }

@@ -12,8 +12,9 @@ public enum Straggler: Sendable, Equatable {
     case factors([Double])
     /// A random factor exp(sigma g - sigma^2 / 2) for each rank and step, with a standard normal g. Its mean is 1.
     case lognormal(sigma: Double, seed: UInt64)
-    /// A random factor for each rank and step: 1 plus an exponential draw with mean `mean`. A negative `mean` stands for
-    /// `memoryless(mean:seed:)`.
+    /// A random factor for each rank and step: 1 plus an exponential draw with mean `mean`.
+    ///
+    /// `memoryless(mean:seed:)` also uses this case, with its mean negated. The factor is then the draw alone.
     case exponential(mean: Double, seed: UInt64)
     /// Recorded durations. The factor is the recorded number of seconds, so each computation must be modelled as taking
     /// one second.
@@ -25,7 +26,7 @@ public enum Straggler: Sendable, Equatable {
         return .exponential(mean: -mean, seed: seed)
     }
 
-    /// The mean factor of the slowest rank. At least 1, unless the factors are recorded.
+    /// The mean factor of the slowest rank. It is at least 1, except for a trace, whose factors are recorded seconds.
     public var meanFactor: Double {
         switch self {
         case .none, .lognormal: 1
@@ -63,7 +64,8 @@ extension Straggler {
     /// Whether any factor of `rank` differs from 1.
     package func affects(_ rank: Int) -> Bool { isDrawn || factor(rank: rank, step: 0) != 1 }
 
-    /// Whether a factor can be below 1. Only a modelled computation can be shortened in that way.
+    /// Whether a factor can be below 1. Factors below 1 need a modelled clock, because a real computation cannot be
+    /// made faster.
     package var mayShorten: Bool {
         switch self {
         case .none: false
@@ -162,10 +164,11 @@ extension Straggler {
     }
 }
 
-/// The recorded seconds of each computation of each rank. After its last one, a rank starts again with its first.
+/// The recorded seconds of each computation of each rank. A rank that has used up its durations starts again with the
+/// first.
 ///
-/// Text format: a line `rank,seconds`, then one line for each computation. The lines of one rank are in order; those of different ranks may
-/// alternate.
+/// Text format: a line `rank,seconds`, then one line for each computation. The lines of one rank are in order; those of
+/// different ranks may alternate.
 @_documentation(visibility: internal)
 public struct ComputeTrace: Sendable, Equatable {
     /// The name of the file.
@@ -225,7 +228,8 @@ public struct ComputeTrace: Sendable, Equatable {
         self.seconds = seconds
     }
 
-    /// How many computations per rank fit into a file for `ranks` ranks. A trace needs only the first computations of a run.
+    /// The number of computations per rank that fit into a trace file of the maximum size, with `ranks` ranks. Longer
+    /// runs record only their first computations.
     public static func mostPerRank(of ranks: Int) -> Int { TextLines.maximumBytes / longestLine / max(1, ranks) }
 
     /// The maximum length of a line in bytes: a rank of nine digits, a number of 24 characters and three separators.
@@ -240,7 +244,7 @@ public struct ComputeTrace: Sendable, Equatable {
         return text
     }
 
-    /// The seconds of computation `step` of `rank`, both counted from 0; 1 for a rank that the trace does not have.
+    /// The seconds of computation `step` of `rank`, both counted from 0. Returns 1 for a rank that is not in the trace.
     func seconds(rank: Int, step: UInt64) -> Double {
         guard seconds.indices.contains(rank) else { return 1 }
         return seconds[rank][Int(step % UInt64(seconds[rank].count))]

@@ -18,7 +18,7 @@ internal import Synchronization
         let phase: Atomic<UInt64>
         /// The smallest `Communicator.endsBefore`.
         var endsBefore: UInt64
-        /// The number of bytes that each rank shows, or `differs`.
+        /// The number of bytes that each rank shows. If the ranks disagree, it is the constant `differs`.
         var byteCount: Int
     }
 
@@ -55,7 +55,8 @@ internal import Synchronization
         unsafe (UnsafeMutableRawPointer(head) + Self.headBytes).assumingMemoryBound(to: Float.self)
     }
 
-    /// The memory that `rank` shows. It is written only when it changes, so the readers keep it in their caches.
+    /// The address and length of the memory that `rank` shows. They are written only when they change, so that readers
+    /// can keep them in their caches.
     func shown(by rank: Int) -> UnsafeMutablePointer<UnsafeMutableRawBufferPointer> {
         unsafe (base + Self.bytesPerRank &* rank + 2 * Self.noteBytes)
             .assumingMemoryBound(to: UnsafeMutableRawBufferPointer.self)

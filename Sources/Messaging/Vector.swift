@@ -60,7 +60,8 @@ public final class Vector: @unchecked Sendable {
         return try body(&span)
     }
 
-    /// The floats of chunk `index` if the vector is cut into `owners` chunks: d i / owners ..< d (i + 1) / owners.
+    /// The index range of chunk `index`, if the vector's d floats are cut into `owners` chunks. The range is `d * index
+    /// / owners ..< d * (index + 1) / owners`.
     public func chunk(_ index: Int, of owners: Int) -> Range<Int> {
         precondition(owners > 0 && (0..<owners).contains(index), "chunk \(index) of \(owners)")
         return count * index / owners..<count * (index + 1) / owners
@@ -207,13 +208,15 @@ public final class Vector: @unchecked Sendable {
         }
     }
 
-    /// self = x / period - round(x / period), element by element. The results lie between -1/2 and 1/2.
+    /// Sets self to the phases of x: x / period - round(x / period), element by element. They lie between -1/2 and 1/2.
+    /// The algorithm Moniqua sends phases in place of x.
     public func takePhases(of x: Vector, period: Float) {
         check(x)
         unsafe Kernels.takePhases(into: memory.pointer, of: x.memory.pointer, period: period, count: count)
     }
 
-    /// self += factor * r, where x + r is the vector nearest to x that has the given `phases` (see `takePhases`).
+    /// self += factor * (y - x), where y is the vector nearest to x that has the given `phases` (see `takePhases`).
+    /// Moniqua uses y as its estimate of a neighbour's model.
     public func addRemainders(_ factor: Float, of phases: Vector, from x: Vector, period: Float) {
         check(phases)
         check(x)

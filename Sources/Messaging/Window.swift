@@ -220,8 +220,9 @@ extension Communicator {
                     return
                 }
                 window.advanceVersion(updatedBy: rank)
-                // Records the version before `apply`, because `apply` may pause the run. On the wall clock it is
-                // skipped: another rank's thread may run this closure, and must not use this communicator.
+                // Records the version before `apply`, because `apply` may pause the run. The wall clock skips this
+                // step: there, another rank's thread may run this closure, and that thread must not use this
+                // communicator.
                 if isOfThisThread { note(version: version + 1, of: window) }
                 apply(place, window.vector, Window.Arrival(version: version, seconds: seconds))
             }

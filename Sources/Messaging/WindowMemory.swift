@@ -12,7 +12,7 @@ internal import Synchronization
     let signals: FailureSignals
     /// By default a fair lock, so that a rank that has just pushed cannot push again before a rank that is already waiting.
     private let lock: FairLock
-    /// Each rank's updates so far, on a cache line of its own. Only that rank writes it.
+    /// The number of updates that each rank has made. Each count has its own cache line, and only its rank writes it.
     private let updates: PageBuffer<UInt64>
     private static let stride = 128 / MemoryLayout<UInt64>.stride
 
@@ -55,9 +55,11 @@ internal import Synchronization
     /// any.
     var waiting: [(rank: Int, condition: (WindowState) -> Bool)] = []
     var isAwaited = false
-    /// The `WindowState` that conditions receive, guarded by the lock. It is created on first use, because with a
-    /// window on every rank, all states together would take N^2 entries. It has cache lines of its own, because updates
+    /// The `WindowState` that conditions receive, guarded by the lock. It has cache lines of its own, because updates
     /// write it.
+    ///
+    /// The state is created on first use, to save memory. It has an entry for each rank, so a window on every rank
+    /// would take N^2 entries.
     private let tracked: UnsafeMutablePointer<TrackedState?>
 
     init(

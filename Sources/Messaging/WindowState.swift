@@ -39,8 +39,10 @@ struct TrackedState {
 
     mutating func setVersion(_ version: UInt64) { state.version = version }
 
-    /// Counts an update, and finds the new slowest rank if necessary. Counts only rise, so the search can continue
-    /// after the old slowest rank. A full search is needed only after every running rank has made an update.
+    /// Counts an update, and finds the new slowest rank if necessary.
+    ///
+    /// Counts only rise. So it is enough to search the higher ranks for one that still has the old minimum. A full
+    /// search is needed only when no running rank has that count any more.
     mutating func countUpdate(by rank: Int) {
         let before = state.updates[rank]
         state.updates[rank] = before + 1

@@ -1,6 +1,7 @@
 public import Platform
 
-/// The schedule of the hierarchical AllReduce (section 6.5), for G groups of K workers. It has three phases:
+/// The schedule of the hierarchical AllReduce (section 6.5 of the book), for G groups of K workers. It has three
+/// phases:
 ///
 /// 1. Each group runs a reduce-scatter on a ring. Each worker then has its group's sum of one K-th of the vector.
 /// 2. The G workers that have the same K-th sum it on a ring of their own.
@@ -92,8 +93,10 @@ public struct Hierarchy: Sendable {
         return HierarchyPrograms(hierarchy: self, chunks: chunks)
     }
 
-    /// The total time for a vector of `megabytes` in equal chunks, by a formula. Returns nil if the links within groups
-    /// differ from each other, if the links between groups do, or if the network file has `access` or `site` lines.
+    /// The total time for a vector of `megabytes` in equal chunks, computed by a formula.
+    ///
+    /// The formula needs one kind of link within groups and one kind between groups, and no `access` or `site` lines in
+    /// the network file. Otherwise the result is nil.
     public func closedForm(megabytes: Double, over cost: NetworkCost) -> ClosedForm? {
         if cost.hasCapacities { return nil }
         let (g, k) = (groups.count, groups[0].count)

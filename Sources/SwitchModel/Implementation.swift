@@ -1,5 +1,5 @@
 /// Three ways to implement data-parallel SGD, for comparing their cost when the model and the gradient differ in size
-/// (section 2.1.2).
+/// (section 2.1.2 of the book).
 ///
 /// Messages keep their size in this model: a sum of sparse gradients does not become denser.
 @_documentation(visibility: internal)
@@ -54,7 +54,7 @@ public enum Implementation: String, Sendable, CaseIterable, Encodable {
     }
 }
 
-/// The first half of a multi-server exchange of gradients, followed by the second half of one of models.
+/// A multi-server exchange in which the workers send gradients to the servers, and the servers send the model back.
 private struct PushAndPull: RankPrograms {
     let push: PatternPrograms
     let pull: PatternPrograms

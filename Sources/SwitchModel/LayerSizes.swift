@@ -1,7 +1,7 @@
 public import Platform
 
 /// The layer sizes of a multilayer perceptron. They determine when backpropagation finishes each layer's gradient
-/// (section 2.3).
+/// (section 2.3 of the book).
 ///
 /// For one row, a layer with p parameters takes 2 p floating-point operations in the forward pass. It takes 2 p more
 /// for its gradient, and 2 p to pass the derivative to the layer below, if there is one. Time is proportional to these
@@ -46,8 +46,10 @@ public struct LayerSizes: Sendable, Equatable {
         }
     }
 
-    /// For each of `ranges`, the share of the computation between the previous layer's gradient and this one's. The
-    /// shares add up to 1. Without overlap, the first share is the whole computation.
+    /// For each layer in the order of `ranges`, the share of the computation that passes until its gradient is ready,
+    /// counted from the previous gradient. The shares add up to 1.
+    ///
+    /// If `overlaps` is false, all gradients count as ready at the end, so the first share is 1.
     public func shares(overlaps: Bool) -> [Double] {
         guard overlaps else { return parameters.indices.map { $0 == 0 ? 1 : 0 } }
         return parameters.indices.reversed().map { layer in
@@ -59,9 +61,9 @@ public struct LayerSizes: Sendable, Equatable {
     /// The seconds of an iteration that exchanges the layers one by one. It assumes that all workers begin and end each
     /// exchange together. `exchangeSeconds` returns the time of one exchange.
     ///
-    /// A layer's exchange begins when its gradient is ready and the previous exchange has ended. So from some layer k
-    /// on, the network is never idle. The iteration ends at the maximum over k of t_ready(k) plus the exchanges from k
-    /// on.
+    /// A layer's exchange begins when its gradient is ready and the previous exchange has ended. Let t_ready(k) be the
+    /// time at which the gradient of layer k is ready. For each k, add the times of that layer's exchange and of all
+    /// later exchanges. The iteration ends at the largest of these sums.
     public func closedForm(
         computeSeconds: Double, overlaps: Bool, exchangeSeconds: (_ megabytes: Double) -> Double
     ) -> ClosedForm {

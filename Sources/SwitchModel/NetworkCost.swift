@@ -2,17 +2,18 @@ public import Platform
 
 /// How long a message occupies the send port of its sender and the receive port of its receiver.
 public enum PortSemantics: String, Sendable, CaseIterable, Encodable {
-    /// Both ports are busy from the message's start until start + t_latency + t_transfer. This gives the totals of the book.
+    /// Both ports are busy from the message's start until start + t_latency + t_transfer. This reproduces the total
+    /// times in the book.
     case occupied
     /// A port is busy only while it transfers data: the send port from start to start + t_transfer, the receive port t_latency later.
     case pipelined
 }
 
 /// The cost of messages in the switch model: a latency, a transfer time, and the behaviour of the ports (section 1.3.1
-/// and the page Errata).
+/// of the book). See also the documentation page "Errata".
 ///
-/// With `links`, some pairs of ranks have their own latency and transfer time: see `between(_:_:)`. Closed forms ignore
-/// them.
+/// With `links`, some pairs of ranks have their own latency and transfer time: see `between(_:_:)`. The closed forms of
+/// `Pattern` ignore `links`.
 public struct NetworkCost: Sendable, Hashable {
     /// t_latency: seconds between sending the first bit and receiving it.
     public let latencySeconds: Double
@@ -154,13 +155,13 @@ public struct Bandwidth: Sendable, Hashable {
     }
 }
 
-/// The switch model of a network (section 1.3.1). Every rank has one send port and one receive port. Messages occupy
-/// them in the order in which they are reserved.
+/// The switch model of a network (section 1.3.1 of the book). Every rank has one send port and one receive port.
+/// Messages occupy them in the order in which they are reserved.
 ///
 /// A later message never starts before an earlier one that needs the same port, even if the port is idle while the
 /// earlier message waits for its other port. There are two exceptions. With `.pipelined` ports and differing latencies,
-/// a receive port orders the arrivals instead of the starts. With `access` or `site` lines, a message can overtake one
-/// between other ranks.
+/// a receive port orders the arrivals instead of the starts. With `access` or `site` lines, a message can overtake a
+/// message between two other ranks.
 @_documentation(visibility: internal)
 public struct Switch: Sendable {
     public let cost: NetworkCost
@@ -220,7 +221,7 @@ public struct Switch: Sendable {
         let lead = link.ports == .pipelined ? link.latencySeconds : 0
         let start = max(at, sendPorts[from], receivePorts[to] - lead)
         sendPorts[from] = start + link.holdSeconds(megabytes: megabytes)
-        // The maximum keeps arrivals in order despite rounding.
+        // `max` keeps the arrivals in order despite rounding errors.
         receivePorts[to] = max(receivePorts[to], start + link.messageSeconds(megabytes: megabytes))
         return Reservation(start: start, end: receivePorts[to])
     }

@@ -1,6 +1,7 @@
 public import Platform
 
-/// Latency and bandwidth within groups of ranks, between them, and of single pairs (sections 2.3 and 6.6).
+/// A network file. It gives the latency and bandwidth within groups of ranks, between groups, and for single pairs
+/// (sections 2.3 and 6.6 of the book).
 ///
 /// ```text
 /// group 0-7                    # ranks as in 0-3,8,10
@@ -14,8 +15,9 @@ public import Platform
 /// ```
 ///
 /// `within` and `between` default to 50us and 10Gbps. `link` and `one-way` override them, and later lines override
-/// earlier ones. Each rank has one send port and one receive port. They have the rate of a message's link, unless
-/// `access` gives them their own. The links of `site` are the only other capacity that pairs share.
+/// earlier ones. Each rank has one send port and one receive port. A port works at the rate of the message's link,
+/// unless `access` gives the port its own rate. Apart from the ports, messages compete only for the links that `site`
+/// defines.
 public struct NetworkLinks: Sendable, Hashable {
     /// The latency and transfer time from one rank to another.
     public struct Link: Sendable, Hashable {
@@ -117,7 +119,7 @@ public struct NetworkLinks: Sendable, Hashable {
         hasCapacities = site != nil || !access.isEmpty
     }
 
-    /// The constants of messages from one rank to another, without `access` and `site`.
+    /// The latency and transfer time of messages from one rank to another. It ignores `access` and `site` lines.
     public func link(from: Int, to: Int) -> Link {
         if !pairs.isEmpty, to < Self.maximumRanks, let link = pairs[from * Self.maximumRanks + to] { return link }
         let isWithin =

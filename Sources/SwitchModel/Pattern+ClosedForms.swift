@@ -16,8 +16,8 @@ extension Pattern {
     /// `updates` (at least 1; default: N) and `computeSeconds` apply only to `asgd` and `parameterServer`. For
     /// `parameterServer`, `updates` must be a multiple of N.
     ///
-    /// The ring and the multi-server pattern take 2(N-1) steps with N workers. This differs from the book; see the page
-    /// Errata.
+    /// The ring and the multi-server pattern take 2(N-1) steps with N workers. This differs from the book; see the
+    /// documentation page "Errata".
     public func closedForm(
         workers: Int, megabytes: Double, over cost: NetworkCost, updates: Int? = nil, computeSeconds: Double = 0
     ) -> ClosedForm {
@@ -110,11 +110,12 @@ private struct ClosedForms {
             : ClosedForm(seconds: 2 * message, formula: "2 t_latency + 2 t_transfer")
     }
 
-    /// With `.pipelined` ports, the root starts a message every t_transfer.
+    /// The time of a broadcast along a binomial tree. With `.pipelined` ports, the root starts a message every
+    /// t_transfer.
     ///
-    /// Write a rank's number with ceil(log2 N) binary digits. The path to that rank takes one message for each 1, plus
-    /// one t_transfer for each 0 before the last 1. If N is not a power of two, no rank has only ones, so the longest
-    /// path saves one latency.
+    /// To find when a rank has the vector, write its number with ceil(log2 N) binary digits. Each 1 adds one message
+    /// time. Each 0 before the last 1 adds one t_transfer. If N is not a power of two, no rank's number consists only
+    /// of ones. The broadcast then takes one latency less than ceil(log2 N) message times.
     var broadcast: ClosedForm {
         guard isPipelined, !isPowerOfTwo else { return whole(messages: ceilingLog2, "ceil(log2 N)") }
         return ClosedForm(
@@ -122,12 +123,15 @@ private struct ClosedForms {
             formula: "floor(log2 N) t_latency + ceil(log2 N) t_transfer")
     }
 
-    /// With `.pipelined` ports, the reduction for N = 2^m ranks takes m message times.
+    /// The time of a tree AllReduce: a reduction to the root, followed by a broadcast. If N = 2^m, the reduction takes
+    /// m message times.
     ///
-    /// For other N, the root's last child has a smaller subtree. Its message comes early, and may delay the other
-    /// children's messages by up to one t_transfer. Each 0 that this chain of delays skips in the binary form of N - 1
-    /// shortens the delay by one t_latency. The chain ends at the second 1 of that form or at its end, whichever gives
-    /// the longer delay.
+    /// For other N, the root's last child has an incomplete subtree, so its message comes early. With `.pipelined`
+    /// ports, the reduction then takes ceil(log2 N) - 1 message times plus a delay, because that message holds up those
+    /// of the other children.
+    ///
+    /// The delay is t_transfer - `skipped` * t_latency, but at least 0. `skipped` comes from the binary digits of N -
+    /// 1. It is the number of zeros right after the leading 1, but at most the number of all zeros minus one.
     var tree: ClosedForm {
         guard isPipelined, !isPowerOfTwo else { return whole(messages: 2 * ceilingLog2, "2 ceil(log2 N)") }
         let digits = workers - 1

@@ -1,19 +1,19 @@
 /// A communication pattern: which ranks send which data to each other. The N workers are the ranks 0..<N, and a
 /// dedicated server is rank N.
 public enum Pattern: String, Sendable, CaseIterable, Encodable {
-    /// A dedicated server gathers the vectors of N workers and sends the sum to each (1.3.2).
+    /// A dedicated server gathers the vectors of N workers and sends the sum to each (section 1.3.2 of the book).
     case parameterServer = "parameter-server"
-    /// A ring of N chunks: reduce-scatter, then all-gather (Example 1.3.3).
+    /// A ring of N chunks: reduce-scatter, then all-gather (Example 1.3.3 of the book).
     case ringAllReduce = "ring-allreduce"
     /// The first half of `ringAllReduce`: rank n ends with chunk n + 1 (mod N) of the sum.
     case reduceScatter = "reduce-scatter"
     /// The second half of `ringAllReduce`: rank n begins with chunk n + 1 (mod N).
     case allGather = "all-gather"
-    /// A ring without chunks: the whole vector travels around the ring twice (1.3.3).
+    /// A ring without chunks: the whole vector travels around the ring twice (section 1.3.3 of the book).
     case ringUnpartitioned = "ring-unpartitioned"
-    /// Each worker is the server of one chunk (Example 1.3.4).
+    /// Each worker is the server of one chunk (Example 1.3.4 of the book).
     case multiServer = "multi-server"
-    /// Binomial reduction to rank 0, then binomial broadcast: the textbook reduction tree of section 5.
+    /// Binomial reduction to rank 0, then binomial broadcast. This is the reduction tree in section 5 of the book.
     case treeAllReduce = "tree-allreduce"
     /// In round k, ranks whose numbers differ in bit k exchange whole vectors. If N is not a power of two, some ranks
     /// first hand their vectors to a neighbour.
@@ -21,12 +21,13 @@ public enum Pattern: String, Sendable, CaseIterable, Encodable {
     /// A reduce-scatter in ceil(log2 N) rounds. In each round, a rank passes on half of its remaining chunks. An
     /// all-gather follows, with the same rounds in reverse.
     case halvingDoubling = "halving-doubling"
-    /// Each worker sends its model to its right and then to its left neighbour (5.1). With N = 2 both are the same worker, which receives two
-    /// messages, as in the book's "mod N".
+    /// Each worker sends its model to its right and then to its left neighbour (section 5.1 of the book). With N = 2
+    /// both neighbours are the same worker, which receives two messages.
     case ringExchange = "ring-exchange"
     /// Rank 0 sends its vector along a binomial tree.
     case broadcast
-    /// N workers pull the model from a passive server, compute and push, each at its own pace (4.1).
+    /// N workers pull the model from a passive server, compute and push, each at its own pace (section 4.1 of the
+    /// book).
     case asgd
 
     /// Whether the pattern has a dedicated server, rank N.

@@ -31,9 +31,11 @@ struct PortCalendar: Sendable {
         limitGaps()
     }
 
-    /// Books `seconds` of idle time from `time` on, split over as many gaps as necessary. Returns the end of the last
-    /// piece minus `seconds`, which is the start of an unsplit transfer with the same end. Gaps before `now` are
+    /// Books `seconds` of idle time from `time` on, split over as many gaps as necessary. Gaps before `now` are
     /// dropped.
+    ///
+    /// Returns the effective start: the end of the last piece minus `seconds`. An unsplit transfer that started then
+    /// would end at the same time.
     mutating func fill(from time: Double, lasting seconds: Double, now: Double) -> Double {
         forgetGaps(before: now)
         defer { limitGaps() }

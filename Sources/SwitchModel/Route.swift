@@ -23,8 +23,10 @@ package struct Route {
         package var seconds: Double { latency + transfer }
     }
 
-    /// The intervals in which a message occupies its two ports. With `.occupied`, only the slower port is also held for
-    /// the latency, or both if they are equally fast. The faster port can serve other messages meanwhile.
+    /// The intervals in which a message occupies its two ports.
+    ///
+    /// Each port is held for its own transfer time. With `.occupied`, the slower port is also held for the latency,
+    /// while the faster port can serve other messages. If the ports are equally fast, both are held for the latency.
     package func holds(megabytes: Double, _ ports: PortSemantics) -> (send: Hold, receive: Hold) {
         let (lead, held) = ports == .pipelined ? (latencySeconds, 0) : (0, latencySeconds)
         return (

@@ -1,9 +1,11 @@
-/// How a model is divided among servers. Workers visit all servers in the same order, each worker at its own pace (section 4.1).
+/// How a model is divided among servers. Workers visit all servers in the same order, each worker at its own pace
+/// (section 4.1 of the book).
 @_documentation(visibility: internal)
 public struct ServerLoads: Sendable, Equatable {
     /// The size of each server's chunk, in megabytes of 10^6 bytes.
     public let megabytes: [Double]
-    /// The number of gradients that one worker may have in flight. With more than one, it does not wait for a push.
+    /// The number of gradients that one worker may have in flight. With more than one, a worker continues before its
+    /// push has arrived.
     public let pipelined: Int
 
     public init(megabytes: [Double], pipelined: Int = 1) {
@@ -89,8 +91,8 @@ public struct ServerPrograms: RankPrograms {
     }
 }
 
-/// Synchronous iterations of N workers and a server (Figure 4.1). All workers compute, the server collects all
-/// gradients, and then it sends the model to each worker. One iteration without computation is the pattern
+/// Synchronous iterations of N workers and a server (Figure 4.1 of the book). All workers compute, the server collects
+/// all gradients, and then it sends the model to each worker. One iteration without computation is the pattern
 /// `parameterServer`.
 @_documentation(visibility: internal)
 public struct ServerIterations: RankPrograms {

@@ -65,10 +65,12 @@ struct SharedSwitch: Sendable {
     }
 
     /// Reserves a message on a network with sites. The message passes its ports and links one after the other, and
-    /// waits in a buffer before each. It may be split over many short gaps. If it needed all four at once, they would
-    /// idle while messages wait, and one more byte could change the time of a collective by half.
+    /// waits in a buffer before each. Its transfer may be split over many short idle gaps.
     ///
-    /// A message uses up every gap before its end. So a later message between the same two ranks cannot overtake it.
+    /// The alternative would be to reserve both ports and both site links at once. They would then idle while messages
+    /// wait, and one more byte could change the time of a collective by half.
+    ///
+    /// A message fills all idle gaps until it ends. So a later message between the same two ranks cannot overtake it.
     private mutating func reserveInTurn(
         _ sender: Claim, _ receiver: Claim, on route: Route, at: Double, megabytes: Double
     ) -> Switch.Reservation {

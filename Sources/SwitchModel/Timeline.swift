@@ -57,7 +57,7 @@ public struct RankWork: Sendable, Equatable {
     }
 }
 
-/// One stage of a rank's iteration, as in Figures 2.1 to 2.3. It may take no time.
+/// One stage of a rank's iteration, as in Figures 2.1 to 2.3 of the book. A stage may take no time.
 @_documentation(visibility: internal)
 public struct RankStage: Sendable, Equatable {
     public enum Kind: String, Sendable, CaseIterable { case fetch, compute, communicate, update }
@@ -86,7 +86,8 @@ public struct Timeline: Sendable {
     public let ranks: Int
     /// The messages; empty if they were not kept.
     public private(set) var passages: [Passage] = []
-    /// The computation and coding of the ranks, by rank and time; kept only if messages are.
+    /// The ranks' computations and their encoding and decoding, in the order in which they were recorded. They are kept
+    /// only if the messages are kept.
     public private(set) var work: [RankWork] = []
     /// The stages of each rank's iterations in order of time, if its program names them.
     public package(set) var stages: [RankStage] = []
@@ -109,8 +110,8 @@ public struct Timeline: Sendable {
     /// The time in seconds when the first rank had ended its program; infinite if `programsEnd` is zero.
     public private(set) var firstProgramEnd = Double.infinity
 
-    /// Seconds from the beginning to the last arrival. In Example 1.3.1 the first message is posted at 5 and the last
-    /// arrives at 19, so the makespan is 14.
+    /// Seconds from the beginning to the last arrival. In Example 1.3.1 of the book, the first message is posted at 5
+    /// and the last arrives at 19, so the makespan is 14.
     public var makespan: Double { messageCount > 0 ? lastEnd - begin : 0 }
 
     /// Simulates a given list of messages. They reserve their ports in the order of `at`, then of `from`, and then of

@@ -29,8 +29,8 @@ final class Dispatcher {
     /// Whether this process must keep polling, because other processes may send it requests at any time.
     var servesRequests: Bool { bridge?.servesRequests == true }
 
-    /// Polls the link, and returns whether anything was sent or received. It checks up to `attempts` times for a new
-    /// packet, which is cheaper than polling that often.
+    /// Polls the link, and returns whether anything was sent or received. One poll checks up to `attempts` times for a
+    /// new packet. That is cheaper than the same number of separate polls.
     func poll(attempts: Int = 1) -> Bool {
         bridge?.announceFailureOrStop()
         return unsafe wire.poll(

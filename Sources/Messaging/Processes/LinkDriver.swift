@@ -11,8 +11,9 @@ internal import Synchronization
 final class LinkDriver: @unchecked Sendable {
     // Sendable: the lock protects the dispatcher and all variables.
 
-    /// The longest sleeps between two polls, in nanoseconds. `unneeded` is for the service thread while it has no work.
-    /// It must still wake up to notice failures, and to accept long messages for ranks that are computing.
+    /// The longest sleeps between two polls, in nanoseconds. `unneeded` applies to the service thread while it has no
+    /// work. That thread must still wake up to notice failures, and to accept long messages for ranks that are
+    /// computing.
     private static let sleepLimits: (inRun: UInt64, unneeded: UInt64, betweenRuns: UInt64) = (
         500_000, 5_000_000, 20_000_000
     )
@@ -56,8 +57,8 @@ final class LinkDriver: @unchecked Sendable {
     /// Waits until `isDone` returns true. `isDone` runs under the lock, and `bell` should ring whenever its result may
     /// have changed.
     ///
-    /// `stall` describes the wait for a `StallWatch`. If the coordinator waits, every packet counts as progress,
-    /// because its waits last for whole epochs.
+    /// `stall` returns the text with which a `StallWatch` warns of a long wait. The coordinator's waits last for whole
+    /// epochs, so any packet restarts the coordinator's stall timer.
     @inline(__always) func wait(on bell: Doorbell, stall: () -> String?, until isDone: (Dispatcher) -> Bool) {
         var backoff = PollBackoff()
         var waitID = 0

@@ -56,7 +56,7 @@ package final class ProcessGroup: Sendable {
         return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
     }
 
-    /// Whether this process has no rank in the current run. Such a process reports no stalls, because it cannot tell a
+    /// Whether this process has no rank in the current run. An idle process reports no stalls, because it cannot tell a
     /// stall from a long epoch.
     var isIdle: Bool { driver.withLock { $0.bridge?.hasRanks == false } }
 

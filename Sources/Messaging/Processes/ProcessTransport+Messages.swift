@@ -1,4 +1,4 @@
-// Sends and receives the messages of a rank whose peers may be in other processes. Only the rank's own thread uses it.
+// Sends and receives the messages of a rank whose peers may be in other processes. Runs on the rank's own thread.
 //
 // Ranks in the same process use mailboxes, as on the native clock. Messages to other processes travel as packets.
 
@@ -6,8 +6,8 @@ internal import Glibc
 internal import Platform
 
 extension ProcessTransport {
-    /// How long a waiting rank keeps yielding its core before it sleeps. Waking it would take about as long as a
-    /// message does.
+    /// How long a waiting rank keeps yielding its core before it sleeps. Waking a sleeping rank would take about as
+    /// long as delivering a message.
     private static let lingerNanoseconds: UInt64 = 200_000
 
     // MARK: Sending
@@ -49,7 +49,8 @@ extension ProcessTransport {
         header.stamp = UInt64(stamp)
         header.byteCount = byteCount
         guard byteCount > Wire.inlineBytes else {
-            // Reuses `shortPacket` only under the lock, because another thread may have completed its last transfer.
+            // Reuses `shortPacket` if the link no longer holds it. The check runs under the lock, because another
+            // thread may be the one that completed the packet's last transfer.
             return try send(header) { bridge in
                 let message =
                     isKnownUniquelyReferenced(&shortPacket) ? shortPacket : Packet(header, byteCount: byteCount)

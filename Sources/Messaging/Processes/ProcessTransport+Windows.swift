@@ -32,8 +32,8 @@ extension ProcessTransport {
         var (watch, version) = (driver.stalls, UInt64(0))
         func holds(_ state: WindowState) -> Bool {
             if Swift.exchange(&version, with: state.version) != state.version { watch.noteProgress() }
-            // Uses the owner's view of which ranks have ended. This process may learn of an end before the owner has
-            // applied that rank's last update.
+            // Asks the window's owner which ranks have ended. This process's own knowledge could be premature: it may
+            // learn that a rank has ended before the owner has applied that rank's last update.
             isDeadlocked = state.ended.indices.allSatisfy { $0 == rank || state.ended[$0] }
             return condition?(state) ?? true
         }
@@ -41,7 +41,8 @@ extension ProcessTransport {
             if try tryRead(window, [], when: holds, {}), try tryRead(window, .vector, when: holds, read) { return }
             if isDeadlocked { throw .deadlock(waiting: [], for: [], inBarrier: [], atWindow: [rank]) }
             watch.check { "rank \(rank) still waits for an update of the window of rank \(window.owner)" }
-            // The ranks that could make the condition true may have paused.
+            // Joins a pause that other ranks have begun. Paused ranks cannot make the condition true, so waiting on
+            // would deadlock.
             if isPauseDue {
                 try pause()
                 watch.noteProgress()
@@ -200,18 +201,18 @@ extension ProcessTransport {
 }
 
 extension Window {
-    /// The owner's reply to `send`: whether it applied the vector, and as which update.
+    /// The owner's reply to `send`. It says whether the owner applied the vector, and gives the number of that update.
     package struct Receipt {
         /// The number of updates that the window had before.
         package let t: UInt64
         package let isUpdate: Bool
-        /// The vector's index within its update, if an update takes several.
+        /// If several vectors are combined into one update, this vector's index among them.
         package let part: Int
     }
 
-    /// Sends the floats of `payload` that start at index `place` to the owner, which applies them by its `WindowRule`.
-    /// The owner drops them if the window has had `bound` or more updates since version `read`. Only for fabrics that
-    /// span processes.
+    /// Sends an update to the window's owner, which applies it by its `WindowRule`. The update is the floats of
+    /// `payload` from index `place` on. The owner drops the update if the window has had `bound` or more updates since
+    /// version `read`. Only for fabrics that span processes.
     ///
     /// Returns at once. `onReply` runs on this rank's thread, at the latest in `Communicator.awaitPosted`. It gets nil
     /// if the window is closed.

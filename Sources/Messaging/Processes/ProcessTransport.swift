@@ -169,7 +169,7 @@ final class ProcessTransport: Transport {
 
     /// Tells the other processes that this rank's program has ended.
     func end() {
-        // This only fails if the run has failed already.
+        // Ignores the error, because `flush` only fails if the run has already failed.
         try? flush()
         var header = PacketHeader(.rankEnded, from: rank)
         header.barrierNumber = barrierCount

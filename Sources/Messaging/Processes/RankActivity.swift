@@ -53,7 +53,8 @@ package final class RankActivity: @unchecked Sendable {
         defer { note(.computed, since: begin) }
         unmeasured += 1
         if unmeasured < period { return try body() }
-        // Reads the processor time first and last, so that these system calls are not mistaken for time off the core.
+        // The two readings of the processor time enclose the two readings of the real time. Otherwise their slow system
+        // calls would be mistaken for time off the core.
         let (core, start) = (threadSeconds(), monotonicNanoseconds())
         let result = try body()
         let nanoseconds = monotonicNanoseconds() - start
@@ -69,7 +70,8 @@ package final class RankActivity: @unchecked Sendable {
         var (passages, work): ([Passage], [RankWork]) = ([], [])
         func add(_ event: Event, from: Int, to: Int, end: Double) {
             let posting = Posting(at: event.start, from: from, to: to, megabytes: Double(event.byteCount) / 1e6)
-            // The clocks of two processes differ by up to the latency of the barrier.
+            // The arrival may seem to precede the start, because the clocks of two processes differ by up to the
+            // latency of a barrier. `max` prevents a negative duration.
             passages.append(Passage(posting, Switch.Reservation(start: event.start, end: max(event.start, end))))
         }
         let received = ranks.map { Dictionary(grouping: $0.filter { $0.kind == .received }, by: \.peer) }

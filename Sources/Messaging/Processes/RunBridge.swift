@@ -17,11 +17,12 @@ final class RunBridge {
     private let windows: WindowOwner
     /// Whether the other processes know that the run is over, or need not know.
     private var hasAnnouncedFailure = false
-    /// The run's stop request. It becomes nil once the other processes have been told to stop, or one of them has told
-    /// this one.
+    /// The run's stop request, until all processes know of it. It becomes nil when this process has told the others to
+    /// stop, or when another process has told this one.
     private var stop: (any SharedStop)?
-    /// The queued read requests from other machines. They are answered one at a time. If two replies shared the
-    /// network, their workers would synchronise: all would pull, then all would push, at half the speed.
+    /// The queued read requests from other machines. They are answered one at a time. Replies that share the network
+    /// would end together and put their workers in lockstep. All workers would then pull together and push together,
+    /// which halves the speed.
     private var reads: Deque<Packet> = []
     private var isReplyingToRead = false
 
@@ -114,7 +115,7 @@ final class RunBridge {
         hasAnnouncedFailure = true
         processState.wakeRanks()
         switch fabric.failure.forPeers {
-        // The coordinator of each process cancels its own ranks.
+        // A cancellation is not announced, because the coordinator of each process cancels its own ranks.
         case .cancelled: break
         case .rankFailed(let rank, let reason): sendToAll(PacketHeader(.failed, from: rank), reason)
         case let error: sendToAll(PacketHeader(.failed, from: processState.ranks.lowerBound), error.description)

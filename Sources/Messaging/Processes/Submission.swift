@@ -8,7 +8,7 @@
 
     package struct Outcome {
         package var isUpdate = true
-        /// The message's index within its update, if an update takes several.
+        /// If several messages are combined into one update, this message's index among them.
         package var part = 0
         /// The progress of the run, which `Window.submit` returns to the sender.
         package var progress: UInt64 = 0

@@ -11,8 +11,8 @@ package protocol WindowRule: Sendable {
     /// Called when `rank` reads x.
     func noteRead(of x: Vector, by rank: Int)
 
-    /// Applies `payload` as update `t`, with staleness `tau`. Returns whether x has changed, and the payload's index
-    /// within the update, if an update takes several.
+    /// Applies `payload` as update `t`, with staleness `tau`. Returns whether x has changed. If several payloads are
+    /// combined into one update, it also returns this payload's index among them.
     func apply(
         _ payload: Vector, from rank: Int, to x: Vector, serverState: Vector, t: UInt64, tau: UInt64
     ) -> (isUpdate: Bool, part: Int)
@@ -23,7 +23,7 @@ struct WindowParts: OptionSet {
     let rawValue: Int32
 
     static let vector = WindowParts(rawValue: 1)
-    /// The `WindowState`, which follows the vector.
+    /// The `WindowState`. In the reply it comes after the vector.
     static let state = WindowParts(rawValue: 2)
 }
 

@@ -88,7 +88,8 @@ internal import DequeModule
         attempts: Int, destination: (PacketHeader) -> UnsafeMutableRawBufferPointer?, deliver: (Packet) -> Void
     ) -> Bool {
         guard isOpen else { return false }
-        // Leaves the next header for a later poll. By then the receiving rank may have posted a buffer for its payload.
+        // If a transfer has finished, returns without taking the next header. By the next poll, the receiving rank may
+        // have posted a buffer for that header's payload.
         if isTransferring && finishTransfers(deliver) { return true }
         let memory = unsafe UnsafeMutableRawBufferPointer(mutating: receiveBuffer.head(payloadBytes: Self.inlineBytes))
         guard unsafe link.takeHeader(into: memory, attempts: isTransferring ? 1 : attempts) else { return false }

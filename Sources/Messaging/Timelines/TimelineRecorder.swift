@@ -1,4 +1,4 @@
-// Records the events of a run in virtual time. Only the running rank uses it.
+// Records the events of a run in virtual time. Only the running rank uses the recorder.
 
 public import SwitchModel
 
@@ -55,7 +55,8 @@ final class TimelineRecorder {
     }
 
     func note(_ stage: RankStage) {
-        // Stages need their own limit, because a run of empty stages would never fill the recorder.
+        // Stages have a limit of their own, because they do not count towards `isFull`. A run without messages and
+        // computations would otherwise record stages indefinitely.
         if !isFull && stages.count < 8 * most { stages.append(stage) }
     }
 

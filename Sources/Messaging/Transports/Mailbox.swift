@@ -113,7 +113,8 @@ internal import Synchronization
         unsafe sender.pointee.sentCount += 1
         // Releases the message: pairs with the acquire in `canReceive`.
         unsafe sequence(of: slot).pointee.store(sender.pointee.sentCount, ordering: .releasing)
-        // If the mailbox seems full, the next send will have to reload the released count.
+        // If the mailbox seems full, the next send will have to reload the released count. So this prefetches the
+        // count.
         if unsafe seemsFull { unsafe relaxed_prefetch(releasedCount) }
     }
 

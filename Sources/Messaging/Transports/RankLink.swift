@@ -1,5 +1,5 @@
 // Hosted algorithms, such as those written in Python, need more than a `Communicator` offers: deadlines, background
-// tasks, and sends that never wait. Only its own thread uses a link.
+// tasks, and sends that never wait. Each link is used by one thread only.
 
 /// The connection of a hosted rank, or of one of its background tasks, to the other ranks. Sends never wait.
 package protocol RankLink: AnyObject {
@@ -16,7 +16,8 @@ package protocol RankLink: AnyObject {
     /// Runs `body`, and charges its messages as if they were `factor` times as long. Returns the number of bytes that
     /// were charged, before that factor.
     func exchange(sizeFactor factor: Double, _ body: () throws -> Void) rethrows -> Int
-    /// Runs `body`, and returns the senders of the received messages that a fault could affect.
+    /// Runs `body`, and returns the sender of each message that it receives. The caller can then check whether an
+    /// injected fault affects these messages. Across processes the result is empty.
     func senders(during body: () throws -> Void) rethrows -> [Int]
 
     func awaitTask(_ number: Int) throws(FabricError)

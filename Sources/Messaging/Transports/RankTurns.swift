@@ -80,7 +80,7 @@ protocol RankTurns: AnyObject, Sendable {
         unsafe Self.jump(from: left + rank, to: next, left, starts, stacks)
     }
 
-    /// All ranks run on one extra thread, so that they never interrupt the caller's own code.
+    /// All ranks share one extra thread, so that switching stacks never interrupts the code on the caller's thread.
     var threadCount: Int { 1 }
 
     func threadBody(first: Int, _ body: @escaping @Sendable (Int) -> Int?) -> @Sendable (Int) -> Void {

@@ -7,9 +7,9 @@ internal import Synchronization
 /// once.
 ///
 /// The operating system may wake a rank late. That rank then posts its message after others that should have come
-/// later. If those messages kept the ports, one late wake-up would cost the time of whole messages. So the book inserts
-/// the late message before them, which delays any of them that are still in flight. A receiver therefore confirms the
-/// arrival time with `accept` before it takes a message.
+/// later. If those other messages kept their reservations, the late message would have to wait for all of them. So the
+/// book inserts the late message at its proper place, and delays the following messages that are still in flight. A
+/// receiver therefore confirms the arrival time with `accept` before it takes a message.
 ///
 /// Each port has a lock and a list of its recent messages, so ranks that use different ports never wait for each other.
 /// An insertion can only delay messages. So threads can propagate delays from port to port in any order, holding one
@@ -57,7 +57,7 @@ package final class ReservationBook: Sendable {
         let isSendPort: Bool
         /// The port's recent messages, sorted by `order`.
         var messages: Deque<Message> = []
-        /// The time at which the port was free after the messages that have been dropped from the list.
+        /// The time at which the port became free after the last message that was dropped from `messages`.
         var freeTimeAfterForgotten = -Double.infinity
         /// The number of messages so far.
         var count = 0
@@ -81,8 +81,8 @@ package final class ReservationBook: Sendable {
         /// Inserts a message, and drops old ones from the list. A late message can no longer be placed before a dropped
         /// one.
         mutating func insert(_ message: Message, ranks: Int) {
-            // A very long list also drops messages that were never accepted. Otherwise one such message would make it
-            // grow indefinitely.
+            // Normally only accepted messages are dropped. If the list gets very long, unaccepted ones are dropped too.
+            // Otherwise one message that is never accepted would make the list grow indefinitely.
             while messages.count > 64,
                 messages[0].isAccepted.load(ordering: .relaxed) || messages.count > 64 + 8 * ranks
             {

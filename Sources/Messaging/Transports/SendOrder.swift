@@ -2,15 +2,16 @@
 
 /// Sorts messages into rounds in which no rank sends twice or receives twice.
 ///
-/// This is the edge colouring of a bipartite graph. Swapping two rounds along a path makes room for each new message, so
-/// there are only as many rounds as the busiest port has messages (König 1916).
+/// This is an edge colouring of a bipartite graph: ports are vertices, messages are edges, and rounds are colours. If a
+/// new message has no round that is free at both its ports, two rounds are swapped along an alternating path. So there
+/// are only as many rounds as the busiest port has messages (König 1916).
 struct SendOrder {
     /// The two ports of each message. Rank r has the send port 2 r and the receive port 2 r + 1.
     private let ports: [(send: Int, receive: Int)]
     private var rounds: [Int]
     /// The message that uses a port in a round, by (port, round).
     private var users: [SIMD2<Int>: Int] = [:]
-    /// For each port, a round below which the port is always in use. The search for a free round starts there.
+    /// For each port, the round at which the search for a free round starts. The port is in use in all earlier rounds.
     private var filled: [Int: Int] = [:]
 
     /// Returns the indices of `messages` in the order in which they should reserve their ports. Messages between the

@@ -64,8 +64,8 @@ protocol Transport: AnyObject {
         _ window: WindowMemory, byteCount: Int, beforePorts: Bool, when condition: ((WindowState) -> Bool)?,
         _ read: () -> Void
     ) throws(FabricError)
-    /// Moves a message from the owner of the stream to this rank. Calls `read` for each window at the beginning, and returns when the receive port is
-    /// free. `awaitPulled` waits until everything has arrived.
+    /// Begins to move a message from the stream's owner to this rank. Calls `read` for each window when the transfer
+    /// begins, and returns when the receive port is free. `awaitPulled` waits until everything has arrived.
     func beginPull(_ stream: WindowStream, _ read: (_ place: Int) -> Void) throws(FabricError)
     func awaitPulled() throws(FabricError)
     /// Begins to move a message to the owner of the stream. Calls `apply` for each window when its part has arrived, with the time of arrival.
@@ -74,12 +74,13 @@ protocol Transport: AnyObject {
     ) throws(FabricError)
     /// Waits until at most `count` of the posted messages are in flight.
     func awaitPosted(atMost count: Int) throws(FabricError)
-    /// Whether the closure of a posted push may use the communicator. It may if the rank's own thread runs it, or if
-    /// only one rank runs at a time.
+    /// Whether the closure of a posted push may use the communicator. That is safe if the rank's own thread runs the
+    /// closure, or if only one rank runs at a time.
     var appliesPostedInTurn: Bool { get }
     /// Moves `byteCount` bytes from this rank to the window's owner, then calls `apply`, which returns whether it made an update.
     func push(_ window: WindowMemory, byteCount: Int, _ apply: () -> Bool) throws(FabricError)
-    /// Moves `byteCount` bytes each way between this rank, which owns `own`, and the owner of `window`, both at the same time. Then calls `apply`.
+    /// Exchanges `byteCount` bytes with the owner of `window`, in both directions at the same time. Then calls `apply`.
+    /// `own` is this rank's window.
     func exchange(
         _ window: WindowMemory, with own: WindowMemory, byteCount: Int, _ apply: () -> Void
     ) throws(FabricError)

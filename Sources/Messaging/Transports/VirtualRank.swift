@@ -1,10 +1,11 @@
 // Runs hosted algorithms on the virtual clock, with background tasks, deadlines and batched sends. Only the running
-// rank uses it.
+// rank uses this code.
 
 internal import DequeModule
 internal import SwitchModel
 
-/// The `RankLink` of the virtual clock. A rank's program has one, and so does each lane that runs its background tasks.
+/// The `RankLink` of the virtual clock. Each rank's main program has a `VirtualRank`. So does each of the rank's lanes,
+/// which run its background tasks.
 package final class VirtualRank: RankLink {
     package let communicator: Communicator
     private let transport: VirtualTransport

@@ -58,7 +58,7 @@ internal import SwitchModel
     private var awaitedWindows: [WindowMemory] = []
     private let mail: VirtualMail
     private var active: Int
-    /// After a failure, all ranks below this one have ended.
+    /// After a failure, the remaining ranks finish in rank order. All ranks below this index have already ended.
     private var firstActive = 0
     private let failure: FabricFailure
     /// Records the run's first events; nil if none are requested.
@@ -87,7 +87,8 @@ internal import SwitchModel
 
     var threadCount: Int { turns.threadCount }
 
-    /// The body of each of `threadCount` threads, which together run `body` on all ranks.
+    /// Returns the function that each of the `threadCount` threads must run. Together the threads run `body` on all
+    /// ranks.
     func threadBody(_ body: @escaping @Sendable (Int) -> Void) -> @Sendable (Int) -> Void {
         turns.threadBody(first: runnable.popFirst()!.rank) { rank in
             if rank < self.owners { body(rank) } else { self.serve(lane: rank) }
@@ -131,7 +132,8 @@ internal import SwitchModel
 
     func setSizeFactor(of rank: Int, to factor: Double) { unsafe states[rank].sizeFactor = factor }
 
-    /// Performs all actions that come before the next rank, and returns that rank; nil if none can continue.
+    /// Returns the next rank to run, or nil if no rank can continue. It first performs all scheduled actions that are
+    /// due before that rank's turn.
     private func nextRank() -> Int? {
         while let action = actions.first, !failure.isOver, runnable.first.map({ !($0 < action.turn) }) ?? true {
             actions.popFirst()
@@ -181,7 +183,7 @@ internal import SwitchModel
             if let next = nextRank() { return next }
             reportDeadlock(rank)
         }
-        // Each remaining rank continues once, to find that the run is over.
+        // The run has failed. Each remaining rank is resumed once, so that it notices the failure and ends.
         while unsafe states[firstActive].hasEnded { firstActive += 1 }
         return firstActive
     }
@@ -329,7 +331,8 @@ internal import SwitchModel
     func firstToArrive(_ rank: Int, of peers: [Int]) -> Int? {
         while !failure.isOver {
             if let first = earliest(to: rank, of: peers) {
-                // If messages take the receive port in the order in which they are posted, no later one can arrive earlier.
+                // Without overtaking, a message that is posted later cannot arrive before this one. With overtaking,
+                // the result is only certain once this message has arrived.
                 if unsafe !overtakes || first.arrival <= states[rank].seconds { return first.peer }
                 remind(rank, at: first.arrival)
             } else {
@@ -436,7 +439,7 @@ internal import SwitchModel
     }
 }
 
-/// Actions in the order of time, then rank, then insertion.
+/// A queue of scheduled actions. They are ordered by time, then by rank, then by the order in which they were added.
 struct ActionQueue {
     struct Action: Comparable {
         let turn: ReadyQueue.Entry

@@ -5,7 +5,8 @@ internal import SwitchModel
 /// One rank on the virtual clock.
 final class VirtualTransport: Transport {
     private let context: RankContext
-    /// The scheduler's numbers for this rank and for rank 0. Both are offset by `lane * N`.
+    /// The numbers by which the scheduler knows this rank and rank 0. For a background lane, both are offset by `lane *
+    /// N`.
     let rank, first: Int
     let scheduler: VirtualScheduler
     /// The senders of the messages that were received; nil if they are not recorded.

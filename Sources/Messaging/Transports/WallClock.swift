@@ -14,8 +14,8 @@ final class WallClock: Sendable {
     private let origin: UInt64
     private let time: RunTime
 
-    /// Each rank's due time at a barrier. Barriers alternate between two rows, because one rank may reach the next
-    /// barrier while others still read the current row.
+    /// Each rank's due time at a barrier, in two rows that successive barriers use in turn. One row would not be
+    /// enough, because a rank may reach the next barrier while others still read the times of the current one.
     private let barrierDueTimes: PageBuffer<Double>
     private let count: Int
 

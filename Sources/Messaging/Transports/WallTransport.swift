@@ -305,8 +305,8 @@ final class WallTransport: Transport {
         var hasWaited = false
         while true {
             if let changed = window.withLock({ condition(window.state) ? window.changedSeconds : nil }) {
-                // If the condition became true because a rank ended, the window has no time for that event. The current
-                // time is used instead.
+                // The window records the time of its last update, but not the time at which a rank ended. So if the end
+                // of a rank may have made the condition true, the current time is used.
                 let mayFollowRankEnd = hasWaited && (0..<context.count).contains(where: context.signals.hasLeft)
                 return max(due, changed, mayFollowRankEnd ? wall.seconds : 0)
             }

@@ -63,8 +63,8 @@ public struct AtomicFile: ~Copyable {
     /// `commit`.
     package mutating func startWritingToDisk() {
         guard replacesTarget, writtenBytes - startedBytes >= 8 << 20 else { return }
-        // This advice makes Linux start writing the pages without waiting. They stay in the page cache, because they
-        // are dirty.
+        // This advice makes Linux start writing the pages without waiting. Despite the name DONTNEED, the pages stay in
+        // the page cache, because they are dirty.
         posix_fadvise(descriptor, startedBytes, writtenBytes - startedBytes, POSIX_FADV_DONTNEED)
         startedBytes = writtenBytes
     }
@@ -142,8 +142,8 @@ public struct AtomicFile: ~Copyable {
 
     /// Calls `make` with hidden paths next to the target until one is free. Returns nil, with `errno` set, if `make` fails for another reason.
     private static func atFreeName(beside target: String, _ make: (String) -> Int32) -> (made: Int32, path: String)? {
-        // The name does not contain the target's name, because the result could exceed the file system's limit for
-        // names.
+        // The temporary name does not include the target's name, because together they could exceed the file system's
+        // limit on the length of a name.
         for attempt in 0..<100_000 {
             let path = folderName(target) + "/.relaxed-\(getpid())-\(attempt).partial"
             let made = make(path)

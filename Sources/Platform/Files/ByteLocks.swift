@@ -12,8 +12,8 @@ struct ByteLocks {
 
     var areSupported: Bool { control(Self.getLock, F_WRLCK, 0..<1) != nil }
 
-    /// Runs `body` under an exclusive lock on the file. After `waitingMilliseconds` it runs without the lock, because
-    /// the process that holds it may have been suspended.
+    /// Runs `body` under an exclusive lock on the file. If the lock is still taken after `waitingMilliseconds`, it runs
+    /// `body` without the lock. The process that holds the lock may have been suspended.
     func alone<Value>(waitingMilliseconds: Int, _ body: () -> Value) -> Value {
         for _ in 0..<waitingMilliseconds {
             if flock(descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK { break }

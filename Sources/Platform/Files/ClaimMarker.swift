@@ -5,17 +5,19 @@ import Glibc
 /// A hidden lock file next to a claimed file. It exists as long as this object does, and one command at a time holds
 /// it.
 ///
-/// It is needed on NFS, which shares locks on files between machines, but not locks on folders. An unlocked marker was
-/// left by a killed command, and is taken over. If the file system has no locks at all, any existing marker counts as
-/// held.
+/// The marker is needed on NFS, which shares locks on files between machines, but not locks on folders. If a marker
+/// exists but is not locked, a killed command has left it behind, and the next command takes it over. If the file
+/// system has no locks at all, any existing marker counts as held.
 final class ClaimMarker: Sendable {
     private let path: String
     private let descriptor: Int32
 
     private init(path: String, descriptor: Int32) { (self.path, self.descriptor) = (path, descriptor) }
 
-    /// Takes the marker at `path`. Returns nil if there is none and `creates` is false, or if it cannot be opened.
-    /// Throws an error at `place` if another command holds it.
+    /// Takes the marker file at `path`. With `creates`, it creates the file if necessary. Returns nil if the file does
+    /// not exist or cannot be opened.
+    ///
+    /// Throws an error at `place` if another command holds the marker.
     static func take(_ path: String, creates: Bool, place: String) throws(InputError) -> ClaimMarker? {
         var descriptor: Int32 = -1
         if creates { descriptor = unsafe open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode_t(0o666)) }
@@ -24,8 +26,8 @@ final class ClaimMarker: Sendable {
         guard descriptor >= 0 else { return nil }
         let isLocked = flock(descriptor, LOCK_EX | LOCK_NB) == 0
         let hasLocks = isLocked || errno == EWOULDBLOCK
-        // Checks that the path still names this file, because the previous holder may have removed it after it was
-        // opened.
+        // Checks that the path still names the opened file. The previous holder may have removed the file since this
+        // process opened it.
         var (opened, named) = (stat(), stat())
         let exists = unsafe fstat(descriptor, &opened) == 0 && stat(path, &named) == 0
         guard exists, opened.st_ino == named.st_ino, hasLocks ? isLocked : isNew else {

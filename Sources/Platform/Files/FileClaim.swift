@@ -5,8 +5,8 @@ import Glibc
 /// Reserves a file name for this command, for as long as this object exists.
 ///
 /// The file itself is replaced repeatedly, so it cannot carry a lock. The claim locks a byte of the file's folder
-/// instead. The kernel releases that lock even if the process is killed. Other machines may not see it, so an exclusive
-/// claim also has a `ClaimMarker`. If folders cannot be locked, every claim has one.
+/// instead. The kernel releases that lock even if the process is killed. Other machines may not see the lock, so an
+/// exclusive claim also has a `ClaimMarker`. If folders cannot be locked, every claim has a marker.
 package final class FileClaim: Sendable {
     static let refusal = "is being written by another command; wait for it, or name another file"
 
@@ -22,7 +22,8 @@ package final class FileClaim: Sendable {
         let name = target.utf8.reversed().prefix { $0 != UInt8(ascii: "/") }
         let hash: Int = name.reduce(0) { $0 &* 1_000_003 &+ Int($1) }
         let byte = 2 * (hash & (1 << 60 - 1))
-        // Each name has two bytes. Every claim locks the first, and an exclusive claim also locks the second.
+        // The hash of the file name selects two bytes of the folder. Every claim locks the first byte, and an exclusive
+        // claim also locks the second. `foreign` is the byte that a conflicting claim would hold.
         let foreign = isExclusive ? byte : byte + 1
         let locks = ByteLocks(descriptor: descriptor)
         let isFree = locks.alone(waitingMilliseconds: 200) {

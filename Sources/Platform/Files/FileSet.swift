@@ -1,11 +1,11 @@
 // Replaces several files together. One thread at a time uses a set.
 
-/// Finished files that replace their targets only once all of them are on the disk.
+/// A set of new files that replace their targets together. No target is replaced until all new files are on the disk.
 package struct FileSet {
     private final class Member { var file: AtomicFile? }
 
-    /// The maximum number of files that stay open. Open files have no name yet, so a killed process leaves nothing
-    /// behind. But a process can only open a limited number.
+    /// The maximum number of files that stay open until `commit`. Keeping a file open is safer: it has no name yet, so
+    /// a killed process leaves nothing behind. But a process can open only a limited number of files.
     private static let mostOpen = 200
     private var members: [Member] = []
 

@@ -1,6 +1,7 @@
 // Caches the small files that options and settings name, so that each is read once. Any thread may use this code.
 
-/// The contents of files, by path. A pipe can be read only once, and all runs must see the same graph or trace.
+/// A cache of file contents, by path. It is needed because a pipe can be read only once, and all runs of a command must
+/// see the same graph or trace file.
 package final class InputFiles: Sendable {
     private static let bound = TaskLocal<InputFiles?>(wrappedValue: nil)
     private let known = Locked<[String: (name: String, bytes: [UInt8])]>([:])

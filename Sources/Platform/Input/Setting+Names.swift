@@ -1,4 +1,5 @@
-// Lists the settings that the library and the front ends both name. Any thread may use them.
+// Defines the settings whose names appear both in the library and in its front ends. Any thread may use these
+// constants.
 
 extension Setting {
     // MARK: Data

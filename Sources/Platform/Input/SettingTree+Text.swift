@@ -154,7 +154,7 @@ extension ArraySlice<Unicode.Scalar> {
     /// Whether the whole text is enclosed in one pair of brackets or quotes.
     fileprivate var isGroup: Bool { (first == "[" || first == "\"") && end(ofGroupAt: startIndex) == endIndex }
 
-    /// If this text ends with a part that has settings, returns all keys that `syntax` allows for that part.
+    /// Returns the keys that `syntax` allows for the last part in this text. Returns nil if that part has no settings.
     fileprivate func openKeys(_ syntax: SettingSyntax) -> [String]? {
         guard let (name, rest) = fields(at: syntax.plus == .joinsParts ? ["+"] : []).last?.halves(at: ":"), rest != nil
         else { return nil }

@@ -88,8 +88,8 @@ package struct SettingSyntax: Sendable {
     package static let plain = SettingSyntax()
 
     let plus: Plus
-    /// The keys that each part accepts, by the part's name. A nested part without brackets takes the following settings
-    /// as long as they have these keys.
+    /// The keys that each part accepts, by the part's name. They tell the parser where a nested part without brackets
+    /// ends: the following settings belong to that part as long as it accepts their keys.
     package let keys: [String: [String]]
     /// The keys whose values are nested parts, each with the syntax of that part.
     package let parts: [String: SettingSyntax]

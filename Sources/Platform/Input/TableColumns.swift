@@ -2,8 +2,8 @@
 
 /// The positions of the requested columns in a table with a header.
 ///
-/// The first two columns are required, and further ones are optional. If the header lacks an optional column, numbers
-/// in an unnamed column are used for it. A column with a different name never is.
+/// The first two requested columns are required, and further ones are optional. If the header does not name an optional
+/// column, a column of numbers without a name is used for it. A column with a different name is never used.
 package struct TableColumns: Sendable {
     private let text: TextLines
     /// The names in the header, as they are written.
@@ -32,7 +32,8 @@ package struct TableColumns: Sendable {
             let names = text.fields(of: line.drop { $0 == "#" })
             return line.first == "#" && names.count != first.fields.count ? nil : names
         }
-        // The names must lie within the width of the rows. This rules out a title such as "Edges from A to B".
+        // The required names must be among the first `width` names, where `width` is the number of fields in a row.
+        // This rules out a title such as "Edges from A to B".
         let width = max(2, text.fields(of: text.lines[first.line], keepsGaps: true).count)
         var found: [Int?]
         if let known = headers.last(where: { places(in: $0).prefix(2).allSatisfy { ($0 ?? width) < width } }) {
@@ -65,8 +66,8 @@ package struct TableColumns: Sendable {
         names.indices.filter { !places.contains($0) && !names[$0].isEmpty }.map { names[$0] }
     }
 
-    /// The row reduced to the requested columns. Missing fields become empty strings, except at the end, where they are
-    /// dropped.
+    /// Returns the row with only the requested columns. A missing field becomes an empty string. Missing fields at the
+    /// end of the row are dropped.
     package func chosen(from row: TextLines.Row) -> TextLines.Row {
         let line = text.lines[row.line]
         var all = text.fields(of: line, keepsGaps: true)

@@ -12,8 +12,8 @@ extension TextLines {
     /// The rows of a table. It skips empty lines, lines with only separators or a `#` comment, and the titles and
     /// column names above the first number.
     ///
-    /// Fields are separated by tabs, semicolons, commas or blanks. If commas do not separate the fields, they are
-    /// decimal commas.
+    /// Fields are separated by tabs, semicolons, commas or blanks. With any other separator than the comma, a comma
+    /// counts as a decimal comma.
     public var rows: some Sequence<Row> {
         sequence(state: (index: 0, hasRow: false)) { state -> Row? in
             while state.index < lines.count {

@@ -111,7 +111,7 @@ public struct TextLines: Sendable {
     /// The memory for decoding JSON, as a multiple of its length.
     package static let memoryPerByteOfJSON = 10
 
-    /// The number of lines, whichever line break the text uses. It may be 1 too high.
+    /// The number of lines, whichever kind of line break the text uses. The count may be too high by one.
     package static func lineCount(of bytes: ArraySlice<UInt8>) -> Int {
         var (feeds, returns) = (0, 0)
         for byte in bytes {

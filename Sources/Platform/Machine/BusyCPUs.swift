@@ -1,5 +1,5 @@
-// Finds the CPUs that other programs use, so that two runs with few workers do not share them. The thread that places a
-// run uses this code.
+// Finds the CPUs that other programs use, so that a run with few workers can avoid those CPUs. Runs on the thread that
+// places the workers.
 
 internal import Glibc
 

@@ -2,8 +2,8 @@
 
 /// How far apart workers are placed, from near to far. "L3" stands for any last-level cache.
 ///
-/// The workers stay within one part of the machine, such as a node, and spread over it. So two workers are exactly this
-/// far apart. With more workers, no pair is farther apart.
+/// The workers are spread over one part of the machine, such as a node. If there are two workers, they are exactly the
+/// chosen distance apart. If there are more, no pair is farther apart than that.
 package enum CPUDistance: String, Sendable, CaseIterable {
     /// On the SMT siblings of as few cores as possible, within one L3.
     case smtSiblings = "smt-siblings"
@@ -35,8 +35,9 @@ package enum CPUDistance: String, Sendable, CaseIterable {
         return self == .smtSiblings ? cores.flatMap(\.cpus) : UsableCore.spread(cores)
     }
 
-    /// The cores of the largest cache, node or socket within which this distance occurs. On a tie, the least busy one
-    /// is chosen.
+    /// The cores on which workers are placed at this distance. They are the usable cores of one cache, node or socket
+    /// in which the distance occurs, or of the whole machine. The candidate with the most cores is chosen, and on a tie
+    /// the least busy one.
     private func cores(on topology: Topology) -> [UsableCore] {
         func cost(_ part: [UsableCore]) -> (Int, Int) {
             (-part.count, part.flatMap(\.cpus).reduce(0) { $0 + topology.busyCPUs[$1, default: 0] })

@@ -11,8 +11,8 @@ struct ControlGroup: Equatable {
     private(set) var memoryNodes: Set<Int>?
     /// The quota of CPU time, in CPUs; nil if there is none.
     private(set) var cpuQuota: Double?
-    /// The number of bytes that the process may still allocate; nil if there is no limit. Each group allows its limit
-    /// minus the memory that it cannot reclaim, and the tightest group counts.
+    /// The number of bytes that the process may still allocate; nil if there is no limit. For each group, this is the
+    /// group's limit minus the used memory that cannot be reclaimed. The smallest of these values applies.
     private(set) var availableBytes: Int?
     /// A warning for each limit that could not be read, and may therefore be missing here.
     private(set) var notices: [String] = []

@@ -1,4 +1,4 @@
-// Decides from the machine's caches whether a loop should prefetch a model's weights. Any thread may ask.
+// Decides from the machine's caches whether a loop should prefetch a model's weights. Any thread may use this code.
 
 /// The cache that a core has to itself.
 package enum CoreCache {
@@ -8,7 +8,7 @@ package enum CoreCache {
     /// Whether a model of `parameters` floats exceeds this cache, so that prefetching its weights pays. Call this once,
     /// outside the loop.
     ///
-    /// The last-level cache is ignored. It is so slow that prefetching pays even for a model that fits into it.
+    /// The last-level cache is ignored. That cache is so slow that prefetching pays even for a model that fits into it.
     package static func isExceeded(byParameters parameters: Int) -> Bool {
         parameters > bytes / MemoryLayout<Float>.stride
     }

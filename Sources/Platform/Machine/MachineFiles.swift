@@ -58,7 +58,8 @@ struct MachineFiles {
         text.isEmpty ? [] : (try? CPUList.parse(text, at: "")).map { Set($0) }
     }
 
-    /// The numbers of the first readable list file or, if there is none, of the first readable mask file.
+    /// Reads a set of numbers from the first readable file in `lists`. If none is readable, it tries the files in
+    /// `masks`, which hold bit masks.
     func numbers(inLists lists: [String], masks: [String]) -> Set<Int>? {
         lists.lazy.compactMap { list($0) }.first ?? masks.lazy.compactMap { text($0).flatMap(CPUList.parseMask) }.first
     }

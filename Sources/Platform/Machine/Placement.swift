@@ -33,8 +33,8 @@ public struct Placement: Sendable, Equatable, Encodable {
         }
     }
 
-    /// The policy that chose the CPUs. For a rule that is no `PlacementPolicy`, such as `spread`, this is the explicit
-    /// list of CPUs.
+    /// The policy that chose the CPUs. Some rules, such as `spread`, have no `PlacementPolicy`. For them this is an
+    /// explicit list of the chosen CPUs.
     public let policy: PlacementPolicy
     /// The rule that chose the CPUs. Records store its name.
     package let rule: PlacementRule
@@ -76,8 +76,10 @@ public struct Placement: Sendable, Equatable, Encodable {
         try self.init(.policy(policy), workers: workers, after: nil, on: topology)
     }
 
-    /// A placement for work that only worker 0 does. If this placement has no claim, for example because it uses all
-    /// CPUs, the order is rotated so that worker 0 gets a CPU that other processes have left free.
+    /// Returns a placement for work that only worker 0 does, in which worker 0 avoids the CPUs of other processes.
+    ///
+    /// A placement that has claimed its CPUs is returned unchanged. A placement that uses all CPUs has no claim. Its
+    /// order is rotated so that worker 0 gets a free CPU.
     package func startingAtFreeCPU(on topology: Topology) throws(InputError) -> Placement {
         guard claim == nil else { return self }
         let one = try Placement(rule, workers: 1, on: topology)
@@ -87,8 +89,10 @@ public struct Placement: Sendable, Equatable, Encodable {
         return moved
     }
 
-    /// Places the workers by `rule`, skipping the CPUs of the `earlier` workers of other processes. Busy CPUs are
-    /// avoided only if `earlier` is nil, because the processes might disagree on which CPUs are busy.
+    /// Places the workers by `rule`. If several processes share the machine, `earlier` is the number of workers in the
+    /// processes before this one. The CPUs of those workers are skipped.
+    ///
+    /// Busy CPUs are avoided only if `earlier` is nil, because the processes might disagree on which CPUs are busy.
     package init(_ rule: PlacementRule, workers: Int? = nil, after earlier: Int? = nil, on topology: Topology)
         throws(InputError)
     {

@@ -81,9 +81,11 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
         return (order, claim)
     }
 
-    /// The load of each run of `window` consecutive CPUs in `order`. A CPU's load is the count of its whole core,
-    /// because SMT siblings slow each other down. Its own count is added once more, so that a free sibling is preferred
-    /// to a busy CPU.
+    /// Returns the total load of every `window` consecutive CPUs in `order`. `counts` has the number of claims or
+    /// threads on each CPU.
+    ///
+    /// A CPU's load is the sum of the counts on its whole core, because SMT siblings slow each other down. The CPU's
+    /// own count is added once more, so that a free sibling is preferred to a busy CPU.
     private static func sums(of counts: [Int: Int], in order: [Int], window: Int, on topology: Topology) -> [Int] {
         var load = counts
         for core in topology.cores where !counts.isEmpty {

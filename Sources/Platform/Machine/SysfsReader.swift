@@ -18,7 +18,7 @@ struct SysfsReader {
         if present.isEmpty { present = Set(folders) }
         var online = files.list(Self.cpuFolder + "/online") ?? []
         if online.isEmpty { online = present }
-        // Also checks each CPU's own `online` file. A CPU that cannot be taken offline has none.
+        // Also checks each CPU's own `online` file. A CPU that cannot be taken offline has no such file.
         online.subtract(folders.filter { files.integer("\(Self.cpuFolder)/cpu\($0)/online") == 0 })
         return (present.union(online), online)
     }
@@ -117,7 +117,8 @@ struct SysfsReader {
                 masks: [folder + "/thread_siblings", folder + "/core_cpus"])
             return (cpu, numbers, siblings)
         }
-        // Filters instead of subtracting a set: subtracting takes time proportional to the size of the other set.
+        // The loop removes the `taken` CPUs with `filter`. Set subtraction would be slower, because its time grows with
+        // the size of `taken`.
         var taken: Set<Int> = []
         var cores: [Topology.Core] = []
         for (cpu, numbers, siblings) in found where !taken.contains(cpu) {
@@ -215,7 +216,8 @@ private struct OnlineLists {
         self.online = online
     }
 
-    /// The numbers of the first readable list file or, if there is none, of the first readable mask file.
+    /// Reads a set of numbers from the first readable file in `lists`. If none is readable, it tries the files in
+    /// `masks`, which hold bit masks.
     mutating func numbers(inLists lists: [String], masks: [String]) -> Set<Int>? {
         for (paths, parse) in [(lists, MachineFiles.parseList), (masks, CPUList.parseMask)] {
             for text in paths.lazy.compactMap({ [files] in files.text($0) }) {

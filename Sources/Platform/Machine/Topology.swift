@@ -1,4 +1,4 @@
-// Describes the structure of a machine and the part of it that this process may use. Any thread may ask for it.
+// Describes the structure of a machine and the part of it that this process may use. Any thread may use this code.
 
 import Glibc
 

@@ -2,7 +2,7 @@
 
 internal import CPlatformShims
 
-/// Refuses a run that does not fit into memory, before the run uses any of that memory.
+/// Counts a run's allocations, so that a run that does not fit into memory is refused before it uses that memory.
 ///
 /// The pages of a `PageBuffer` take no memory until they are touched. So a run first makes all its buffers, which are
 /// counted here, and touches them only if all of them fit.

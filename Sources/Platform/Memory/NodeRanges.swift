@@ -1,5 +1,5 @@
-// Assigns ranges of array elements to memory nodes. Any thread may use it. The number of ranges is kept small: each
-// costs a system call and up to two memory mappings, and a process may have only 65,530 mappings.
+// Assigns ranges of array elements to memory nodes. Any thread may use this code. The number of ranges is kept small:
+// each costs a system call and up to two memory mappings, and a process may have only 65,530 mappings.
 
 /// Ranges of elements and the memory nodes on which they should lie.
 @_documentation(visibility: internal)
@@ -52,8 +52,8 @@ public struct NodeRanges: Sendable, Equatable {
 
     private init(pieces: [Piece]) { self.pieces = pieces }
 
-    /// The corresponding pieces of another array. `position` maps an element's index to the start of that element's
-    /// data in the other array. It must not decrease from one element to the next.
+    /// Translates the pieces to another array whose data belongs to these elements. `position` maps an element's index
+    /// to the index at which its data starts in the other array. `position` must be non-decreasing.
     public func mapped(_ position: (Int) -> Int) -> NodeRanges {
         NodeRanges(
             pieces: pieces.compactMap { piece in

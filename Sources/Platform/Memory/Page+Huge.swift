@@ -3,7 +3,8 @@
 internal import Glibc
 
 extension Page {
-    /// Asks for huge pages in a large array that is about to be filled. They take 512 times fewer page faults.
+    /// Asks for huge pages in a large array that is about to be filled. Filling the array then takes 512 times fewer
+    /// page faults.
     package static func adviseHuge(within memory: UnsafeMutableRawBufferPointer) {
         guard memory.count >= 4 * hugeBytes, let base = memory.baseAddress else { return }
         let address = Int(bitPattern: base)

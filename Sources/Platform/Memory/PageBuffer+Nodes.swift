@@ -1,4 +1,4 @@
-// Places the pages of a buffer on memory nodes. The thread that sets up a run uses it, while no other thread uses the
+// Places the pages of a buffer on memory nodes. Runs on the thread that sets up a run, while no other thread uses the
 // buffer.
 
 internal import CNUMA
@@ -24,16 +24,16 @@ extension PageBuffer {
             for piece in pieces { setPolicy(of: piece.pages, to: piece.nodes, moving: true) }
             return
         }
-        // A huge page lies on a single node. So huge pages are allowed only if the pieces are long: then few of them
-        // straddle two pieces.
+        // A huge page lies on a single node, so it cannot follow a boundary between two pieces. Huge pages are
+        // therefore allowed only if the pieces are long, so that few huge pages straddle a boundary.
         let turns = pieces.reduce(0) { $0 + $1.nodes.count }
         let isLong = last.pages.upperBound - first.pages.lowerBound >= 16 * Page.hugeBytes * turns
         if !isLong { unsafe madvise(UnsafeMutableRawPointer(base), byteCount, MADV_NOHUGEPAGE) }
         for piece in pieces {
             let pages = isLong ? roundedToHugePages(piece.pages) : piece.pages
-            // The kernel can move the pages only for a long piece on one node. With several nodes, it would leave pages
-            // that already lie on one of them. For a short piece, it would move whole huge pages. In these cases
-            // `renew` copies the pages.
+            // The kernel can move existing pages correctly only if the piece is long and belongs on one node. With
+            // several nodes, the kernel would not move pages that already lie on any of those nodes. For a short piece,
+            // it would move whole huge pages. In both cases `renew` copies the pages instead.
             let canMove = isLong && piece.nodes.count == 1
             setPolicy(of: pages, to: piece.nodes, moving: canMove)
             if !canMove { renew(pages) }

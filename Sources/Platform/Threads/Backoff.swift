@@ -10,8 +10,10 @@ package enum Spinning: UInt8, Sendable, BitwiseCopyable {
     case never
     /// Spins for a few microseconds.
     case briefly
-    /// Spins for two milliseconds. This suits a thread with a core of its own. With a brief spin, one sleep would cause
-    /// the next: waking a thread takes so long that the threads waiting for it would fall asleep, too.
+    /// Spins for two milliseconds. This suits a thread with a core of its own.
+    ///
+    /// A brief spin would let one sleep cause the next. Waking a thread takes longer than a brief spin, so the threads
+    /// that wait for the sleeper would fall asleep too.
     case long
 
     /// `long` if each of `threads` threads can have a CPU of its own, otherwise `never`.

@@ -100,7 +100,8 @@ package enum Blocks {
 }
 
 extension WorkerTeam {
-    /// Like `Blocks.forEach`, but runs on this team's threads. It falls back to `Blocks` if that can use more threads.
+    /// Like `Blocks.forEach`, but runs on this team's threads. If `Blocks.forEach` can use more threads than the team
+    /// has, it is called instead.
     ///
     /// The team's workers get consecutive blocks. Has the same restrictions as `run`.
     package func forEachBlock(of count: Int, length: Int, _ body: @Sendable (Range<Int>) -> Void) {

@@ -35,9 +35,11 @@ internal import Synchronization
     private let spinning: Spinning
     private let patience: Int
 
-    /// The time limit of a sleep. A hand-over wakes only the threads of the next two tickets. If `drawTicketsForAll`
-    /// drew both for threads that never ask for the lock, no thread is awake to skip them. So the other sleepers must
-    /// wake by themselves.
+    /// The time limit of a sleep. The limit prevents a hang.
+    ///
+    /// A hand-over wakes only the threads that hold the next two tickets. `drawTicketsForAll` may have drawn both
+    /// tickets for threads that never ask for the lock. Then no thread is awake to skip those tickets, so the other
+    /// sleepers must wake up by themselves.
     private static var sleepNanoseconds: Int64 { 10_000_000 }
 
     /// The size of `held` in bytes.
@@ -168,10 +170,11 @@ internal import Synchronization
         unsafe nextTicket.pointee.value.wrappingAdd(1, ordering: .relaxed).oldValue
     }
 
-    /// Draws one ticket for each thread, and returns the first. Returns nil unless the lock has tickets and is free.
+    /// Draws one ticket for each thread, and returns the first ticket. Returns nil unless the lock has tickets and is
+    /// free.
     ///
-    /// Threads that keep asking for the lock keep their order. So the caller can choose an order in which the lock
-    /// mostly goes to a core nearby.
+    /// The caller distributes the tickets, and so sets the order of the threads. That order persists as long as the
+    /// threads keep asking for the lock. A good order passes the lock mostly between neighbouring cores.
     package func drawTicketsForAll() -> UInt64? {
         // Relaxed: as in `drawTicket`.
         let served = unsafe nowServing.pointee.value.load(ordering: .relaxed)
@@ -221,8 +224,9 @@ internal import Synchronization
         var lastPolled = unsafe polledWord.pointee.load(ordering: .acquiring)
         var served = lastPolled
         while served < ticket {
-            // The thread that is next in line skips an absent thread after `patience` pauses. It may be absent too, so
-            // the others also check, but later: when their own ticket would normally have been served.
+            // If the served ticket is not taken within `patience` pauses, the next thread in line skips it. That thread
+            // may be descheduled too, so the threads behind it also check. They wait longer: about until their own
+            // ticket would normally have been served.
             let pauses = patience + 64 * Int(min(ticket - served - 1, UInt64(threads - 1)))
             let maySpin = spin(pauses, &backoff) { unsafe polledWord.pointee.load(ordering: .relaxed) != lastPolled }
             lastPolled = unsafe polledWord.pointee.load(ordering: .acquiring)
@@ -345,8 +349,8 @@ internal import Synchronization
         }
     }
 
-    /// Wakes the threads of `ticket` and of the next ticket. The second thread skips the first if the first is slow to
-    /// wake up.
+    /// Wakes the threads of `ticket` and of the next ticket. If the first thread is slow to wake up, the second thread
+    /// skips its ticket.
     private func wake(at ticket: UInt64) {
         if !pollsBells { ring(ticket) }
         for ticket in ticket...ticket &+ 1 { unsafe Futex.wake(.max, on: lowHalfOfBell(ticket)) }

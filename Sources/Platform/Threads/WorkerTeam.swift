@@ -113,7 +113,8 @@ public final class WorkerTeam: Sendable {
     public func pinnedCPUs() -> [Int?] {
         let cpus = Locked(placement.workers.map(\.cpu))
         if placement.workers.allSatisfy({ $0.cpu == nil }) { return cpus.withLock { $0 } }
-        // A worker takes the lock only if it has lost its pinning. Otherwise all workers would queue for the lock.
+        // Only a worker that has lost its pinning takes the lock. If every worker reported its CPU, all of them would
+        // queue for the lock.
         run { [placement] rank in
             guard let cpu = placement.workers[rank].cpu, Affinity.ofCallingThread() != [cpu] else { return }
             cpus.withLock { $0[rank] = nil }
@@ -264,7 +265,8 @@ private final class TeamState: @unchecked Sendable {
     /// Not inlined: the worker must drop its reference to the body before it reports that it has finished.
     @inline(never)
     private func runBody(_ rank: Int) {
-        // Relaxed: the caller reads the maximum after all workers have finished, which orders it.
+        // Relaxed: the caller reads the maximum only after all workers have finished, and that wait orders the
+        // accesses.
         lastArrival.value.max(monotonicNanoseconds(), ordering: .relaxed)
         startBarrier.wait(rank: rank)
         body!(rank)

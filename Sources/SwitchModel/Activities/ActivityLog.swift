@@ -52,8 +52,8 @@ package struct ActivityLog: Sendable {
         keep(.computing)
     }
 
-    /// Ends the current activity and begins `activity` at `seconds`. A time before the last change counts as the time
-    /// of that change.
+    /// Ends the current activity and begins `activity` at `seconds`. If `seconds` lies before the previous change, the
+    /// time of the previous change is used instead.
     package mutating func enter(_ activity: Activity, at seconds: Double) {
         guard let ended = current, ended != activity else { return }
         let now = max(seconds, since)

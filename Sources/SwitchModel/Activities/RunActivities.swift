@@ -12,7 +12,8 @@ package struct RunActivities: Sendable {
 
     /// The intervals, sorted by rank and then by time. All lie within `coveredSeconds`.
     package var spans: [Span] = []
-    /// The length of the part of the run that `spans` covers. It ends when the first log became full.
+    /// The length of the part of the run that `spans` covers. That part ends at the moment when the first log became
+    /// full.
     package private(set) var coveredSeconds: Double
     /// The length of the whole run.
     package private(set) var seconds: Double
