@@ -5,8 +5,9 @@ package import Platform
 
 /// One worker's vectors, on that worker's memory node. All codecs of a benchmark run use the same vectors.
 final class CodecArena: Sendable {
-    /// The number of offsets into the input at which timed vectors start, `windowStep` elements apart. If every call
-    /// encoded the same vector, the processor would learn to predict the codec's branches.
+    /// The number of different offsets in the input at which a timed vector can start. The offsets are `windowStep`
+    /// elements apart. If every call encoded the same vector, the processor would learn to predict the codec's
+    /// branches.
     static let windows = 16
     static let windowStep = 64
     /// The extra elements at the end of the input, so that the longest vector fits at every offset.
@@ -14,10 +15,12 @@ final class CodecArena: Sendable {
 
     let input: PageBuffer<Float>
     let target: PageBuffer<Float>
-    /// This buffer is empty except on worker 0, which measures the codec's errors.
+    /// A second result vector, for measuring the codec's errors. Only worker 0 measures them, so this buffer is empty
+    /// on the other workers.
     let other: PageBuffer<Float>
 
-    /// Allocates vectors of up to `count` elements. Call it on the worker, so that they lie on its memory node.
+    /// Allocates vectors of up to `count` elements. Call this on the worker's own thread, so that the vectors lie on
+    /// that worker's memory node.
     init(count: Int, rank: Int) throws(InputError) {
         input = try PageBuffer(count: count + Self.margin, hugePages: true)
         target = try PageBuffer(count: count, hugePages: true)
@@ -40,7 +43,7 @@ package struct CodecBench: Sendable {
         arenas = try Self.onWorkers(of: team) { try CodecArena(count: count, rank: $0) }
     }
 
-    /// Fills the workers' input vectors from `input`. The following sweeps use them, at every size.
+    /// Fills the workers' input vectors from `input`. All later measurements use these vectors, at every size.
     package func load(_ input: CodecInput, seed: UInt64) {
         let count = arenas[0].input.count
         unsafe input.fill(arenas[0].input.pointer, count: count, seed: seed)

@@ -1,9 +1,9 @@
-// Chooses how often `relaxed bench codecs` repeats each measurement. These are plain values, which any thread may use.
+// Chooses how often `relaxed bench codecs` repeats each measurement. Any thread may use these value types.
 
 /// How often one codec is measured on one vector or tensor.
 package struct CodecEffort: Sendable {
-    /// The number of timed rounds. If nil, rounds are repeated for `seconds`, with at least `leastRounds` and at most
-    /// 5,000 of them.
+    /// The number of timed rounds. If nil, rounds are repeated until `seconds` have passed. There are then at least
+    /// `leastRounds` rounds and at most 5,000.
     package var rounds: Int?
     package var warmups = 5
     /// The number of independent encodings from which errors are estimated. It must be even.
@@ -33,7 +33,8 @@ package struct CodecEffort: Sendable {
     /// All tensors together get as much time as one vector. In real use a tensor is encoded only once, so the codec is
     /// reset before each draw. A large file gets few repetitions, because totals over many elements hardly vary.
     package static func ofTensors(_ counts: [Int]) -> [CodecEffort] {
-        // A tensor counts as at least 4,096 floats, because below that size the overhead of a call dominates.
+        // Each tensor's share of the time is proportional to its size. Small tensors count as 4,096 floats, because
+        // below that size the overhead of a call dominates.
         let weights = counts.map { max($0, 4_096) }
         let total = weights.reduce(0, +)
         return weights.map { weight in

@@ -80,7 +80,7 @@ package struct CodecSweep: Sendable {
         let bytes = unsafe message!.buffer.pointer
         let speed = try unsafe measureSpeed(codec!, arena, message: bytes, rank: rank, in: lockstep)
         guard rank == 0 else { return nil }
-        // Passing ownership of the codec frees its buffers before `check` makes more instances.
+        // `take()` hands the codec over, so that its buffers are freed before `check` creates more codec instances.
         let accuracy = try unsafe measureAccuracy(codec.take()!, arena, message: bytes)
         let wrong = effort.isChecked ? try unsafe check(arena, message: bytes) : nil
         return Outcome(
@@ -111,7 +111,7 @@ package struct CodecSweep: Sendable {
             { call in unsafe total += sum(window(call), count: count) },
         ]
         let seconds = try time(operations, rank: rank, in: lockstep)
-        // Without a use of `total`, the compiler would remove the reads.
+        // Store `total`, because the compiler would remove the timed reads if their result were unused.
         unsafe target[0] = total
         return Speed(
             encode: seconds[0], decode: seconds[1], decodeAdd: seconds[2], copy: seconds[3],
@@ -199,7 +199,7 @@ package struct CodecSweep: Sendable {
     private func check(_ arena: CodecArena, message: UnsafeMutablePointer<UInt8>) throws -> Int {
         let input = unsafe UnsafePointer(arena.input.pointer)
         let (decoded, other) = unsafe (arena.target.pointer, arena.other.pointer)
-        // The first instance is freed after this call, so that only one has large buffers at a time.
+        // The first codec instance is freed after this call, so that only one instance holds large buffers at a time.
         let length = try unsafe configuration.makeCodec(shape: shape).encode(input, step: 0, seed: seed, into: message)
         let codec = try configuration.makeCodec(shape: shape)
         try unsafe codec.decode(message, length, into: decoded)
@@ -214,7 +214,7 @@ package struct CodecSweep: Sendable {
         for i in 0..<count {
             let product = unsafe scale * decoded[i]
             let sum = unsafe input[i] + product
-            // Allows for a fused multiply-add, which does not round the product.
+            // The tolerance allows for a decoder that uses a fused multiply-add, which does not round the product.
             let slack = (abs(product) + abs(sum)) * .ulpOfOne + .leastNormalMagnitude
             let isAdded = unsafe abs(other[i] - sum) <= slack
             if !isAdded { wrong += 1 }

@@ -2,8 +2,8 @@
 
 package import Platform
 
-/// Measures the bytes that one thread copies per second. This is the speed limit of a mailbox, which writes and reads
-/// each message once.
+/// Measures how many bytes per second one thread can copy with memcpy. A mailbox writes and reads each message once, so
+/// it cannot be faster than this rate.
 package func copyRate(bytes: Int, team: WorkerTeam) throws -> Double {
     let source = try PageBuffer<UInt8>(count: bytes, hugePages: true)
     let target = try PageBuffer<UInt8>(count: bytes, hugePages: true)

@@ -1,4 +1,5 @@
-// Measures how much of the cores' time other programs take. The main thread starts it, and pinned workers spin.
+// Measures how much of the cores' time other programs take. The main thread starts the measurement, and pinned worker
+// threads run busy loops.
 
 internal import Glibc
 package import Platform
@@ -6,7 +7,8 @@ package import Platform
 /// Measures the load on the cores by spinning on them. Unlike the kernel's counters, this also detects programs outside
 /// the container, and the CPU limit of a control group.
 package enum CoreLoad {
-    /// The share of `seconds` in which the workers of `team` wanted to run but did not, from 0 to 1.
+    /// Runs a busy loop on every worker of `team` for `seconds`. Returns the mean fraction of that time in which a
+    /// worker did not get its core.
     package static func ofOthers(on team: WorkerTeam, seconds: Double) -> Double {
         let shares = Locked<[Double]>([])
         team.run { _ in

@@ -1,4 +1,4 @@
-// Lets the workers of a team do each step of a benchmark at the same time. Every worker calls it.
+// Lets the workers of a team do each step of a benchmark at the same time. Runs on every worker's thread.
 
 import Platform
 import Synchronization

@@ -5,12 +5,12 @@ package import Compression
 package import Datasets
 internal import Platform
 
-/// Measures a codec's error in the first step of `ec-sgd` with its default collective. Each worker's gradient is taken
-/// to be the concatenation of the tensors.
+/// Measures a codec's error in the first step of `ec-sgd` with its default collective. The tensors, joined into one
+/// vector, serve as every worker's gradient.
 ///
-/// Training cuts that vector into one chunk per worker, regardless of the layers. All workers encode each chunk, and
-/// their mean is encoded once more. A real exchange would hold 16 copies of the vector, so this class processes one
-/// chunk at a time.
+/// Training cuts that vector into one chunk per worker, regardless of the layers. Every worker encodes every chunk. The
+/// decoded chunks are averaged, and the average is encoded once more. A real exchange would hold 16 copies of the
+/// vector, so this class processes one chunk at a time.
 package final class TrainingError {
     private let file: Checkpoint
     private let tensors: [(tensor: StoredTensor, range: Range<Int>)]
@@ -56,7 +56,7 @@ package final class TrainingError {
                 norm += exact * exact
             }
         }
-        // Rounding the mean gives errors below this limit, even with a lossless codec.
+        // Report a tiny error as 0: even with a lossless codec, averaging causes rounding errors.
         return error <= 1e-13 * norm ? 0 : error / norm
     }
 
@@ -70,8 +70,9 @@ package final class TrainingError {
         }
     }
 
-    /// Encodes and decodes one tensor with a layer-aware codec. Such a codec sums the encoded matrices directly, so
-    /// each is encoded only once. Tensors that it does not compress are copied unchanged.
+    /// Encodes and decodes one tensor with a codec that compresses layer by layer, such as PowerSGD. With these codecs,
+    /// workers sum the encoded form directly, so the tensor is encoded only once. If the codec does not compress this
+    /// tensor, it is copied unchanged.
     private func passLayer(_ tensor: StoredTensor, _ configuration: CodecConfiguration) throws {
         guard let codec = try configuration.layered([tensor.shape])?.makeCodec(count: tensor.count) else {
             return unsafe output.pointer.update(from: input.pointer, count: tensor.count)

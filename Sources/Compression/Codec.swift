@@ -1,7 +1,9 @@
-// Defines the protocol of all codecs (chapter 3.1), which encode vectors into buffers and decode them. Only one thread
-// at a time uses an instance.
+// Defines the protocol of all codecs (section 3.1 of the book), which encode vectors into buffers and decode them. Only
+// one thread at a time uses an instance.
 
-/// A compression Q(.; xi) of vectors with a fixed number of floats, and the encoded form that is sent (section 3.1.1).
+/// A way to compress vectors of a fixed length, and to encode the result as a message (section 3.1.1 of the book).
+///
+/// Q(y) denotes the vector y after encoding and decoding. The book writes Q(y; xi), where xi is the random draw.
 public protocol Codec: AnyObject {
     /// The codec's name with all its settings, as on the command line, such as `quantize:bits=4,bucket=512`.
     var name: String { get }
@@ -13,8 +15,8 @@ public protocol Codec: AnyObject {
     var hasFixedSize: Bool { get }
     /// Whether E Q(y) = y for every y, where the expectation is over draws.
     var isUnbiased: Bool { get }
-    /// Whether `encode` checks every element and throws if one is not finite. Codecs that sample elements at random
-    /// read only those.
+    /// Whether `encode` checks every element and throws if one is not finite. False for codecs that sample elements at
+    /// random, because they read only the sampled elements.
     var checksEveryElement: Bool { get }
     /// Whether the result of `encode` depends on the vectors that this instance encoded before. If not, one instance
     /// can be reused for unrelated vectors.
@@ -27,7 +29,8 @@ public protocol Codec: AnyObject {
     var relativeErrorBound: Double? { get }
     /// A bound on E|Q(y) - y|^2 for this y; nil if none is known. Too slow for hot loops.
     func errorBound(for vector: Span<Float>) -> Double?
-    /// The largest possible difference between an element of Q(y) and of y if all elements of y are in -`limit` ... `limit`; nil if unknown.
+    /// A bound on the error of a single element, |Q(y)[i] - y[i]|, for vectors y whose elements are all in -`limit` ...
+    /// `limit`. Returns nil if no bound is known.
     func largestError(within limit: Double) -> Double?
 
     /// Encodes a vector of `count` floats and returns the number of bytes written, at most `maximumEncodedBytes`.
@@ -41,16 +44,19 @@ public protocol Codec: AnyObject {
     /// Throws a `CodecError` if no encoder of this configuration can have written `bytes`. The content of `vector` is
     /// then undefined, but no memory outside the buffers has been read or written.
     func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError)
-    /// Adds scale * Q(y) to `vector`, in one pass where that is faster. Aggregation uses it.
+    /// Adds scale * Q(y) to `vector`, in one pass where that is faster. Workers use this method to sum the messages
+    /// that they receive.
     func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError)
 }
 
-/// A codec that adds the residual, encodes the sum and updates the residual in one pass (eq. 3.8, 3.9).
+/// A codec that performs error feedback in a single pass: it adds the residual, encodes the sum and updates the
+/// residual (eq. 3.8, 3.9).
 ///
-/// `ErrorFeedback` passes it a buffer of `feedbackCount` floats that represents the residual. If all floats after the
-/// first `count` are zero, the first `count` are the residual itself. Otherwise the codec defines what the buffer
-/// means, because another form may be cheaper to write than the residual. Messages and residuals must be bit-identical
-/// to those that `encode` and `decode` would give for the sum.
+/// `ErrorFeedback` passes the codec a feedback buffer of `feedbackCount` floats, which represents the residual. If all
+/// floats after the first `count` are zero, the first `count` floats are the residual itself. Otherwise the buffer is
+/// in a form that the codec defines, and that is cheaper to write than the residual.
+///
+/// Messages and residuals must be bit-identical to the results of calling `encode` and `decode` on the sum.
 public protocol FusedFeedbackCodec: Codec {
     /// Number of floats in the feedback buffer, at least `count`.
     var feedbackCount: Int { get }

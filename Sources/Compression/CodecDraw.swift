@@ -1,4 +1,4 @@
-// Determines the random numbers that an encoding draws. These are plain values, which any thread may use.
+// Determines the random numbers that an encoding uses. Any thread may use this value type.
 
 internal import Kernels
 

@@ -1,5 +1,5 @@
-// Holds the facts about a codec. Each codec declares them once, in its own file. They are plain values, which any
-// thread may use.
+// Describes codecs: their names, settings, message sizes and error bounds. Each codec declares its description once, in
+// its own file. Any thread may use these value types.
 
 public import Platform
 
@@ -16,7 +16,8 @@ public struct CodecFacts: Sendable {
     public let section: String
     /// The settings that may follow the name.
     public let settings: [SettingFacts]
-    /// Message size, bias and error bound: one form, or one for each choice of settings that changes them.
+    /// Formulas for the message size, bias and error bound. There are several entries if the formulas depend on the
+    /// settings.
     public let forms: [Form]
     /// Example configurations of the codec, which `bench codecs` measures by default.
     public let examples: [String]

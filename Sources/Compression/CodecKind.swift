@@ -1,4 +1,4 @@
-// Lists the built-in codecs, and makes each from its settings. These are plain values, which any thread may use.
+// Lists the built-in codecs, and makes each from its settings. Any thread may use these value types.
 
 internal import Kernels
 public import Platform

@@ -1,5 +1,5 @@
-// Adds error feedback to any codec (section 3.3). Each worker has an instance, which holds its residual and is used by
-// only one thread at a time.
+// Adds error feedback to any codec (section 3.3 of the book). Each worker has an instance, which holds its residual and
+// is used by only one thread at a time.
 
 internal import Kernels
 public import Platform

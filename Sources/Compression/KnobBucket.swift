@@ -1,5 +1,5 @@
-// Extracts the quantization values (knobs) and the codes from a message of `quantize`, for display (Figure 3.1). Any
-// thread may use these plain values.
+// Extracts the quantization values (knobs) and the codes from a message of `quantize`, for display (Figure 3.1 of the
+// book). Any thread may use these plain values.
 
 /// One bucket of a quantized vector: float i decodes to `knobs[codes[i]]`.
 package struct KnobBucket: Sendable {
@@ -19,7 +19,8 @@ package struct KnobBucket: Sendable {
             }
             let first = offset + 4 * stored.count
             offset = first + (bits * count + 7) / 8
-            // Evenly spaced knobs interleave their codes in units of this many floats: see `Quantizer`.
+            // With evenly spaced quantization values, the codes are interleaved in groups of this many floats.
+            // `Quantizer` describes the layout.
             let unit = 512 >> min(5, bits.trailingZeroBitCount)
             let interleaved = even == nil ? 0 : count / unit * unit
             func bit(_ b: Int, of i: Int) -> Int {

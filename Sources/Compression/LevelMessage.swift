@@ -32,7 +32,8 @@ struct LevelMessage: ~Copyable {
     /// Bytes of a message in the dense layout.
     var byteCount: Int { Self.headerBytes + quantizer.encodedBytes }
 
-    /// Writes the header to `bytes`, and the buckets to `levels` or, if that is nil, to `bytes` after the header.
+    /// Encodes the vector. The header goes to `bytes`. The encoded buckets go to `levels`; if `levels` is nil, they
+    /// follow the header in `bytes`.
     func encode(
         _ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan, levels: UnsafeMutableRawPointer?
     ) throws(CodecError) {

@@ -1,4 +1,4 @@
-// Reads integers from messages. Any thread may do so.
+// Reads integers from messages. Any thread may run this code.
 
 extension RawSpan {
     /// The little-endian integer at byte `offset`, which need not be aligned. Traps if the integer is not entirely within the bytes.

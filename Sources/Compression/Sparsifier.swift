@@ -21,14 +21,14 @@ protocol Sparsifier: Codec {
 
     /// The bytes that encode the positions of `kept` elements in a message.
     func placeBytes(kept: Int) -> Int
-    /// Writes the kept elements to `values` and their positions to `bytes`. Returns their number, or nil if it found a
-    /// non-finite element.
+    /// Writes the kept elements to `values` and their positions to `bytes`. Returns the number of kept elements, or nil
+    /// if a non-finite element was found.
     ///
-    /// If the selection depends on the values, a non-finite element is never overlooked: either the result is nil, or
-    /// such an element is among the kept ones.
+    /// A sparsifier that selects by value never overlooks a non-finite element: it either returns nil or keeps a
+    /// non-finite element.
     func select(_ x: UnsafePointer<Float>, draw: CodecDraw, places bytes: UnsafeMutableRawPointer) -> Int?
-    /// Validates the positions at the start of `bytes`, and returns their number; nil if only the length of the message
-    /// determines that number.
+    /// Validates the positions at the start of `bytes`, and returns how many there are. Returns nil if that number is
+    /// not stored with the positions, but follows from the length of the message.
     ///
     /// Throws if the positions are invalid. `offset` is where `bytes` begins in the message.
     func readPlaces(_ bytes: UnsafeRawBufferPointer, offset: Int) throws(CodecError) -> Int?
@@ -59,7 +59,7 @@ extension Sparsifier {
             let value = vector[i].magnitude <= limit ? 0 : vector[i].isFinite ? vector[i] * factor : vector[i]
             guard value.isFinite else { throw .notFinite(index: i, value: value) }
         }
-        // All products are finite after all: a value exceeded the limit only by rounding.
+        // No product overflows. A value exceeded `limit` only because `limit` is slightly too low.
         return kept ?? 0
     }
 

@@ -10,17 +10,19 @@ public enum CodecAggregation {
     case sums(any SummedCodec)
 }
 
-/// A codec that is linear in the vector, at least within each round, so that workers sum its floats instead of exchanging messages.
+/// A codec whose encoded floats can be summed over the workers without decoding them. The codec must be linear in the
+/// vector, at least within each round.
 ///
-/// All workers use the same draw. In each round every worker contributes floats, and their sum over all workers replaces them. After the last round
-/// every worker recovers the mean, with the same bits. Use an instance either for this or for `encode`, not for both.
+/// All workers use the same draw. In each round, every worker contributes some floats and receives their sum over all
+/// workers. After the last round, every worker recovers a bit-identical mean. Use an instance either for these sums or
+/// for `encode`, not for both.
 public protocol SummedCodec: Codec {
     /// Number of floats sent in each round; at least one round.
     var roundCounts: [Int] { get }
-    /// Which residual error feedback keeps. If true, it is the worker's vector minus its own decoded contribution. If
-    /// false, it is the worker's vector minus the common result.
+    /// Determines the residual for error feedback. If true, the residual is the worker's vector minus its own decoded
+    /// contribution. If false, the residual is the worker's vector minus the common result.
     ///
-    /// It is false if one worker's contribution alone does not determine its part of the result.
+    /// Use false if a worker's part of the result cannot be decoded from its contribution alone.
     var feedsBackOwnContribution: Bool { get }
 
     /// Writes the floats that this worker contributes to a round.
@@ -38,10 +40,11 @@ public protocol SummedCodec: Codec {
         _ vector: Span<Float>, to round: Int, share: Float, draw: CodecDraw, floats: inout MutableSpan<Float>
     ) throws(CodecError)
 
-    /// Decodes `share` times the sums of the last round into `vector`.
+    /// Decodes `share` times the sums of the last round into `vector`. Throws `tooLarge` or `wrongCount`.
     ///
-    /// With a share of 1, it may also be called after a worker's last contribution and before the sum, to decode that contribution alone. It then
-    /// does not change the contribution. Throws `tooLarge` or `wrongCount`.
+    /// A worker can also use this function to decode its own contribution alone. To do so, it calls the function with a
+    /// `share` of 1 after its last `contribute` and before the floats are summed. That call leaves the contribution
+    /// unchanged.
     func recover(
         from floats: inout MutableSpan<Float>, share: Float, draw: CodecDraw, into vector: inout MutableSpan<Float>
     ) throws(CodecError)

@@ -6,13 +6,13 @@ public import Platform
 /// If N is a product of factors up to k + 1, the graph is the k-peer hyper-hypercube. It has one round for each factor,
 /// and uses as few factors as possible.
 ///
-/// Any other N is written in base k + 1: N = a_1 (k+1)^p_1 + a_2 (k+1)^p_2 + …. The ranks are divided into parts of
-/// these sizes, and all parts compute their own means at the same time. Then each part in turn passes its mean to the
-/// smaller parts in one round, and averages in their values in p more rounds. That takes at most 2 log_(k+1) N + 2
-/// rounds.
+/// Any other N is written in base k + 1: N = a_1 (k+1)^p_1 + a_2 (k+1)^p_2 + …. The ranks are divided into one part for
+/// each term, and all parts compute their own means at the same time. Then each part in turn exchanges values with the
+/// smaller parts in one round, and averages within itself again in p more rounds. In total, that takes at most 2
+/// log_(k+1) N + 2 rounds.
 ///
-/// If N = m q, where all prime factors of m are at most k + 1, it may take fewer rounds to average within m groups of q
-/// ranks, and then across the groups with hyper-hypercubes.
+/// A shortcut may exist if N = m q, where all prime factors of m are at most k + 1. The ranks then average within m
+/// groups of q ranks, and afterwards across the groups with hyper-hypercubes.
 @_documentation(visibility: internal)
 public struct BaseGraph: Graph {
     public static let facts = GraphFacts(
@@ -85,7 +85,8 @@ public struct BaseGraph: Graph {
         return rounds
     }
 
-    /// The non-zero digits of n in `base`, highest power first: n = sum of a * base^power.
+    /// The non-zero digits of n in `base`, highest first. `power` is the place value of the digit `a`, so n is the sum
+    /// of a * power.
     private static func digits(_ n: Int, base: Int) -> [(a: Int, power: Int)] {
         var found: [(a: Int, power: Int)] = []
         var (rest, power) = (n, 1)
@@ -124,7 +125,8 @@ public struct BaseGraph: Graph {
         var left = n
         for (l, groups) in parts.enumerated() where l + 1 < parts.count {
             let size = groups.reduce(0) { $0 + $1.count }
-            // Each rank of the smaller parts takes `size / left` of this part's mean, from one rank in each of its groups.
+            // Connect each rank of the smaller parts to one rank in each group of this part. Over these edges, this
+            // part's mean gets a total weight of `size / left`.
             let weight = Double(size) / Double(left) / Double(groups.count)
             for (index, rank) in parts[(l + 1)...].flatMap({ $0 }).flatMap({ $0 }).enumerated() {
                 for group in groups { rounds[first + l].append((group[index], rank, weight)) }

@@ -61,7 +61,7 @@ struct EdgeList {
             notes.append("line \(rows.removeFirst().line + 1) is read as the numbers of nodes and edges")
         }
         for row in rows { edges.append(try edge(row, fields: (columns?.chosen(from: row) ?? row).fields)) }
-        // A mixing matrix that is listed entry by entry also has its diagonal, and may have its zeros.
+        // A file may list every entry of a mixing matrix. Its diagonal and its zeros are not edges, so remove them.
         let entries = edges
         edges.removeAll { $0.from == $0.to || $0.weight == 0 }
         if edges.isEmpty, let first = entries.first {
@@ -78,7 +78,7 @@ struct EdgeList {
         {
             notes.append("the text above the edges is read as a title, and the third column as mixing weights")
         }
-        // Other programs give every edge of an unweighted graph the weight 1.
+        // Other programs write an unweighted graph with a weight of 1 on every edge. Ignore those weights.
         if edges.count > nodes.count / 2, edges.allSatisfy({ $0.weight == 1 }) {
             edges = edges.map { Edge(line: $0.line, from: $0.from, to: $0.to, isOneWay: $0.isOneWay, weight: nil) }
             notes.append("all weights are 1, so they are not used as mixing weights")
@@ -178,7 +178,8 @@ struct EdgeList {
         guard let least = pairs.joined().min(), let greatest = pairs.joined().max(), least <= 1,
             greatest - least + 1 == nodes
         else { return nil }
-        // Two equal numbers must be counts, because no edge joins a node to itself. The caller reports a wrong count.
+        // If the two numbers are equal, they must be counts, because no edge joins a node to itself. The caller checks
+        // whether the counts are right.
         if nodes == edges { return [nodes, edges] }
         guard pairs.count == edges || isDoubled else { return nil }
         let cannotBeEdge = rows[1].fields.count != 2 || pairs.contains { $0.sorted() == [edges, nodes] }
@@ -192,8 +193,8 @@ struct EdgeList {
 
     // MARK: The whole list
 
-    /// Keeps one of the two directions of each edge. A file that repeats only some edges may mean a directed graph, so
-    /// it is refused.
+    /// Removes the duplicates if the file lists every edge in both directions. Throws if it lists only some edges in
+    /// both directions, because the user may then have meant a directed graph.
     private mutating func mergeDirections() throws(InputError) {
         var seen: [[Int]: Edge] = [:]
         var reversed: Set<Int> = []

@@ -34,17 +34,18 @@ public protocol Graph: Sendable {
     /// The ranks to which `rank` sends in round `round` of the period, in this order. A rank listed twice receives two messages and counts double.
     func targets(of rank: Int, round: Int) -> [Int]
 
-    /// The same targets by time slot, with nil for a slot in which `rank` sends nothing. Default: `targets`, one slot after the other.
+    /// The ranks to which `rank` sends, by time slot. An entry is nil if `rank` sends nothing in that slot. Default:
+    /// `targets`, one in each slot.
     ///
-    /// No message waits for a port if no two ranks have the same target in a slot, and all ranks have equally many slots. `Connections.slots` finds
-    /// such slots for any graph.
+    /// Good slots avoid waiting for a busy receiver. For that, all ranks must have equally many slots, and no two ranks
+    /// may have the same target in a slot. `Connections.slots` finds such slots for any graph.
     func slots(of rank: Int, round: Int) -> [Int?]
 
     /// The ranks from which `rank` receives. Default: the same as `targets`, so that edges go both ways.
     func sources(of rank: Int, round: Int) -> [Int]
 
-    /// The weight that `rank` gives to each of `sources`; its own weight is 1 minus their sum. nil, the default, if a `MixingRule` determines the
-    /// weights.
+    /// The weight that `rank` gives to each of `sources`. The rank's own weight is 1 minus their sum. Default: nil,
+    /// which means that a `MixingRule` determines the weights.
     func weights(of rank: Int, round: Int) -> [Double]?
 
     /// Whether the graph looks the same from every rank. Default: false.
@@ -197,10 +198,12 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
 /// Functions on graphs given as lists of targets.
 @_documentation(visibility: internal)
 public enum Connections {
-    /// Assigns the messages of a round to time slots. Each rank gets its targets by slot, and nil for a slot in which it sends nothing.
+    /// Assigns the messages of a round to time slots. Returns each rank's target in each slot, or nil where the rank
+    /// sends nothing.
     ///
-    /// In a slot no rank sends or receives more than one message. There are as many slots as the busiest port has messages, which is the smallest
-    /// possible number (König 1916): senders and receivers form a bipartite graph, and slots are colours of its edges.
+    /// In a slot, a rank sends at most one message and receives at most one. The number of slots is the largest number
+    /// of messages that any rank sends or receives, so it is as small as possible. Such an assignment always exists
+    /// (König 1916): senders and receivers form a bipartite graph, and the slots are colours of its edges.
     public static func slots(_ targets: [[Int]]) -> [[Int?]] {
         var incoming = [Int](repeating: 0, count: targets.count)
         for target in targets.joined() { incoming[target] += 1 }
@@ -215,8 +218,9 @@ public enum Connections {
                 let slot = ports[sending][sender].firstIndex(of: nil)!
                 let other = ports[receiving][receiver].firstIndex(of: nil)!
                 if slot != other {
-                    // The receiver's port is busy in `slot`. Swap `slot` and `other` along the alternating path of
-                    // messages that starts there. The path ends, because the sender's port is free in `slot`.
+                    // The sender is free in `slot`, but the receiver may be busy then. Follow the path of messages that
+                    // starts at the receiver and alternates between `slot` and `other`, and swap the two slots along
+                    // it. The path never reaches the sender, so both ranks are then free in `slot`.
                     var path: [(side: Int, rank: Int, peer: Int, slot: Int)] = []
                     var side = receiving
                     var rank = receiver

@@ -26,10 +26,11 @@ enum GraphFileFormat {
         return lines.contains { $0.hasPrefix("p edge ") || $0.hasPrefix("p sp ") } ? "DIMACS" : nil
     }
 
-    /// Whether the rows are an adjacency list, as NetworkX's `write_adjlist` writes it: a node, then its neighbours. If
-    /// all rows have two fields, they are also a valid edge list.
+    /// Whether the rows are an adjacency list, as NetworkX's `write_adjlist` writes it: a node, then its neighbours.
+    /// Returns false if all rows have two fields, because those rows are also a valid edge list.
     static func isAdjacencyList(_ rows: [TextLines.Row]) -> Bool {
-        // The first two rows may have the numbers of nodes and edges.
+        // A row with a single field suggests an adjacency list. The first two rows are an exception: in an edge list,
+        // they may hold the numbers of nodes and edges.
         guard
             rows.contains(where: { $0.fields.count > 2 }) || rows.dropFirst(2).contains(where: { $0.fields.count == 1 })
         else { return false }
@@ -46,8 +47,8 @@ enum GraphFileFormat {
     static func isMatrix(_ rows: [TextLines.Row], hasHeader: Bool) -> Bool {
         guard rows.count > 2, let width = rows.last?.fields.count, width == rows.count || width == rows.count + 1
         else { return false }
-        // Tell a matrix from an edge list. An edge has at most three fields unless a header names them. And a list of
-        // three or more edges must mention a rank above 1.
+        // Distinguish a matrix from an edge list in two ways. Without a header, a row of an edge list has at most three
+        // fields. And a list of three or more edges must have a rank above 1 in its first two columns.
         return width > 3 && !hasHeader
             || rows.allSatisfy { row in
                 row.fields.count == width && row.fields.prefix(2).allSatisfy { Double($0).map { $0 <= 1 } ?? false }

@@ -5,9 +5,10 @@ public import Platform
 public struct Spectrum: Sendable {
     /// Eigenvalues of W, or of the product over one period, by decreasing real part.
     public let eigenvalues: [SquareMatrix.Eigenvalue]
-    /// The factor by which one round reduces the deviation from the mean. It is the second-largest modulus of the
-    /// eigenvalues, or its `period`-th root if the graph changes between rounds. It is 0 for one rank, and when only
-    /// rounding errors remain.
+    /// The factor by which one round reduces the deviation from the mean.
+    ///
+    /// It is the second-largest modulus of the eigenvalues. If the graph changes between rounds, it is the `period`-th
+    /// root of that modulus. rho is 0 if there is only one rank, or if the modulus is no larger than a rounding error.
     public let rho: Double
     /// 1 - rho.
     public var gap: Double { 1 - rho }
@@ -19,12 +20,17 @@ public struct Spectrum: Sendable {
         eigenvalues.allSatisfy { $0.imaginary == 0 } ? eigenvalues.last?.real : nil
     }
     /// The number of rounds until the deviation from the mean has fallen to 1e-6 of its initial value, in the worst
-    /// case. nil if that never happens, or if the rounds have to be simulated and more than 4,000 are needed.
-    public let roundsToConsensus: Int?
-    /// The number of workers whose noise a worker's model averages out (Vogels et al. 2022); nil if rounds differ.
+    /// case; nil if that never happens.
     ///
-    /// It is (1/(1 - g)) / ((1/N) sum_i s_i^2 / (1 - g s_i^2)) with the singular values s of W and g = `memory`: N on the complete graph, and 1
-    /// without edges.
+    /// For some graphs, the number is found by simulation. It is then also nil if more than `mostRounds` rounds are
+    /// needed.
+    public let roundsToConsensus: Int?
+    /// The effective number of neighbours (Vogels et al. 2022): over how many workers the gradient noise in one
+    /// worker's model is averaged. It is N on the complete graph, and 1 without edges. It is nil if the graph changes
+    /// between rounds.
+    ///
+    /// The formula is (1/(1 - g)) / ((1/N) sum_i s_i^2 / (1 - g s_i^2)), where the s_i are the singular values of W,
+    /// and g is `memory`.
     public let effectiveNeighbours: Double?
 
     /// The constant g in `effectiveNeighbours`: the fraction of its noise that a random walk keeps from one round to

@@ -80,8 +80,8 @@ public struct SquareMatrix: Sendable, Equatable {
 
     // MARK: LAPACK
 
-    /// Limits OpenBLAS to one thread, and ends the threads that it started when it was loaded. For small matrices, waiting
-    /// for more threads takes longer than they save, and the idle ones spin.
+    /// Limits OpenBLAS to one thread, and ends the threads that OpenBLAS started when it was loaded. For small
+    /// matrices, extra threads cost more time than they save, and idle threads waste processor time by spinning.
     package static let oneThread: Void = {
         openblas_set_num_threads(1)
         relaxed_end_blas_threads()

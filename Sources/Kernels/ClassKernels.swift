@@ -79,8 +79,7 @@ public func markClassLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>,
     }
 }
 
-/// A group of up to 32 outputs that are processed together, in four vectors of eight. Groups are cut so that each has
-/// at least 8 outputs.
+/// A group of 8 to 32 outputs that are processed together, in four SIMD vectors of eight lanes.
 ///
 /// If a group has fewer than 32 outputs, its last vectors overlap the earlier ones. An output that is in two vectors
 /// gets the same result from both.

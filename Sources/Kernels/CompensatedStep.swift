@@ -3,9 +3,11 @@
 //
 // The loops have no branches, so that the compiler can vectorise them, as in MomentumStep.swift.
 
-/// x -= stepSize * (g + lambda * g * g * (x - read)) for `count` elements. The gradient g belongs to the older model
-/// `read`. The second term corrects it for x, with a diagonal approximation of the second derivative (Zheng et al.
-/// 2017, equation 10). The factor on x - read is at most `limit`.
+/// x -= stepSize * (g + lambda * g * g * (x - read)) for `count` elements.
+///
+/// The gradient g was computed at the older model `read`. The second term corrects g for the change from `read` to x,
+/// with a diagonal approximation of the Hessian (Zheng et al. 2017, equation 10). The factor lambda * g * g is capped
+/// at `limit`.
 @_documentation(visibility: internal)
 public func descendCompensated(
     _ x: UnsafeMutablePointer<Float>, along gradient: UnsafePointer<Float>, from read: UnsafePointer<Float>,

@@ -2,8 +2,8 @@
 // functions.
 //
 // The memory model is the same as in SparseKernels.swift, but with eight coordinates at a time. The compiler does not
-// split the instructions `relaxed_load8` and `relaxed_store8`, and their lanes do not tear. So a racing reader sees the
-// same as with relaxed atomics, and the same updates may be lost.
+// split the instructions `relaxed_load8` and `relaxed_store8`, and their lanes do not tear. So races have the same
+// effects as with relaxed atomics: a reader sees an old or a new value of each coordinate, and updates may be lost.
 
 public import CPlatformShims
 public import Synchronization

@@ -1,10 +1,11 @@
 // Sorts values by 32-bit keys, to rank scores. Only the coordinator's thread uses this code.
 
-/// Sorts by bits 1 ... 32 with three passes of counting sort. Higher bits must be 0, and bit 0 is not part of the key.
+/// Sorts values by a 32-bit key in bits 1 ... 32, with three passes of counting sort. Bit 0 is not part of the key. The
+/// bits above the key must be 0.
 @_documentation(visibility: internal)
 public func sortByKey(_ values: inout [UInt64]) {
     let digits = 11
-    // For fewer values, the counting tables cost more than comparisons.
+    // For short arrays, a comparison sort is faster than filling the counting tables.
     guard values.count > 1 << digits else {
         values.sort()
         return

@@ -80,7 +80,8 @@ func eight<Code: ParameterCode>(_ codes: UnsafeMutablePointer<Atomic<Code>>, _ i
         Code.load(codes + Int(indices[6])), Code.load(codes + Int(indices[7])))
 }
 
-/// codes[indices[k]] += scale * values[k] for `count` nonzeros with distinct indices. `scale` is in units; the steps are rounded.
+/// codes[indices[k]] += scale * values[k] for `count` nonzeros with distinct indices. `scale` is a multiple of the
+/// model's unit, like the codes. `rounding` rounds each step to an integer.
 @_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sparseAdd<Code: ParameterCode, Rounding: UnbiasedRounding>(
@@ -152,13 +153,14 @@ public protocol UnbiasedRounding {
     }
 }
 
-/// Rounds with a carry. For every parameter, each worker adds up the fractions of a unit that it could not apply yet,
-/// and applies a unit as soon as they make a whole one.
+/// Rounds updates and carries the remainder over to later updates. Each worker keeps, for every parameter, the fraction
+/// of a unit that it has not applied yet. When that fraction reaches a whole unit, the worker changes the parameter's
+/// code.
 ///
-/// The accumulated fractions start uniformly random, so every update finds a uniformly random fraction and is rounded
-/// up with the right probability. The errors of any number of updates add up to less than a unit, whereas those of
-/// `DrawnRounding` are a random walk. A parameter whose code does not change is not written, so other cores keep its
-/// cache line. Steps are multiples of 2^-16 of a unit.
+/// The fractions start uniformly random, so every update finds a uniformly random fraction and is rounded up with the
+/// right probability. The errors of any number of updates add up to less than a unit, whereas the errors of
+/// `DrawnRounding` grow like a random walk. A code that does not change is not written, so other cores keep its cache
+/// line. Steps are multiples of 2^-16 of a unit.
 @_documentation(visibility: internal)
 @frozen @unsafe public struct CarriedRounding: UnbiasedRounding {
     @usableFromInline let parts: UnsafeMutablePointer<UInt16>

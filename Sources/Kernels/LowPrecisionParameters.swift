@@ -18,7 +18,7 @@ public import Synchronization
     private let seed: UInt64
     /// The first code; valid while this object is alive.
     public let codes: UnsafeMutablePointer<Atomic<Code>>
-    /// The value of a code of 1.
+    /// The parameter value that the code 1 represents.
     public private(set) var unit: Float = 1
     /// The number of times that the unit was chosen.
     public private(set) var fits = 0

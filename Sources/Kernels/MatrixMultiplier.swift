@@ -10,7 +10,8 @@ package import Platform
 ///
 /// The order of each sum depends only on n and k. So a row of C depends neither on the other rows of A nor on the processor.
 @safe package struct MatrixMultiplier: ~Copyable {
-    /// The most rows and the most floats in a block of B, chosen so that the block stays in the second-level cache.
+    /// The size limits for a block of B: its number of rows, and its number of floats. They keep the block in the
+    /// second-level cache.
     private static let (blockDepth, blockFloats) = (256, 65_536)
 
     private let scratch: PageBuffer<Float>

@@ -1,7 +1,8 @@
-// Gives loops over whole vectors plain or atomic access to parameters. Every worker thread uses it.
+// Lets loops over whole vectors access parameters either with plain loads and stores or atomically. Runs on every
+// worker thread.
 //
 // Memory model: parameters that several threads share are relaxed atomics, as in SparseKernels.swift. A thread with
-// exclusive access uses plain accesses, which the compiler may combine, and which give bit-identical results.
+// exclusive access uses plain loads and stores, which the compiler may combine. Both ways give bit-identical results.
 
 internal import CPlatformShims
 internal import Synchronization
@@ -31,7 +32,8 @@ enum PlainAccess: ModelAccess {
     }
 }
 
-/// Access to parameters that threads share: a relaxed atomic for each coordinate. Vectors are as in FactorKernels.swift.
+/// Access to parameters that threads share. Each coordinate is a relaxed atomic. FactorKernels.swift explains why eight
+/// coordinates may be loaded or stored at once.
 enum SharedAccess: ModelAccess {
     @inline(__always) static func load(_ place: ParameterPointer) -> Float {
         unsafe place.pointee.load(ordering: .relaxed)

@@ -12,7 +12,8 @@ public func takePhases(
     }
 }
 
-/// Finds the smallest shift r that gives x[i] + r the phase phases[i], and adds factor * r to target[i].
+/// target[i] += factor * r, where r is the smallest shift for which x[i] + r has the phase phases[i]. See `takePhases`
+/// for the definition of a phase.
 @_documentation(visibility: internal)
 public func addRemainders(
     into target: UnsafeMutablePointer<Float>, of phases: UnsafePointer<Float>, from x: UnsafePointer<Float>,

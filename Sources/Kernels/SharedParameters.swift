@@ -58,9 +58,11 @@ internal import Synchronization
         unsafe Blocks.array(of: count, length: 2 * Self.blockLength) { unsafe copy($0, sparingZerosOf: $1) }
     }
 
-    /// Copies the coordinates in `range` to the same indices of `target`. Skips the copy if both ranges are all 0.
+    /// Copies the coordinates in `range` to the same indices of `target`. Skips the copy if the source and the target
+    /// are both all 0 in that range.
     ///
-    /// A page takes no memory until it is written to. So copies of a wide model whose rows use few features stay small.
+    /// Skipping saves memory, because a page takes no memory until it is written to. This matters for a large model in
+    /// which the rows use only a few features.
     package func copy(_ range: Range<Int>, sparingZerosOf target: UnsafeMutablePointer<Float>) {
         let (from, to) = unsafe (floats + range.lowerBound, target + range.lowerBound)
         if unsafe Self.hasNoBits(from, range.count) && Self.hasNoBits(to, range.count) { return }
@@ -84,8 +86,8 @@ internal import Synchronization
         unsafe UnsafeMutableRawPointer(pointer).assumingMemoryBound(to: Float.self)
     }
 
-    /// The number of coordinates per task in a parallel pass over the model. With fewer, one thread would finish before
-    /// the others wake up.
+    /// The number of coordinates per task in a parallel pass over the model. With smaller tasks, one thread would
+    /// finish the work before the other threads wake up.
     package static let blockLength = 1 << 18
 
     /// Whether all coordinates are 0.

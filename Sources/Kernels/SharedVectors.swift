@@ -32,7 +32,7 @@ package func addNonzeroSteps(
     let scales = SIMD8(repeating: scale)
     var j = 0
     while j &+ 8 <= count {
-        // The mask drops the signs, because -0 is zero, too.
+        // The mask clears the sign bits, so that -0.0 also counts as zero.
         let words = unsafe UnsafeRawPointer(gradient + j).loadUnaligned(as: SIMD4<UInt64>.self)
         if (words.x | words.y | words.z | words.w) & 0x7FFF_FFFF_7FFF_FFFF != 0 {
             let moved = unsafe SharedAccess.loadEight(parameters + j).addingProduct(scales, eight(gradient, j))
@@ -43,7 +43,8 @@ package func addNonzeroSteps(
     for j in j..<count { add(j) }
 }
 
-/// Adds a * b to a parameter. Returns the sum of other workers' updates that this overwrites, or nil if there are none.
+/// Adds a * b to a parameter, and detects lost updates. If other workers change the parameter between the load and the
+/// store, their changes are overwritten. Returns the sum of the overwritten changes, or nil if there are none.
 package func addWatching(_ a: Float, _ b: Float, to parameter: ParameterPointer) -> Float? {
     let loaded = unsafe parameter.pointee.load(ordering: .relaxed)
     // The replaced value differs from the loaded one exactly if another worker's update came in between.

@@ -32,8 +32,8 @@ public func sparseDot(
     unsafe sparseDot(model, indices, values, count) { _ in }
 }
 
-/// Like the function above, but also calls `prefetch` for about half of the nonzeros k. `sparseAdd` covers the other
-/// half.
+/// The dot product of a sparse row with the model, with prefetching. Calls `prefetch(k)` for about half of the nonzeros
+/// k. `sparseAdd` calls it for the other half.
 @inlinable @inline(__always)
 package func sparseDot(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int,

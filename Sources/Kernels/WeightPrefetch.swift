@@ -1,5 +1,6 @@
-// Prefetches the weights that a later sparse row will read. Any thread may use it. A prefetch changes no result and
-// never faults, so an index may lie beyond the model. `CoreCache.isExceeded(byParameters:)` says when it pays.
+// Prefetches the weights that a later sparse row will read. Any thread may run this code. A prefetch changes no result
+// and never faults, so an index may lie beyond the model. `CoreCache.isExceeded(byParameters:)` says whether a model is
+// large enough for prefetching to help.
 
 public import CPlatformShims
 
@@ -11,8 +12,8 @@ public import CPlatformShims
     /// Whether the training loop tells the step about an upcoming row, so that the step can prefetch all weights of
     /// that row.
     @usableFromInline package var isByRow = false
-    /// If `isByRow` is false, the step prefetches this many nonzeros ahead. It does so only in rows that end before
-    /// nonzero number `end`.
+    /// How many nonzeros ahead the step prefetches, if `isByRow` is false. Only rows that end before nonzero number
+    /// `end` do this, so that the look-ahead stays within the data.
     @usableFromInline package var distance = 0
     @usableFromInline package var end = 0
 

@@ -71,7 +71,8 @@ public struct Advisor {
         return try Candidate.running(algorithms, workers: workers, over: cost).filter(suitsModel)
     }
 
-    /// The candidates with long periods that `candidates` leaves out.
+    /// The candidates that average the models only rarely (see `Candidate.withLongPeriods`). Empty if the user has
+    /// named algorithms, because `candidates` then includes the matching ones.
     private func furtherCandidates(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
         algorithms == nil ? try Candidate.withLongPeriods(workers: workers, over: cost).filter(suitsModel) : []
     }
@@ -174,16 +175,19 @@ public struct Advisor {
     /// Finds how many iterations each candidate needs to reach the target loss, in runs in which messages take no time.
     /// Without data, all results are nil.
     ///
-    /// Candidates with the cheapest gradients run first. A candidate is abandoned when its time on the network exceeds
-    /// `slack` times the shortest time so far. It is skipped if it would exceed that limit even with an eighth of the
-    /// gradients that synchronous SGD needs. `earlier` has the results of candidates that have already run.
+    /// The candidates with the shortest time per gradient run first. The time limit is `slack` times the best predicted
+    /// time to the target so far, and a candidate is abandoned when it exceeds that limit. A candidate is skipped if it
+    /// would exceed the limit even with an eighth of the gradients that synchronous SGD needs.
+    ///
+    /// `earlier` has the results of candidates that have already run.
     private mutating func outcomes(
         _ all: [Candidate], _ prices: [IterationCost], workers: Int, _ straggler: Straggler, slack: Double,
         after earlier: [Row] = [], progress: (Int, Candidate, TrainingProgress) -> Void = { _, _, _ in }
     ) throws -> [TargetRuns.Outcome?] {
         var outcomes = [TargetRuns.Outcome?](repeating: nil, count: all.count)
         guard runs != nil else { return outcomes }
-        // Synchronous candidates come first, because the others are compared with them. They share their runs.
+        // Synchronous candidates come first, because the others are compared with them. All synchronous candidates
+        // share the same training runs.
         let order = all.indices.sorted {
             let (a, b) = (all[$0].relaxation == .none, all[$1].relaxation == .none)
             return a == b ? prices[$0].secondsPerGradient < prices[$1].secondsPerGradient : a
@@ -223,8 +227,8 @@ public struct Advisor {
         ) { progress(candidate, $0) }
     }
 
-    /// The clock for runs of a candidate on the network. Messages take as long as those of the model with
-    /// `advice.parameters`, even if the trained model is smaller.
+    /// The clock for training runs of a candidate on the network. Message times are scaled to a model with
+    /// `advice.parameters` parameters, even if the model that is actually trained is smaller.
     public mutating func clock(
         for candidate: Candidate, over cost: NetworkCost, straggler: Straggler = .none
     ) throws(InputError) -> ClockOptions {

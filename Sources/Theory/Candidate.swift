@@ -8,13 +8,13 @@ public import Training
 public enum Relaxation: String, Sendable, CaseIterable, Codable {
     /// No relaxation: each step uses the exact gradients of all workers.
     case none = "synchronous"
-    /// Messages are compressed (chapter 3).
+    /// Messages are compressed (chapter 3 of the book).
     case compression
-    /// Workers exchange models only with neighbours (chapter 5).
+    /// Workers exchange models only with neighbours (chapter 5 of the book).
     case decentralization
-    /// Workers do not wait for each other, or not for all (chapter 4).
+    /// Workers do not wait for each other, or not for all (chapter 4 of the book).
     case asynchrony
-    /// Models are averaged only every few steps (section 6.4).
+    /// Models are averaged only every few steps (section 6.4 of the book).
     case rareAverages = "rare averages"
 }
 
@@ -77,8 +77,9 @@ public struct Candidate: Sendable, CustomStringConvertible {
         return (2..<max(2, workers)).contains(groups.count) && groups.allSatisfy { $0.count == groups[0].count }
     }
 
-    /// The candidates for distant sites, which `all` leaves out. They are DiLoCo with long periods, with and without a
-    /// codec, and Streaming DiLoCo (Douillard et al. 2025). The mildest relaxation comes first.
+    /// The candidates for workers at distant sites, which exchange models only rarely. `all` does not include them.
+    /// They are DiLoCo with long periods, with and without a codec, and Streaming DiLoCo (Douillard et al. 2025). The
+    /// mildest relaxation comes first.
     package static func withLongPeriods(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
         let collective = hasEqualGroups(cost, workers: workers) ? Hierarchy.name : nil
         var all: [Candidate] = []
@@ -96,7 +97,8 @@ public struct Candidate: Sendable, CustomStringConvertible {
     private static let streams = ",fragments=\(fragments),delay=4"
     private static let fragments = 8
 
-    /// Whether a model is large enough to be cut into the fragments of a built-in candidate.
+    /// Whether a model is large enough for this candidate. The built-in Streaming DiLoCo candidates need at least one
+    /// parameter per fragment; all other candidates suit any model.
     func suits(parameters: Int) -> Bool {
         parameters >= Self.fragments || !algorithm.description.hasSuffix(Self.streams)
     }
@@ -142,14 +144,15 @@ public struct Candidate: Sendable, CustomStringConvertible {
         codec = other.codec
     }
 
-    /// The number of steps between two exchanges if it exceeds 16, the longest period in `all`; otherwise nil.
+    /// The number of steps between two exchanges, if this period is long; otherwise nil. A period is long if it exceeds
+    /// 16 steps, which is the longest period among the candidates of `all`.
     package var longPeriod: Int? {
         var settings = try? NamedSettings(algorithm.tree, at: "\(Setting.algorithm)")
         return settings?.take("period").flatMap { Int($0) }.flatMap { $0 > 16 ? $0 : nil }
     }
 
-    /// The number of steps whose time is charged to a run of `updates` steps. It is rounded up to whole long periods,
-    /// because the workers get their average only at the end of a period.
+    /// The number of steps that count towards the time of a run of `updates` steps. If the candidate has a long period,
+    /// the number is rounded up to whole periods, because the workers get their average only at the end of a period.
     func charged(_ updates: Double) -> Double {
         longPeriod.map { (updates / Double($0)).rounded(.up) * Double($0) } ?? updates
     }

@@ -27,8 +27,9 @@ public struct IterationCost: Sendable, Encodable, Equatable {
     public let bytes: Double
     /// The number of minibatch gradients that the model uses per iteration.
     public let gradients: Int
-    /// The staleness tau = t - D(t) of asynchronous workers. It is nil for other algorithms, and unless the cost comes
-    /// from a run (see `measured`).
+    /// The staleness of asynchronous workers, tau = t - D(t): the number of updates between reading the model and
+    /// applying the gradient. It is set only if the algorithm is asynchronous and the cost comes from a run (see
+    /// `measured`).
     public private(set) var staleness: Staleness?
 
     public struct Staleness: Sendable, Encodable, Equatable {
@@ -41,11 +42,12 @@ public struct IterationCost: Sendable, Encodable, Equatable {
 
     /// The cost of an iteration of `algorithm` with N `workers` and a model of `parameters` floats.
     ///
-    /// It comes from a closed form of the switch model. If there is none, it comes from a simulation of the messages,
-    /// and if that is not possible, from a short run: see `measured`. The same arguments always give the same numbers.
+    /// The cost comes from a closed form of the switch model if there is one. Otherwise the messages are simulated. If
+    /// that is not possible either, a short run measures the cost (see `measured`). The same arguments always give the
+    /// same numbers.
     ///
-    /// Throws if `clock` is not a modelled clock with a computation time, or if the algorithm does not support such a
-    /// clock, a setting, the codec or N.
+    /// Throws if `clock` is not a modelled clock with a computation time. Also throws if the algorithm does not support
+    /// the clock, a setting, the codec or N.
     public init(
         of algorithm: Algorithm, parameters: Int, workers: Int, clock: ClockOptions,
         exchange: ExchangeOptions = ExchangeOptions()
@@ -56,7 +58,8 @@ public struct IterationCost: Sendable, Encodable, Equatable {
                 found: "\(algorithm) without a modelled clock and a computation time",
                 expected: "both, and an algorithm that supports them")
         }
-        // Codecs count floats with 32 bits. A larger model is sent in pieces, so its cost is that of a piece, scaled.
+        // A codec handles fewer than 2^32 floats. A larger model is sent in pieces, so compute the cost of one piece
+        // and scale it up.
         let size = exchange.codec != nil && parameters > UInt32.max ? 1 << 30 : parameters
         let scale = Double(parameters) / Double(size)
         let options = Self.options(algorithm, size == parameters ? clock : try Self.slowed(clock, by: scale), exchange)
@@ -135,14 +138,18 @@ public struct IterationCost: Sendable, Encodable, Equatable {
 
     /// Measures the cost of an iteration, and the staleness, with a run in virtual time.
     ///
-    /// The run trains a model of at most a few thousand floats, whose messages take as long as those of the real model.
-    /// The start of the run is excluded, because all workers start at once. So is the end, when the final model goes to
-    /// all workers. With a codec the result is an estimate, because message headers are scaled as well.
+    /// The run trains a stand-in model of at most a few thousand floats. Its transfer times are scaled up, so that
+    /// messages take as long as those of the real model. With a codec the result is only an estimate, because message
+    /// headers are scaled as well.
+    ///
+    /// The measurement excludes the start of the run, when all workers start at once, and the end, when the final model
+    /// goes to all workers.
     public static func measured(
         of algorithm: Algorithm, parameters: Int, workers: Int, clock: ClockOptions,
         exchange: ExchangeOptions = ExchangeOptions()
     ) throws(InputError) -> IterationCost {
-        // These algorithms pair workers at random, so the mean needs many rounds. Short vectors make the rounds cheap.
+        // Algorithms that pair workers at random need many rounds for a reliable mean. They get the shortest vectors,
+        // which make the rounds cheap.
         let isDrawn = algorithm.facts.evaluates == .windows
         let size = min(
             parameters, isDrawn ? fewestFloats(for: parameters) : max(1_024, min(4_096, (1 << 18) / max(1, workers))))

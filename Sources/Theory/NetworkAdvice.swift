@@ -56,15 +56,15 @@ public struct NetworkAdvice {
         _ candidate: Candidate, workers: Int, over cost: NetworkCost, straggler: Straggler = .none
     ) throws(InputError) -> IterationCost {
         if straggler.isDrawn, let period = candidate.longPeriod {
-            // A simulation would have to draw the times of a thousand periods. Instead, add the mean wait for the
-            // slowest worker.
+            // With random slowdowns and long periods, a simulation would have to draw the times of a thousand periods.
+            // Instead, take the cost without slowdowns and add the mean wait for the slowest worker.
             let factor = Self.slowestFactor(straggler, workers: workers, period: period)
             return try price(candidate, workers: workers, over: cost).delayed(by: (factor - 1) * computeSeconds)
         }
         if let (plain, fragments, delay, period) = try candidate.streaming() {
             var options = TrainingOptions(candidate.algorithm)
             options.clock.kind = .virtual(cost)
-            // Refuses the settings that a run would refuse.
+            // The forecast is called only so that it throws for settings that a real run would refuse.
             _ = try TrainingRun.forecast(problem: ModelSize(parameters: parameters), workers: workers, options: options)
             // Use a formula, because a measuring run would take 16 long periods on every worker.
             let slowest = (0..<workers).map { straggler.factor(rank: $0, step: 0) }.max() ?? 1
@@ -78,7 +78,8 @@ public struct NetworkAdvice {
             clock: clock(for: candidate, over: cost, straggler: straggler), exchange: candidate.exchangeOptions)
     }
 
-    /// The slowdown factor of the slowest worker within `period` steps, averaged over about 2,048 steps.
+    /// The mean factor by which the slowest worker lengthens a period of `period` steps. The mean is taken over as many
+    /// periods as fit into 2,048 steps.
     private static func slowestFactor(_ straggler: Straggler, workers: Int, period: Int) -> Double {
         let rounds = max(1, 2_048 / period)
         var total = 0.0
@@ -91,8 +92,8 @@ public struct NetworkAdvice {
         return total / Double(rounds * period)
     }
 
-    /// The seconds of one isolated iteration of a synchronous candidate, from a closed form. This is a lower bound on
-    /// the iterations of a long run, so a candidate that is already too slow here need not be simulated.
+    /// The seconds of one isolated iteration of a synchronous candidate, from a closed form. An iteration in a long run
+    /// takes at least this long, so a candidate that is already too slow here need not be simulated.
     private func alone(_ candidate: Candidate, workers: Int, over cost: NetworkCost) -> Double {
         let pattern = candidate.collective.flatMap(Pattern.init)
         let exchange = pattern?.closedForm(workers: workers, megabytes: Double(parameters) * 4e-6, over: cost)
@@ -125,8 +126,10 @@ public struct NetworkAdvice {
             }
             return try price(candidate, workers: workers, over: cost).secondsPerGradient - least / Double(workers)
         }
-        /// Finds the zero of `loss` between the parameter values `without` and `with`, by the false position method.
-        /// Returns infinity if the candidate is already faster at `without`, and nil if it is still not faster at
+        /// Finds the value of a network parameter at which `loss` is zero, by the false position method. The search
+        /// runs from `without`, the value for the fastest network, to `with`, the value for the slowest.
+        ///
+        /// Returns infinity if the candidate already saves time at `without`, and nil if it still saves no time at
         /// `with`.
         func boundary(
             _ without: Double, _ with: Double, _ network: (Double) throws(InputError) -> NetworkCost
@@ -165,7 +168,7 @@ public struct NetworkAdvice {
         }
     }
 
-    /// Candidates whose time per gradient is at most this many times the shortest are too close to call.
+    /// Candidates count as equally fast if their time per gradient is within this factor of the shortest time.
     public static let slack = 1.25
 
     /// The index of the mildest candidate whose time per gradient is at most `slack` times the shortest. `seconds` has
@@ -245,7 +248,7 @@ extension CodecConfiguration {
 }
 
 extension Double {
-    /// The positive number rounded to one of ten steps per power of ten: 1, 1.25, 1.6, 2, 2.5, 3.15, 4, 5, 6.3, 8.
+    /// This positive number, rounded to 1, 1.25, 1.6, 2, 2.5, 3.15, 4, 5, 6.3 or 8 times a power of ten.
     ///
     /// Repeated measurements of a time differ by a few percent. With rounded times, the advice is nearly always the
     /// same.

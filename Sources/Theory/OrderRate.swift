@@ -1,7 +1,7 @@
 // States what is known about the orders in which SGD visits the rows. Any thread may use these plain values.
 
-/// How fast SGD converges with one order of the rows (section 6.6). The book's own theorems assume draws with
-/// replacement.
+/// How fast SGD converges with one order of the rows (section 6.6 of the book). The book's own theorems assume draws
+/// with replacement.
 package struct OrderRate: Sendable {
     /// The value of `--order`.
     package let order: String

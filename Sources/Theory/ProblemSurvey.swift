@@ -6,7 +6,8 @@ internal import Objectives
 public import Platform
 public import Training
 
-/// Measures a problem's constants at two points: where training starts, and where a descent from there ends.
+/// Measures the constants of a problem that convergence theorems need, such as L and sigma. It measures them at two
+/// points: the starting point x_1, and the point that gradient descent reaches from there.
 @_documentation(visibility: internal)
 public final class ProblemSurvey {
     let problem: any MinibatchProblem
@@ -23,13 +24,13 @@ public final class ProblemSurvey {
     private var knownSpreads = Found<EstimatedConstant>()
     private var knownErrors = Found<ProblemConstants.CodecErrors>()
 
-    /// The number of multiplications that a descent may use. They take a few seconds.
+    /// The number of multiplications that the gradient descent may use. This many take a few seconds.
     private static let budget = 6e9
     /// The number of single-row gradients that fit into `budget`.
     let affordableRows: Double
     private static let passes = 20...200
-    /// The maximum number of rows that are drawn to estimate a mean. A mean over minibatches draws at most a quarter as
-    /// many minibatches.
+    /// The maximum number of rows that are drawn to estimate a mean over rows. For a mean over minibatches, at most
+    /// `mostDraws` / 4 minibatches are drawn.
     let mostDraws: Int
 
     /// `start` is x_1, by default the problem's initial parameters for this seed. Throws if there is not enough memory.
@@ -92,7 +93,8 @@ public final class ProblemSurvey {
             workers: max(1, partitions.count), batchSize: batchSize, sampledRows: sample?.count)
     }
 
-    /// The start and the end of the descent, with the constants that do not depend on workers or codecs.
+    /// The starting point and the end point of the gradient descent, with the constants measured there. Constants that
+    /// depend on workers or codecs are not included.
     private struct Landmarks {
         let points: [(x: [Float], place: ProblemConstants.Place)]
         let gap: EstimatedConstant
@@ -102,7 +104,8 @@ public final class ProblemSurvey {
         if let known { return known }
         let first = problem.hasHessian ? try lipschitz(at: start) : nil
         let descent = try descend(from: start, stepSize: first.map { 1 / max($0.value, 1e-30) })
-        // The standard error of the largest ratio is unknown, so it is given as 0.
+        // Without a Hessian, L is estimated as the largest ratio of the gradient's change to the distance moved in the
+        // descent. The standard error of this estimate is unknown, so it is given as 0.
         let ratio = EstimatedConstant(descent.largestRatio, standardError: 0)
         func place(
             _ name: String, _ x: [Float], _ lipschitz: EstimatedConstant
@@ -160,7 +163,7 @@ public final class ProblemSurvey {
 
     // MARK: L
 
-    /// Measures L at x_1 only. The problem must have a Hessian.
+    /// Measures the Lipschitz constant L of the gradient, at the starting point only. The problem must have a Hessian.
     public func lipschitz() throws(InputError) -> EstimatedConstant { try lipschitz(at: start) }
 
     /// Measures the largest modulus of the Hessian's eigenvalues at x, by power iteration. Products H v are computed as
@@ -210,7 +213,8 @@ public final class ProblemSurvey {
     /// Minimises the loss by Nesterov's method. The momentum restarts when it leads uphill (O'Donoghue and Candes
     /// 2015).
     ///
-    /// The loss decrease during the second half of the passes serves as the standard error of the gap f(x_1) - f*.
+    /// The result estimates the gap f(x_1) - f* between the initial and the optimal loss. As its standard error, we use
+    /// the decrease of the loss during the second half of the descent.
     private func descend(from start: [Float], stepSize: Double?) throws(InputError) -> Descent {
         let step = stepSize ?? problem.automaticStepSize
         var x = start.map { Double($0) }
@@ -328,7 +332,8 @@ private func distance(_ a: [Double], _ b: [Double]) -> Double {
 private func scale(_ v: inout [Double], by factor: Double) { for i in v.indices { v[i] *= factor } }
 
 extension ProblemSurvey {
-    /// Measures alpha and sigma'^2 of a codec at x, over gradients of `batchSize` random rows.
+    /// Measures a codec's relative error alpha and its error variance sigma'^2, on gradients at x. Each gradient is
+    /// over `batchSize` random rows.
     func errors(
         of configuration: CodecConfiguration, at x: [Float], batchSize: Int
     ) throws(InputError) -> ProblemConstants.CodecErrors {

@@ -19,7 +19,7 @@ public struct RateForecast: Sendable {
     public private(set) var meanDelay: Double?
     /// T, the number of iterations.
     public let iterations: Double
-    /// The number of row gradients per iteration. Table 1.2 calls them queries.
+    /// The number of row gradients per iteration. Table 1.2 of the book calls them queries.
     public let rowsPerIteration: Double
     /// Seconds from one iteration to the next; nil if unknown.
     public package(set) var secondsPerIteration: Double?
@@ -35,7 +35,8 @@ public struct RateForecast: Sendable {
             stepSizeAsPrinted: stepSize(.asPrinted), letters: constants, constants: problem)
     }
 
-    /// The bound on (1/T) sum norm(f'(x_t))^2 with the corrected step size.
+    /// The theorem's bound on the mean squared gradient norm, (1/T) sum norm(f'(x_t))^2. It uses the corrected step
+    /// size, not the one that the book prints (see `Reading`).
     public var bound: RateBound { theorem.bound(constants, iterations: iterations) }
 
     /// Returns the number of iterations after which the theorem guarantees (1/T) sum norm(f'(x_t))^2 <= `accuracy`.
@@ -49,8 +50,9 @@ public struct RateForecast: Sendable {
     /// delay.
     ///
     /// One slow worker makes tau large even if most delays are short, so the theorem is pessimistic. In the sum over t
-    /// of (4.9), norm(f'(x_s))^2 occurs once for each gradient in flight at s. There are at most N - 1 of them, not
-    /// tau. So gamma L sqrt((N - 1) tau) <= 1/2 is sufficient for condition (4.8), as in Koloskova et al. (2022).
+    /// of the book's eq. 4.9, norm(f'(x_s))^2 occurs once for each gradient in flight at step s. At most N - 1
+    /// gradients are in flight, not tau. So gamma L sqrt((N - 1) tau) <= 1/2 is sufficient for condition (4.8), as in
+    /// Koloskova et al. (2022).
     public var byMeanDelay: RateForecast? {
         guard let meanDelay, meanDelay < constants.delay else { return nil }
         var copy = self
@@ -130,8 +132,10 @@ extension ProblemSurvey {
         )
     }
 
-    /// Returns rho, the second-largest eigenvalue modulus of the mixing matrix W. Averaging every H steps is treated as
-    /// rho = 1 - 1 / H, because the models then drift equally far apart: rho / (1 - rho) = H - 1.
+    /// Returns rho, the second-largest eigenvalue modulus of the mixing matrix W.
+    ///
+    /// An algorithm that averages all models every H steps gets rho = 1 - 1 / H. Gossip with that rho lets the models
+    /// drift equally far apart, because rho / (1 - rho) = H - 1.
     private func rho(_ steps: StepForecast) throws(InputError) -> Double {
         if let apart = steps.stepsUntilMixed { return 1 - 1 / Double(apart) }
         guard let mixing = steps.mixing else {
@@ -143,8 +147,9 @@ extension ProblemSurvey {
         return rho
     }
 
-    /// Returns tau, the largest delay. It is the algorithm's own limit, or else the largest delay in a short run on the
-    /// modelled clock. If neither exists it is N - 1, the delay of equally fast workers.
+    /// Returns tau, the largest delay. If the algorithm limits the delay, tau is that limit. Otherwise a short run on
+    /// the modelled clock measures tau. Without a modelled clock and a computation time, tau is N - 1, the delay of
+    /// equally fast workers.
     private func delay(
         _ steps: StepForecast, _ options: TrainingOptions, workers: Int
     ) throws(InputError) -> Double {

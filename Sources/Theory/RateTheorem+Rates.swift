@@ -51,15 +51,16 @@ extension RateTheorem {
         case .gradientDescent: return [(.start, l)]
         case .stochasticGradient: return [(.start, l), (.noise, c.noise * (t * l / n).squareRoot())]
         case .compression:
-            // Split the sigma_c term between sampling noise and codec noise, in proportion to their shares of
-            // sigma_c^2.
+            // The total variance sigma_c^2 consists of sampling noise and codec noise. Split its term between these two
+            // causes, in proportion to their variances.
             let variances = [c.noise * c.noise / n, (1 + 1 / n) * c.codecNoise * c.codecNoise]
             let sum = variances[0] + variances[1]
             let term = sum > 0 ? (t * l / sum).squareRoot() : 0
             return [(.start, l), (.noise, variances[0] * term), (.codec, variances[1] * term)]
         case .errorCompensation:
             let noise = c.noise * (t / n).squareRoot()
-            // The book prints sigma instead of sigma', and 2 L, which may violate the theorem's condition.
+            // The book's formula differs in two ways. It has sigma instead of sigma'. And it has 2 L instead of 4 L,
+            // which can give a step size that violates the theorem's condition.
             return [
                 (.start, isPrinted ? 2 * l : 4 * l), (.noise, noise),
                 (.codec, cbrt(t * square(isPrinted ? c.noise : c.codecNoise))),
@@ -71,7 +72,8 @@ extension RateTheorem {
             let spread = cbrt(t * square(c.spread * c.rho / (1 - c.rho)))
             if isPrinted { return [(.start, 1), (.noise, c.noise * (t * n).squareRoot()), (.spread, spread)] }
             let noise = c.noise * (t / n).squareRoot()
-            // If T is too small for condition (5.11), gamma is the largest step that satisfies the condition.
+            // If T is too small for condition (5.11) of the book, gamma is the largest step size that satisfies the
+            // condition.
             let condition = max(4 * l / (1 - c.rho), 8 * n * l * square(c.rho / (1 - c.rho)))
             return [(.start, max(l, condition - noise - spread)), (.noise, noise), (.spread, spread)]
         }

@@ -1,7 +1,7 @@
 // Searches a geometric ladder of step sizes for the best one. Any thread may use this code.
 
-/// The step size search that pilot runs, `--tune` and `advise` share. It widens its range until the best step size is
-/// not at an edge.
+/// A search for the best step size, shared by pilot runs, `--tune` and `advise`. The search widens its range until the
+/// best step size is no longer at either end.
 ///
 /// The step sizes are numbered like the rungs of a ladder, and the search starts at rung 0. The caller runs the trials
 /// and says which is best.

@@ -13,16 +13,17 @@ public struct TargetRuns {
     private let team: WorkerTeam
     private let batchSize: Int
     private let seed: UInt64
-    /// The number of epochs of synchronous SGD that determine the target loss. Candidates get four times as many.
+    /// The number of epochs of the synchronous SGD runs that set the target loss. A candidate may use four times as
+    /// many epochs to reach that loss.
     private let epochs: Int
     /// The step size at which searches begin. `init` sets it to the best one for synchronous SGD.
     private var stepSize: Double
-    /// The loss to reach: the test loss if there are test rows.
+    /// The loss to reach. It refers to the test rows if there are any, and otherwise to the training rows.
     public private(set) var targetLoss: Double
     private var found: [String: Outcome] = [:]
 
-    /// The point at which a run reached the target loss. Searches interpolate the loss linearly between two
-    /// evaluations.
+    /// The point at which a run reached the target loss. During the step size search, this point is interpolated
+    /// linearly between two evaluations.
     public struct Progress: Sendable, Encodable {
         public let updates: Double
         /// Seconds of virtual time.
@@ -33,7 +34,7 @@ public struct TargetRuns {
         /// The number of evaluations per epoch that gives about 50 evaluations until the target loss.
         public let evaluationsPerEpoch: Int
 
-        /// The progress rounded up to a whole number of updates. Searches use the fractional number instead, because it
+        /// The progress rounded up to a whole number of updates. The step size search uses the unrounded number, which
         /// breaks ties between step sizes.
         fileprivate var whole: Progress {
             guard updates > 0 else { return self }
@@ -50,7 +51,7 @@ public struct TargetRuns {
         case reached(Progress)
         /// The target loss was not reached within this many updates, the limit of the search.
         case givenUp(updates: Double)
-        /// The target loss was not reached within the epochs of any run.
+        /// No run reached the target loss before its last epoch ended.
         case never
 
         public var progress: Progress? { if case .reached(let progress) = self { progress } else { nil } }
@@ -73,7 +74,7 @@ public struct TargetRuns {
         let automatic = try StepSize(nil).resolved(
             automatic: problem.automaticStepSize, for: problem.summary.train.name)
         stepSize = automatic.start!
-        // Without a target, each run lasts for all epochs.
+        // The target is not known yet. An unreachable target makes the following runs last for all epochs.
         self.targetLoss = -.infinity
         let candidate = try Candidate.all(workers: workers)[0]
         var (start, least) = (Double.infinity, Double.infinity)

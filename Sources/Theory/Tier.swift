@@ -1,5 +1,5 @@
-/// The groups within which `advise` ranks candidates. Time per gradient is enough to rank the candidates of one tier.
-/// Only training can tell whether a more relaxed tier is better.
+/// The groups into which `advise` divides the candidates. Within a tier, candidates can be ranked by their time per
+/// gradient. Comparing different tiers requires training, because a more relaxed algorithm may need more gradients.
 package enum Tier: String, CaseIterable, Encodable {
     case exact = "exact gradients"
     case compressed

@@ -18,14 +18,17 @@ extension CollectiveSweep {
         return compressed.pattern ?? .ringAllReduce
     }
 
-    /// The steps of the straggler model that belong to the timed iterations of `sizes[size]`.
+    /// The step numbers of the timed iterations at the size `sizes[size]`. The straggler model uses a step number to
+    /// decide which workers are slow.
     package func steps(size: Int) -> Range<UInt64> {
         let before = iterations[..<size].reduce(0, +) + (size + 1) * warmups
         return UInt64(before)..<UInt64(before + iterations[size])
     }
 
-    /// Predicts the seconds of one iteration, without a codec, for each of the straggler model's `steps`. An iteration
-    /// lasts from the common start until all computations have finished and the last message has arrived.
+    /// Predicts the duration of an iteration in seconds, once for each step number in `steps`. The step number
+    /// determines which workers are slow. The prediction ignores any codec.
+    ///
+    /// An iteration lasts from the common start until all computations have finished and the last message has arrived.
     ///
     /// - Precondition: the collective sends messages.
     package func predictedSeconds(over cost: NetworkCost, bytes: Int, steps: Range<UInt64>) -> [Double] {

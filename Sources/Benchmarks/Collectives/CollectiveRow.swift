@@ -36,8 +36,8 @@ package struct CollectiveRow: Sendable {
     package let lateSeconds: [Double]
     /// The number of wrong elements in a separate verification run; nil if there was no such run.
     package let wrong: Int?
-    /// These two are nil without a codec. `compressionRatio` says how many times smaller rank 0's messages are.
-    /// `relativeSquaredError` is |result - mean|^2 / |mean|^2 in the verification run.
+    /// `compressionRatio` says how many times smaller the codec makes rank 0's messages. `relativeSquaredError` is
+    /// |result - mean|^2 / |mean|^2 in the verification run. Both are nil without a codec.
     package let compressionRatio: Double?
     package let relativeSquaredError: Double?
     /// The memcpy rate of the slowest worker while all workers copy vectors of this size; nil on modelled clocks and for

@@ -23,7 +23,8 @@ package struct CollectiveSweep: Sendable {
     package let warmups: Int
     /// The number of messages and computations to keep in the timeline. Only the virtual clock records a timeline.
     let keptEvents: Int
-    /// After this time, the remaining timed iterations of a size are skipped. One always runs.
+    /// The time limit for the timed iterations of one size. Once it has passed, the remaining iterations are skipped.
+    /// At least one iteration always runs.
     package var secondsPerSize = Double.infinity
     /// After this time, the remaining warm-up iterations of a size are skipped.
     package var warmupSeconds = Double.infinity
@@ -85,7 +86,8 @@ package struct CollectiveSweep: Sendable {
     }
 
     /// The number of extra vectors that a rank needs. A ring exchange needs two, for the neighbours' vectors. Other
-    /// collectives need one, as the target of the memcpy measurement. Modelled clocks need one only to check a codec.
+    /// collectives need one, as the target of the memcpy measurement. On a modelled clock, no extra vector is needed
+    /// unless there is a codec to check.
     private var others: Int { clock.isModel && collective.codec == nil ? 0 : collective == .ringExchange ? 2 : 1 }
 
     /// The approximate memory for the ranks' vectors and the messages between them.
@@ -210,7 +212,8 @@ package struct CollectiveSweep: Sendable {
         return times
     }
 
-    /// Across processes, rank 0 chooses the last iteration from the times of the first ones, and sends it to all.
+    /// Makes ranks in different processes agree on the last iteration. Rank 0 estimates from the iterations so far how
+    /// many fit into `secondsPerSize`, and broadcasts that number.
     private func agree(on cuts: Cuts, before iteration: Int, after times: Times, _ communicator: Communicator) throws {
         let each = (times.ends[times.ends.count - 1] - times.starts[0]) / Double(times.ends.count)
         var number = [Float(min(secondsPerSize / each, 1e7))]
@@ -218,7 +221,8 @@ package struct CollectiveSweep: Sendable {
         cuts.end.store(max(iteration, warmups + Int(number[0])) + 1, ordering: .relaxed)
     }
 
-    /// Times a memcpy of the vector while all workers copy. This is the speed limit of a collective.
+    /// Times a memcpy of the vector while all workers copy at once. The memcpy rate is the upper limit for the speed of
+    /// a collective.
     private func measureCopy(
         _ communicator: Communicator, from source: FloatVector, to target: FloatVector, _ count: Int
     ) throws -> [Double] {

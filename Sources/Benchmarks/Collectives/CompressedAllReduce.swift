@@ -69,7 +69,8 @@ import Platform
         }
         _ = unsafe spare.update(fromContentsOf: vector)
         try unsafe communicator.broadcast(spare)
-        // A dedicated server is not compared, because it keeps the mean from before the second compression.
+        // Skip the comparison on a dedicated server. The server keeps the mean as it was before being compressed for
+        // the workers, so its vector differs from theirs.
         if communicator.rank == average.workers { return CollectiveCheck(wrong: 0) }
         let wrong = (0..<vector.count).count { i in unsafe !vector[i].isFinite || vector[i] != spare[i] }
         return CollectiveCheck(wrong: wrong, relativeSquaredError: norm > 0 ? error / norm : nil)

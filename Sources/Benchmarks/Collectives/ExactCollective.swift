@@ -64,10 +64,11 @@ import SwitchModel
         }
     }
 
-    /// The whole number, at least 1, by which `rank` multiplies its elements in a check.
+    /// The factor by which `rank` multiplies its elements in `check`. It is a positive integer.
     ///
-    /// Up to a thousand workers have different factors. With more workers the factors repeat, so that 31 times their
-    /// sum is at most 2^24, up to which float32 represents every whole number.
+    /// The elements are at most 31, and their sum over all workers must not exceed 2^24, so that float32 represents it
+    /// exactly. With up to a thousand workers, every rank has a different factor. With more workers, the factors repeat
+    /// to keep the sum below that limit.
     private func factor(_ rank: Int) -> Int { 1 + rank % max(1, (1 << 25) / (31 * workers) - 1) }
 
     /// Checks the result on inputs of whole numbers, which differ by rank and by element.

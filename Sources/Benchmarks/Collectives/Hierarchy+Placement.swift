@@ -1,11 +1,13 @@
-// Chooses the groups of the hierarchical AllReduce from the places of the workers. Any thread may use this code.
+// Chooses the groups of the hierarchical AllReduce according to the cores on which the workers run. Any thread may use
+// this code.
 
 package import Platform
 package import SwitchModel
 
 extension Hierarchy {
-    /// Groups the workers by socket, by memory node or by L3 cache. It uses the first of these that gives several equal
-    /// groups of several workers. If none does, it makes about sqrt(N) groups of consecutive ranks.
+    /// Groups the workers by socket, by memory node or by L3 cache, trying these in order. A grouping is accepted if it
+    /// gives several groups of equal size, with more than one worker each. If none is accepted, the result is about
+    /// sqrt(N) groups of consecutive ranks.
     package init(following workers: [Placement.Worker], at place: String) throws(InputError) {
         let parts: [(Placement.Worker) -> Int?] = [\.package, \.node, \.cache]
         let found = parts.map { part in

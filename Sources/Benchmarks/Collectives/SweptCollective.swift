@@ -17,7 +17,7 @@ package enum SweptCollective: Hashable, Sendable {
     /// `MPI_Allreduce`, for comparison. Only `--clock mpi` has it.
     case library
 
-    /// The collectives that have a name without settings.
+    /// The collectives that can be selected by name alone, without settings.
     package static let allCases =
         AllReduceAlgorithm.allCases.map(Self.allReduce) + [
             .hierarchical(groups: nil), .reduceScatter, .allGather, .broadcast, .ringExchange, .pairs, .barrier,

@@ -107,7 +107,8 @@ public final class CompositionCodec: Codec {
 
     /// Throws if a value that the second codec decodes would overflow when multiplied by the first codec's factor.
     private func checkScaled(_ message: RawSpan, kept: Int) throws(CodecError) {
-        // A decoded element never exceeds the sum of all magnitudes, so this bound usually makes decoding unnecessary.
+        // A decoded element never exceeds the sum of the magnitudes of all kept values. If even that sum cannot
+        // overflow, the message need not be decoded. This is the usual case.
         let sum = unsafe largestMagnitude(first.values, count: kept) * Float(kept) * first.factor
         guard sum > .greatestFiniteMagnitude / 4 else { return }
         var values = unsafe MutableSpan(_unsafeStart: first.values, count: kept)

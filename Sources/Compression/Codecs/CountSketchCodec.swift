@@ -4,29 +4,29 @@
 internal import Kernels
 public import Platform
 
-/// A table of `rows` x `width` floats. In each row, a hash gives every element a sign and a column, and adds it there
-/// with that sign.
+/// The count sketch, which compresses a vector into a table of `rows` x `width` floats. In each row, a hash assigns
+/// every element a column and a sign. The element times its sign is added to that column.
 ///
 /// The sketch is from Charikar, Chen and Farach-Colton 2002; Ivkin et al. 2019 use it for gradients.
 ///
-/// Each row gives an estimate of an element: its sign times the entry in its column. The final estimate is the median
-/// over the rows.
+/// Each row gives an estimate of an element: the element's sign times the entry in its column. The final estimate is
+/// the median over the rows. With an even number of rows, the median is the mean of the two middle values.
 ///
-/// The estimate of one row is the element plus the other elements of its column, with random signs. So it is unbiased,
-/// and its variance is at most |y|^2 / width. The element's own sign flips the errors of all rows together and leaves
-/// their distribution unchanged, so the median of any number of rows is unbiased too (for an even number, the mean of
-/// the two in the middle). Half of the rows have an error at least as large as the median's, so E|Q(y) - y|^2 <= rows /
-/// ceil(rows / 2) * (d - 1) / width * |y|^2. That is never more than twice the bound of one row, and large errors are
-/// rare.
+/// The estimate of one row is the element plus the other elements of its column, with random signs. So that estimate is
+/// unbiased, and its variance is at most |y|^2 / width. The median is unbiased too, because the errors are symmetric:
+/// flipping the element's signs negates the errors of all rows and leaves their distribution unchanged.
 ///
-/// With `recover=top-k` only the k largest estimates are kept; ties go to the lowest index. That is biased, and there
-/// is no bound for every y. It finds the heavy hitters of a vector that has them.
+/// Half of the rows have an error at least as large as the median's, so E|Q(y) - y|^2 <= rows / ceil(rows / 2) * (d -
+/// 1) / width * |y|^2. This bound is at most twice the bound for one row, and large errors are rare.
+///
+/// With `recover=top-k` only the k largest estimates are kept; ties go to the lowest index. This variant is biased, and
+/// no error bound holds for every y. It is useful if a few elements dominate the vector.
 ///
 /// The hashes depend on the draw's seed and step, not on its rank.
 ///
 /// **Aggregation.** The sum of several vectors' tables is the table of their sum. Workers with the same seed and step
-/// therefore sum their tables, 4 rows width bytes each, and recover the sum of the vectors. The residual for error
-/// feedback is v_n minus the result.
+/// therefore sum their tables, 4 * rows * width bytes each, and recover the sum of the vectors. A worker's residual for
+/// error feedback is its own vector minus the common result.
 ///
 /// Encoded form: `CodecHeader` (setting: rows), then seed and step as 64-bit integers, then the table in float32, row
 /// by row.
@@ -189,7 +189,7 @@ public final class CountSketchCodec: SummedCodec {
                 unsafe addToSketch(elements, count: count, hash: hash, row: table + r * width)
             }
         }
-        // A NaN or an infinity in the vector makes its column non-finite.
+        // Checking the table is enough: a NaN or an infinity in the vector makes an entry of the table non-finite.
         guard unsafe firstNonFinite(table, count: tableCount) == tableCount else {
             if !vector.indices.allSatisfy({ vector[$0].isFinite }) { throw .notFinite(in: vector) }
             throw .tooLarge

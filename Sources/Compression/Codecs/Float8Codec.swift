@@ -115,8 +115,8 @@ package final class Float8Codec: ResizableCodec {
         return sum * (1 + 0x1p-10)
     }
 
-    /// The largest gap between neighbouring numbers of the format up to `limit`, or half of it for nearest rounding;
-    /// nil if floats up to `limit` are clipped.
+    /// The largest gap between neighbouring numbers of the format, for magnitudes up to `limit`. For nearest rounding,
+    /// the result is half that gap. Returns nil if `limit` is so large that floats would be clipped.
     package func largestError(within limit: Double) -> Double? {
         let largest = Double(coder.format.largest)
         guard limit <= (coder.scaling == .unscaled ? largest : Double(Float.greatestFiniteMagnitude)) else {

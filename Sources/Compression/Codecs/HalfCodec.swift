@@ -1,5 +1,5 @@
-// Encodes floats in the 16-bit formats float16 and bfloat16 (section 3.1.1). Only one thread at a time uses an
-// instance.
+// Encodes floats in the 16-bit formats float16 and bfloat16 (section 3.1.1 of the book). Only one thread at a time uses
+// an instance.
 
 public import Kernels
 public import Platform
@@ -83,7 +83,7 @@ public final class HalfCodec: ResizableCodec {
             let above = (x / step) - (x / step).rounded(.down)
             sum += x > largest ? (x - largest) * (x - largest) : rounding.squaredError(above: above) * step * step
         }
-        // A margin for stochastic rounding, which is not exact everywhere.
+        // Add a margin, because stochastic rounding is slightly biased for some floats.
         return sum * (1 + 0x1p-10)
     }
 

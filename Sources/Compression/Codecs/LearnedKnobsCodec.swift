@@ -1,4 +1,5 @@
-// Rounds floats to values that are fitted to each bucket (section 3.1.1). Only one thread at a time uses an instance.
+// Rounds floats to values that are fitted to each bucket (section 3.1.1 of the book). Only one thread at a time uses an
+// instance.
 
 internal import Platform
 
@@ -104,8 +105,10 @@ final class LearnedKnobsCodec: Codec {
         }
     }
 
-    /// Moves each inner knob to the position between its neighbours a and b that minimises the variance of rounding.
-    /// That position is a quantile of the floats x between a and b: sum (b - x) / (b - a) of them lie below it.
+    /// Moves each inner knob (quantization value) so that the variance of stochastic rounding is smallest.
+    ///
+    /// Let a and b be the neighbouring knobs, and consider the floats x between them. The best position is a quantile:
+    /// the number of these floats below it is the sum of (b - x) / (b - a).
     private func moveToQuantiles(_ x: Span<Float>) {
         for k in 1..<knobs.count - 1 {
             let (a, b) = (knobs[k - 1], knobs[k + 1])
@@ -173,8 +176,8 @@ final class LearnedKnobsCodec: Codec {
         }
     }
 
-    /// Returns the number of indices in 0..<count for which `holds` is true. They must all precede those for which it
-    /// is false.
+    /// Returns the number of indices in 0..<count for which `holds` is true. `holds` must be true up to some index, and
+    /// false from there on.
     private static func leading(_ count: Int, where holds: (Int) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {

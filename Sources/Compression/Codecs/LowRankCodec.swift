@@ -120,7 +120,8 @@ public final class LowRankCodec: SummedCodec {
 
     // MARK: Aggregation
 
-    /// P has `rank` vectors of `rows` floats, one after the other; then Q has `rank` vectors of `columns` floats.
+    /// The first round sums the factor P, which has `rank` vectors of `rows` floats. The second round sums the factor
+    /// Q, which has `rank` vectors of `columns` floats.
     public var roundCounts: [Int] { [rows * rank, columns * rank] }
     public var feedsBackOwnContribution: Bool { true }
 
@@ -177,8 +178,9 @@ public final class LowRankCodec: SummedCodec {
         try unsafe checkFinite(q, columns * rank, of: vector)
     }
 
-    /// Makes the starting vectors orthonormal, which does not change their span. Random vectors replace those that are
-    /// missing, zero or linearly dependent, which would otherwise stay zero indefinitely.
+    /// Prepares the vectors of Q from which the iteration starts. Vectors from the previous step are made orthonormal,
+    /// which does not change their span. A vector that is missing, zero or linearly dependent is replaced by a random
+    /// one, because a zero vector would stay zero in all later steps.
     private func prepareStart(_ draw: CodecDraw) {
         if start == .random || !hasStart {
             unsafe startingQ.pointer.update(repeating: 0, count: startingQ.count)
@@ -270,8 +272,9 @@ extension LowRankCodec: ShapedCodec, LayeredCodec {
     }
 }
 
-/// Several arrays of floats in one allocation. A large one gets its own pages. A small one comes from the heap, because
-/// there may be many: a codec that `hasMemory` needs one instance for each vector that a rank compresses.
+/// Several arrays of floats in one allocation. A large allocation gets its own pages. A small allocation comes from the
+/// heap, because there may be many of them: a codec that `hasMemory` needs one instance for each vector that a rank
+/// compresses.
 @safe private final class FactorMemory {
     @safe struct Factor {
         let pointer: UnsafeMutablePointer<Float>

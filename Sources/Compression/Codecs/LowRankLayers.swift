@@ -2,11 +2,11 @@
 
 internal import Platform
 
-/// `low-rank` for a model with several tensors. Vectors are sent uncompressed, and so are matrices that are no larger
-/// than their factors.
+/// The codec `low-rank` for a model with several tensors. One-dimensional tensors are sent uncompressed, and so are
+/// matrices that are no larger than their factors P and Q.
 ///
-/// Encoded form: the messages of the tensors, one after the other. In an aggregation, the first round has all P, and
-/// the second all Q and the uncompressed tensors.
+/// Encoded form: the messages of the tensors, one after the other. When workers aggregate, the first round sums the P
+/// of all matrices. The second round sums their Q and the uncompressed tensors.
 final class LowRankLayers: SummedCodec {
     private struct Tensor {
         let codec: any Codec
@@ -26,7 +26,8 @@ final class LowRankLayers: SummedCodec {
     /// P and Q of one matrix, next to each other.
     private let pair: PageBuffer<Float>
 
-    /// Each of `parts` is a tensor, with its codec if it is to be factored. There must be at least one.
+    /// Each entry of `parts` describes a tensor: its length, and the codec that factors it, or nil to send it
+    /// uncompressed. `parts` must not be empty.
     init(_ parts: [(count: Int, factors: LowRankCodec?)], like folded: LowRankCodec) throws(InputError) {
         func next(_ count: Int, after range: Range<Int>?) -> Range<Int> {
             let start = range?.upperBound ?? 0

@@ -7,8 +7,8 @@ public import Platform
 /// zero may become positive.
 ///
 /// Averaging with this codec is a sparse AllReduce: sums of sparse vectors have more nonzeros, so their messages are
-/// longer (footnote of section 2.1.2). If this is the first codec of a composition, the message always has the sparse
-/// form.
+/// longer (see the footnote in section 2.1.2 of the book). If this is the first codec of a composition, the message
+/// always has the sparse form.
 ///
 /// Encoded form for k nonzero elements and b = ceil(d/65536) blocks:
 /// - if 4 b + 6 k < 4 d, 8 + 4 b + 6 k bytes: `CodecHeader` (setting 0), then the same as for `top-k`;
@@ -46,7 +46,8 @@ public final class NonzerosCodec: PlaceListSparsifier {
     var isDeterministic: Bool { true }
     var values: UnsafeMutablePointer<Float> { unsafe selector.selection.values }
 
-    /// The largest number of nonzeros for which the sparse form is shorter; negative if it never is.
+    /// The largest number of nonzeros for which the sparse form is shorter than the dense form. Negative if the sparse
+    /// form is never shorter.
     private var largestSparse: Int { (4 * count - SparseSelection.placeBytes(count: count, kept: 0) + 5) / 6 - 1 }
 
     public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)

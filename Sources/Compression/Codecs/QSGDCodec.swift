@@ -171,8 +171,8 @@ public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
 
     /// Converts the message from the dense layout to the Elias layout, and returns its length.
     private func writeElias(into bytes: inout MutableRawSpan) throws(CodecError) -> Int {
-        // A bucket reaches this step only if its norm overflowed and was clipped. `maximumBits` holds only for smaller
-        // steps.
+        // A bucket's quantization step reaches this limit only if the bucket's norm overflowed and was clipped. The
+        // size bound `maximumBits` does not hold for those buckets, so they are refused.
         let limit = (Float.greatestFiniteMagnitude / Float(levels)).nextDown
         let length: Int? = unsafe bytes.withUnsafeMutableBytes { bytes in
             let start = bytes.baseAddress!

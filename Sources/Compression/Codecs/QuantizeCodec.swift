@@ -1,5 +1,5 @@
-// Rounds floats to evenly spaced values between the smallest and the largest one (section 3.1.1). Only one thread at a
-// time uses an instance.
+// Rounds floats to evenly spaced values between the smallest and the largest one (section 3.1.1 of the book). Only one
+// thread at a time uses an instance.
 
 internal import Kernels
 public import Platform

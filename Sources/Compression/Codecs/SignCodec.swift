@@ -93,8 +93,8 @@ public final class SignCodec: FusedFeedbackCodec, ResizableCodec {
         return maximumEncodedBytes
     }
 
-    /// The feedback buffer holds v = gradient + residual and the scale of each bucket. The new residual is derived from
-    /// them later, because computing it right away would take a second pass.
+    /// The feedback buffer holds v = gradient + residual, followed by the scale of each bucket. The new residual is
+    /// computed from v and the scales only when it is needed, because computing it right away would take a second pass.
     public var feedbackCount: Int { count + buckets }
 
     public func encode(

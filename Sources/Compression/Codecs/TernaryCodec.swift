@@ -52,8 +52,8 @@ public final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
     public var hasFixedSize: Bool { true }
     public var isUnbiased: Bool { true }
 
-    /// The bound is (sqrt(n) - 1) / 2 for buckets of n floats. In the worst case, one float equals m and the other n -
-    /// 1 equal m / (sqrt(n) + 1).
+    /// The bound is (sqrt(n) - 1) / 2 for buckets of n floats. In the worst case, one float has the largest magnitude
+    /// m, and the other n - 1 floats have the magnitude m / (sqrt(n) + 1).
     public var relativeErrorBound: Double? {
         (max(1, Double(min(message.quantizer.bucket, count)).squareRoot()) - 1) / 2
     }

@@ -72,8 +72,9 @@ public final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
         try encodeValues(vector, draw: draw, into: &bytes)
     }
 
-    /// The feedback buffer holds v = gradient + residual and the threshold that selected the kept elements. They are
-    /// set to zero later, because doing so right away would take a second pass.
+    /// The feedback buffer holds v = gradient + residual, followed by the threshold that selected the kept elements.
+    /// The new residual is v with the kept elements set to zero. The zeros are applied only when the residual is
+    /// needed, because writing them right away would take a second pass.
     public var feedbackCount: Int { selector.feedbackCount }
 
     public func encode(

@@ -3,7 +3,8 @@
 
 package import Platform
 
-/// A codec for containers of one tensor. It keeps its workspaces for the latest shape, and copies no payload.
+/// Encodes and decodes containers that hold one tensor. It reuses its workspaces while the shape stays the same, and it
+/// never copies the encoded payload.
 package final class ArrayCoder {
     /// How error messages refer to a container.
     private static let place = "the encoded bytes"
@@ -115,7 +116,7 @@ package final class ArrayCoder {
         try estimate.requireFit(at: "the array", "a workspace for \(floats) floats")
     }
 
-    /// The bytes before the payload, for the latest shape.
+    /// The bytes of a container that precede the payload, for the array shape that was used last.
     private func head(payloadBytes: Int) -> [UInt8] {
         TensorContainer.start(tensorCount: 1)
             + TensorContainer.head(
@@ -126,8 +127,9 @@ package final class ArrayCoder {
 
     /// Returns the shape of the array in a container.
     ///
-    /// The checksum is verified only if the array is empty or far larger than the container. The check is then cheap,
-    /// and a damaged shape could make the caller allocate a lot of memory.
+    /// The checksum is usually not verified here. It is verified if the array is far larger than the container, because
+    /// a damaged shape could make the caller allocate a lot of memory. It is also verified if the array is empty. In
+    /// both cases the check is cheap.
     package static func shape(of bytes: RawSpan) throws(InputError) -> [Int] {
         let entry = try TensorContainer(parsing: bytes, name: place, comparesChecksum: false).onlyEntry()
         if entry.count == 0 || entry.count / 256 > bytes.byteCount {

@@ -1,4 +1,4 @@
-// Computes the checksum of containers with zlib. These are plain values, which any thread may use.
+// Computes the checksum of containers with zlib. Any thread may use these value types.
 
 internal import CChecksum
 internal import CZlib
@@ -8,7 +8,8 @@ struct CRC32 {
     private(set) var value: UInt32 = 0
 
     mutating func add(_ bytes: RawSpan) {
-        // zlib alone would take longer than most codecs, so long inputs are first folded into a short one.
+        // zlib's CRC alone would take longer than most codecs. So a long input is first folded into 256 bytes that give
+        // the same checksum.
         var folded = InlineArray<256, UInt8>(repeating: 0)
         let start = value
         let count = unsafe withUnsafeMutableBytes(of: &folded) { folded in

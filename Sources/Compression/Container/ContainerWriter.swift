@@ -44,8 +44,8 @@ package struct ContainerWriter<Sink: ByteSink & ~Copyable>: ~Copyable {
         guard values.count == codec.count else {
             throw CodecError.wrongCount(found: values.count, expected: codec.count)
         }
-        // Store an empty tensor without a codec, whose name could include settings that are invalid when it is parsed
-        // again.
+        // Store an empty tensor without a codec name. The name could include settings that are invalid when it is
+        // parsed again.
         guard values.count > 0 else { return try append(unencoded: RawSpan(), name: name, type: "F32", shape: shape) }
         let message = try PageBuffer<UInt8>(count: codec.maximumEncodedBytes, hugePages: true)
         var space = unsafe MutableRawSpan(_unsafeStart: message.pointer, byteCount: message.count)

@@ -1,4 +1,4 @@
-// Parses a container of encoded tensors, and decodes them. These are plain values, which any thread may use.
+// Parses a container of encoded tensors, and decodes them. Any thread may use these value types.
 
 package import Platform
 

@@ -37,15 +37,16 @@ public struct BernoulliPlaces: Sendable {
             rest = rest / (1 + (1 - rest).squareRoot())
             doublings *= 2
         }
-        // log((1 + f) / (1 - f)) for f = -rest / (2 - rest), at most 1/7.
+        // log(1 - rest) = log((1 + f) / (1 - f)), which has a power series in f. The series converges fast, because |f|
+        // is at most 1/7.
         let f = -rest / (2 - rest)
         var sum = 0.0
         for n in stride(from: 21, through: 1, by: -2) { sum = sum * f * f + 1 / Double(n) }
         return doublings * 2 * f * sum
     }
 
-    /// Calls `body` for each chosen position, with a running number from 0, until it returns false. Returns the number
-    /// of calls.
+    /// Calls `body` for each chosen position, and stops early if `body` returns false. `index` counts the chosen
+    /// positions from 0. Returns the number of calls.
     @inline(__always) func forEach(_ body: (_ index: Int, _ place: Int) -> Bool) -> Int {
         unsafe withUnsafeTemporaryAllocation(of: UInt64.self, capacity: Self.batch + 4) { space in
             let (skips, state) = unsafe (space.baseAddress!, space.baseAddress! + Self.batch)

@@ -1,5 +1,5 @@
-// Packs codes of a few bits one after the other, the lowest bit of a byte first. Any thread may use it on its own
-// memory. Codecs need it for the end of a vector, which may not fill a whole unit of the wide kernels.
+// Packs codes of a few bits one after the other, starting at the lowest bit of each byte. Codecs use this for the end
+// of a vector, which may be too short for the SIMD kernels. Any thread may run this code on its own memory.
 
 /// Appends codes of 1 ... 32 bits.
 @unsafe struct BitStringWriter {

@@ -1,5 +1,5 @@
-// Converts between one byte per code and densely packed bits, 32 codes at a time. Any thread may use it on its own
-// memory.
+// Converts between one byte per code and densely packed bits, 32 codes at a time. Any thread may run this code on its
+// own memory.
 
 internal import CPlatformShims
 
@@ -24,7 +24,8 @@ enum ByteCodes {
             v = v & 0x0000_0000_FFFF_FFFF | relaxed_shift_right4(v & 0xFFFF_FFFF_0000_0000, 4 &* gap)
             unsafe codes.storeBytes(of: v, toByteOffset: i, as: Lanes.self)
         }
-        // A second pass is faster than extracting the lanes from their register.
+        // Close the gaps between the groups of eight codes. Doing this in a second pass over memory is faster than
+        // extracting the lanes from the register above.
         for lane in 0..<count / 8 {
             let eight = unsafe codes.loadUnaligned(fromByteOffset: 8 &* lane, as: UInt64.self)
             unsafe codes.storeBytes(of: eight, toByteOffset: bits &* lane, as: UInt64.self)

@@ -1,5 +1,5 @@
 // Compresses vectors with EDEN (Vargaftik et al. 2022). Only one thread at a time uses an instance. The code here cuts
-// the vector into blocks, computes their scales, and chooses the version of the wide kernels.
+// the vector into blocks, computes their scales, and chooses between the AVX2 and AVX-512 kernels.
 
 internal import CPlatformShims
 package import Platform

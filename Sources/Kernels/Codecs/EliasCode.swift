@@ -111,7 +111,8 @@ public enum EliasCode {
         return bit
     }
 
-    /// Reads the omega code of a number. Returns nil if there is no valid code of a number up to `limit`, which is at most `EliasCode.largest`.
+    /// Reads the omega code of a number. Returns nil if the code is invalid, or if the number exceeds `limit`. `limit`
+    /// must be at most `EliasCode.largest`.
     @inline(__always) public mutating func elias(upTo limit: UInt64) -> UInt64? {
         var n: UInt64 = 1
         while unsafe position < bitCount {
@@ -120,8 +121,8 @@ public enum EliasCode {
                 unsafe position &+= 1
                 return n <= limit ? n : nil
             }
-            // The next n + 1 bits are either the number itself or the length of the next group. At most 34 are valid,
-            // so they fit in `window`.
+            // The next group of n + 1 bits holds either the number itself or the length of the following group. A valid
+            // group has at most 34 bits, so it fits in `window`.
             guard n < 34 else { return nil }
             let digits = Int(truncatingIfNeeded: n) &+ 1
             guard unsafe digits <= bitCount &- position else { return nil }

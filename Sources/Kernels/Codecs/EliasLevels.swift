@@ -1,4 +1,5 @@
-// Encodes signed levels, most of which are zero, with Elias's code. Any thread may use it on its own memory.
+// Encodes signed quantization levels with Elias's code. Most of the levels are zero. Any thread may run this code on
+// its own memory.
 
 internal import CPlatformShims
 
@@ -19,7 +20,8 @@ public enum EliasLevels {
         var next = distance
         var i = 0
         while i < count {
-            // Finds nonzero levels 64 at a time. Testing each level would cost a misprediction for most nonzero ones.
+            // Find the nonzero levels with a bit mask, 64 at a time. Testing each level with a branch would cause a
+            // misprediction for most nonzero levels.
             let length = min(64, count &- i)
             var nonzero = unsafe nonzeroBits(levels + i, count: length)
             while nonzero != 0 {
@@ -46,7 +48,7 @@ public enum EliasLevels {
         distance = next
     }
 
-    /// A mask in which bit i is set if level i, of at most 64, is not zero.
+    /// Returns a mask in which bit i is set if level i is not zero. `count` must be at most 64.
     @inline(__always)
     private static func nonzeroBits(_ levels: UnsafePointer<Float>, count: Int) -> UInt64 {
         var bits: UInt64 = 0
@@ -106,12 +108,14 @@ public enum EliasLevels {
         }
     }
 
-    /// An upper bound on the encoded bits of a bucket of `count` floats whose norm is `levels` steps. It is at most a few bits too high.
+    /// An upper bound on the number of encoded bits for a bucket of `count` floats. The bucket's norm is `levels`
+    /// quantization steps. The bound is at most a few bits too high.
     ///
-    /// Most bits are needed if no level is zero. With all distances and levels 1, that is three bits each. The norm
-    /// limits the sum of squares to a budget of levels^2. A level l > 1 needs a float of more than l - 1 steps, so it
-    /// costs at least (l - 1)^2. Codes get longer only at powers of two, so the worst case uses the powers of two that
-    /// add the most bits per unit of cost.
+    /// In the worst case no level is zero. If all levels are 1, each takes three bits: distance, sign and magnitude.
+    /// Larger levels take more bits, but the norm limits them: the sum of their squares has a budget of levels^2. A
+    /// level l > 1 needs a float of more than l - 1 steps, so it uses at least (l - 1)^2 of the budget. Codes get
+    /// longer only at powers of two. So the worst case spends the budget on the powers of two that add the most bits
+    /// for their cost.
     public static func maximumBits(count: Int, levels: Int) -> Int {
         // The encoder rounds to float32, which may add up to 2 * levels * 2^-24 steps to every float. Allow for that in
         // the norm.
@@ -121,7 +125,7 @@ public enum EliasLevels {
         var (cost, length) = (0.0, EliasCode.length(of: 1))
         var power = 1
         while power <= levels {
-            // The next power of two on the upper hull of the points (cost, length).
+            // Find the larger power of two that adds the most bits per unit of extra cost.
             var best: (power: Int, cost: Double, length: Int, gain: Double)?
             var next = power * 2
             while next <= levels {

@@ -1,5 +1,5 @@
 // Compresses vectors to 8-bit floats. Only one thread at a time uses an instance. The code here computes the scales,
-// pads the end of a vector, and chooses the version of the wide kernels.
+// pads the end of a vector, and chooses between the AVX2 and AVX-512 kernels.
 
 internal import CPlatformShims
 package import Platform
@@ -72,8 +72,8 @@ package enum Float8Format: String, Sendable, CaseIterable {
         unsafe bytes.deallocate()
     }
 
-    /// The number of floats in a full bucket. Without scales, it is the size of a piece that stays in the cache between
-    /// the two passes of `encode`.
+    /// The number of floats in a full bucket. Without scales there are no buckets, but `encode` still works on pieces
+    /// of this size, so that a piece stays in the cache between the two passes over it.
     package var bucket: Int {
         switch scaling {
         case .bucket(let size): size

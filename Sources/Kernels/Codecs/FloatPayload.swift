@@ -1,5 +1,5 @@
-// Copies floats to and from messages, and checks in the same pass that all are finite. Any thread may do so on memory
-// that no other thread uses meanwhile.
+// Copies floats to and from messages, and checks in the same pass that all are finite. Any thread may run this code on
+// memory that no other thread uses meanwhile.
 
 /// Copies `count` floats, aligned or not, and returns whether all of them are finite.
 @_documentation(visibility: internal)

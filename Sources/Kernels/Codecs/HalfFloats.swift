@@ -1,5 +1,5 @@
-// Encodes vectors as 16-bit floats. Only one thread at a time uses an instance. The code here handles overflow, and the
-// end of a vector, which may not fill two rows of the wide kernels.
+// Encodes vectors as 16-bit floats. Only one thread at a time uses an instance. The SIMD kernels convert 32 floats at a
+// time; the code here handles overflow and the floats that are left over.
 
 internal import CPlatformShims
 public import Platform

@@ -1,5 +1,5 @@
-// Packs the high bits of floats without gaps, for messages that carry only these bits. Any thread may do so on memory
-// that no other thread uses meanwhile.
+// Packs the high bits of floats without gaps, for messages that carry only these bits. Any thread may run this code on
+// memory that no other thread uses meanwhile.
 
 internal import CPlatformShims
 

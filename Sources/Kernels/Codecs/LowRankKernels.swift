@@ -112,7 +112,8 @@ public func multiplyTransposed(
         var k = 0
         while k < rank {
             let second = min(k + 1, rank - 1)
-            // A repeated row must count only once, so its factor stays 0.
+            // If fewer than four rows are left, the tile repeats the last row. The factors of the repeats stay 0, so
+            // that the row counts only once.
             var u = SIMD4<Float>()
             var v = SIMD4<Float>()
             for r in 0..<present {

@@ -54,11 +54,12 @@ public import Platform
         var ties: Int
     }
 
-    /// Chooses the `k` largest floats, 1 <= k <= `largest`. Ties go to the lowest index. Infinities and NaNs count as
-    /// largest.
+    /// Chooses the `k` floats of largest magnitude, 1 <= k <= `largest`. Ties go to the lowest index. Infinities and
+    /// NaNs count as largest.
     ///
-    /// - `memory`: the state of error feedback, `feedbackCount` floats that represent the residual r, or nil. With it,
-    ///   elements are chosen from v = x + factor * r, and the rest of v becomes the new residual.
+    /// - `memory`: the state of error feedback, or nil for no feedback. The state has `feedbackCount` floats and
+    ///   represents the residual r. With feedback, elements are chosen from v = x + factor * r, and the elements that
+    ///   are not chosen become the new residual.
     public mutating func chooseLargest(
         _ k: Int, of x: UnsafePointer<Float>, feedback memory: UnsafeMutablePointer<Float>?, factor: Float
     ) {
@@ -76,14 +77,16 @@ public import Platform
         let values = unsafe feedback.map { unsafe UnsafePointer($0.u) } ?? x
         if count > Self.tile {
             let size = unsafe takeSample(x, feedback)
-            // Aim four standard errors beyond the expected rank, so that the pass rarely collects fewer than k floats.
+            // The k-th largest float is expected at rank `expected` in the sample. Take the threshold from four
+            // standard errors further down, so that `collect` rarely finds fewer than k floats.
             let expected = Double(size) * Double(k) / Double(count)
             let rank = Int(expected + 4 * expected.squareRoot()) + 2
             let guess = max(1, roughMagnitude(atRank: rank, size))
             let found = unsafe collect(atLeast: guess, x, feedback)
             if found >= k { return unsafe filter(cut(at: k, of: selection.values, count: found)) }
             if found >= 0 && guess == 1 { return unsafe choose(Cut(magnitude: 0, ties: k - found), of: values) }
-            // Too many floats reached the estimated threshold. Most of them may be tied with one value in the sample.
+            // Too many floats reached the estimated threshold. This can happen if many floats are equal, so check
+            // whether the sample's value at `rank` is the exact threshold.
             if found < 0, let cut = unsafe cut(at: k, of: values, amongTiesOf: cut(at: rank, of: sample, count: size)) {
                 return unsafe choose(cut, of: values)
             }
@@ -127,8 +130,8 @@ public import Platform
         private let boundary: Int
         private let tail: UnsafeMutableRawPointer
 
-        /// The bit pattern of the largest magnitude. Thresholds are stored as their difference from it, so that zeroed
-        /// memory means that nothing was chosen.
+        /// The bit pattern of the largest magnitude. A threshold is stored as `largest` minus the threshold, so that
+        /// zeroed memory means that nothing was chosen.
         private static let largest = UInt32.max >> 1
 
         init(u: UnsafeMutablePointer<Float>, count: Int, factor: Float) {
@@ -145,7 +148,7 @@ public import Platform
 
         func storeNothingChosen() { unsafe store(magnitude: Self.largest, boundary: 0) }
 
-        /// The magnitude from which elements count as chosen, in the run of floats that begins at `start`.
+        /// The smallest magnitude that counts as chosen, for the run of floats that begins at index `start`.
         func chosen(from start: Int) -> UInt32 { unsafe start < boundary ? magnitude : magnitude + 1 }
 
         /// Splits a range into runs of at most `tile` floats that do not cross the boundary.
@@ -161,7 +164,8 @@ public import Platform
         }
     }
 
-    /// The index after the last chosen element of this magnitude, which must be the smallest magnitude that was chosen.
+    /// Returns the index after the last chosen element that has exactly this `magnitude`. `magnitude` must be the
+    /// smallest magnitude among the chosen elements.
     private func endOfTies(_ magnitude: UInt32) -> Int {
         var i = selection.kept
         for block in (0..<selection.keptOfBlock.count).reversed() {
@@ -247,8 +251,8 @@ public import Platform
 
     // MARK: Choosing
 
-    /// Chooses all elements that reach a threshold. Returns their number, or -1 if there is no room for them. Adds the feedback to all elements
-    /// in either case.
+    /// Chooses all elements that reach a threshold. Returns their number, or -1 if `selection` has no room for them.
+    /// With `feedback`, the residual is added to every element, even if the result is -1.
     private mutating func collect(
         atLeast threshold: UInt32, _ x: UnsafePointer<Float>, _ feedback: Feedback?
     ) -> Int {

@@ -1,5 +1,5 @@
-// Compresses vectors with natural compression. Only one thread at a time uses an instance. The code here chooses the
-// version of the wide kernels, and encodes the floats that do not fill a whole block.
+// Compresses vectors with natural compression. Only one thread at a time uses an instance. The code here chooses
+// between the AVX2 and AVX-512 kernels, and encodes the floats that do not fill a whole block.
 
 internal import CPlatformShims
 public import Platform

@@ -1,6 +1,7 @@
-// Checks whether a vector is sparse. Any thread may do so while no other thread writes to the vector.
+// Checks whether a vector is sparse. Any thread may run this code while no other thread writes to the vector.
 
-/// Whether at most `limit` of `count` floats are nonzero. A NaN counts as nonzero. Stops reading at the end of the block that exceeds the limit.
+/// Whether at most `limit` of `count` floats are nonzero. A NaN counts as nonzero. Reads the floats in blocks, and
+/// stops as soon as a block takes the total over the limit.
 @_documentation(visibility: internal)
 public func hasNonzeros(_ x: UnsafePointer<Float>, count: Int, atMost limit: Int) -> Bool {
     if limit < 0 { return false }

@@ -30,11 +30,12 @@ public import Platform
         unsafe sum.deallocate()
     }
 
-    /// The scale at which the probabilities add up to `expected` > 0, or to the number of nonzero floats if that is less. NaN if a float is not
-    /// finite.
+    /// Returns the scale at which the probabilities add up to `expected`, which must be above 0. If fewer floats than
+    /// that are nonzero, the scale keeps all nonzero floats. Returns NaN if a float is not finite.
     ///
-    /// Applies Newton's method to the sum as a function of 1/scale, which is concave and piecewise linear. Each pass reduces the product of the
-    /// missing sum and the slope to a quarter or less, and the last pass hits the scale exactly. Typical vectors take three to six passes.
+    /// The sum of the probabilities is a concave, piecewise linear function of 1/scale, and Newton's method solves for
+    /// it. Each iteration is one pass over the vector. It reduces (`expected` - sum) * slope to a quarter or less, and
+    /// the last iteration hits the scale exactly. Typical vectors take three to six passes.
     public func scale(of x: UnsafePointer<Float>, expected: Double) -> Float {
         var large = unsafe sumSmaller(x, than: .infinity)
         guard unsafe large == 0 && sum.pointee < .infinity else { return .nan }
@@ -47,7 +48,7 @@ public import Platform
             let missing = expected - Double(large)
             guard unsafe large > before && missing > 0 && sum.pointee > 0 else { return scale }
             let next = unsafe max(Float(sum.pointee / missing), .leastNonzeroMagnitude)
-            // Rounding can end the iteration one step early.
+            // The scale falls in every iteration. If rounding keeps it from falling, stop here.
             guard next < scale else { return scale }
             scale = next
         }

@@ -1,5 +1,5 @@
 // Quantizes vectors in buckets. Only one thread at a time uses an instance. The code here computes the constants of
-// each bucket, and encodes the end of a bucket, which may not fill a whole unit of the wide kernels.
+// each bucket. It also encodes the end of a bucket, which may be too short for the SIMD kernels.
 
 internal import CPlatformShims
 public import Platform
@@ -9,8 +9,8 @@ public import Platform
 #endif
 
 /// Quantizes vectors of one length to 1 ... 16 bits per float. The codes stand for one of two kinds of values (see
-/// `Scaling`). "Knobs" are evenly spaced between the smallest and the largest float of a bucket (eq. 3.1). "Levels" are
-/// multiples of a step that follows from the bucket's norm.
+/// `Scaling`). "Knobs" are evenly spaced between the smallest and the largest float of a bucket (eq. 3.1 of the book).
+/// "Levels" are multiples of a step that follows from the bucket's norm.
 ///
 /// With knobs, a bucket of n floats takes 8 + ceil(bits * n / 8) bytes: `low` and `step` as float32, then the codes.
 /// Code c means fma(c, step, low). With one bit, the two knobs themselves replace `low` and `step`. With levels, a
@@ -34,7 +34,7 @@ public import Platform
     private let instructions: InstructionSet
     /// The constants of the current bucket, indexed by `BucketConstant`.
     private let constants: UnsafeMutablePointer<Float>
-    /// The base and the key of the current `DrawBits`, in the form that the wide kernels read.
+    /// The base and the key of the current `DrawBits`, in the form that the SIMD kernels read.
     private let randomState: UnsafeMutablePointer<UInt64>
 
     /// A quantizer to 2^bits evenly spaced values between the minimum and the maximum of each bucket.
@@ -105,9 +105,9 @@ public import Platform
         let blocksPerBucket = UInt64((bucket + 31) / 32 * 4)
         let values = unsafe residual.map { unsafe UnsafePointer($0) } ?? x
         var out = unsafe out
-        // For small vectors, find the range of the next bucket before encoding this one. The processor then has work
-        // while it waits for this bucket's divisions. Large vectors are limited by memory instead, and are 10% faster
-        // without it.
+        // For small vectors, find the range of the next bucket before encoding the current one. The processor then has
+        // other work while it waits for the current bucket's divisions. Large vectors are limited by memory bandwidth
+        // instead, and are 10% faster without this look-ahead.
         let findsRangeEarly = count < StreamingStore.leastCount
         // Encodes all whole buckets in one call: for buckets of 512 floats, separate calls and their checks would take a fifth of the time.
         let isPacked = scaling == .range && bits <= 8 && 8 % bits == 0 && bucket % floatsPerUnit == 0
@@ -167,8 +167,11 @@ public import Platform
         return nil
     }
 
-    /// The smallest and the largest float of the bucket at `start`, and the value of the largest level. Adds the residual first if there is one.
-    /// Results that the scaling does not use are zero.
+    /// Returns the smallest and the largest float of the bucket at `start`. Also returns `limit`, the value of the
+    /// highest level, which is the bucket's l2 norm or its largest magnitude. Results that `scaling` does not need are
+    /// zero.
+    ///
+    /// If there is a residual, it is added to the floats first.
     private func findRange(
         _ x: UnsafePointer<Float>, _ residual: UnsafeMutablePointer<Float>?, _ feedback: Float, _ start: Int
     ) -> (low: Float, high: Float, limit: Double) {
@@ -187,8 +190,8 @@ public import Platform
         return (low, high, scaling == .range ? 0 : Double(max(abs(low), abs(high))))
     }
 
-    /// Returns the index of a NaN that the search for the bucket's range missed. It ignores infinities, because the
-    /// floats before the NaN may already have been replaced by residuals.
+    /// Returns the index of the first NaN from `start` on. It is needed if `findRange` has missed a NaN. Infinities are
+    /// ignored, because the floats before the NaN may already have been replaced by their residuals.
     private func firstNaN(_ values: UnsafePointer<Float>, from start: Int) -> Int {
         var i = start
         while unsafe i < count &- 1 && !values[i].isNaN { i &+= 1 }
@@ -353,7 +356,7 @@ public import Platform
         if units * floatsPerUnit < count { _ = unsafe decodeTail(rest, units * floatsPerUnit, count, false, 1, levels) }
     }
 
-    /// Whether all codes in `units` units are valid.
+    /// Whether all codes are valid. `units` is the number of groups of `floatsPerUnit` codes to check.
     private func hasValidCodes(_ codes: UnsafeRawPointer, _ units: Int) -> Bool {
         let last = UInt32(lastCode)
         #if arch(x86_64)

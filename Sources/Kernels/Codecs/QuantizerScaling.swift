@@ -6,7 +6,7 @@ internal import CPlatformShims
 extension Quantizer {
     /// The values that the codes of a bucket represent.
     public enum Scaling: Sendable, Equatable {
-        /// Knobs: evenly spaced values from the smallest to the largest float of the bucket (eq. 3.1).
+        /// Knobs: evenly spaced values from the smallest to the largest float of the bucket (eq. 3.1 of the book).
         case range
         /// Levels -s ... s, in units of the l2 norm divided by s; s is in 1 ... 32,767.
         case norm(levels: Int)
@@ -60,8 +60,8 @@ extension Quantizer {
             unsafe constants[BucketConstant.factor] = factor
         }
 
-        /// The most significant bits that a step can have so that its product with any level is exact in float32. That
-        /// requires levels * (2^bits - 1) <= 2^24.
+        /// The largest number of significant bits that a step may have, if its product with every level is to be exact
+        /// in float32. The condition is levels * (2^bits - 1) <= 2^24.
         var stepBits: Int { self == .range ? 24 : 63 - (1 << 24 / levels + 1).leadingZeroBitCount }
 
         /// Rounds a positive number up to a float with at most `bits` significant bits; infinity on overflow.

@@ -1,5 +1,5 @@
-// Calls the sign kernels for the processor's instruction set. Any thread may do so on memory that no other thread uses
-// meanwhile.
+// Calls the sign kernels for the processor's instruction set. Any thread may run this code on memory that no other
+// thread uses meanwhile.
 
 internal import CPlatformShims
 public import Platform

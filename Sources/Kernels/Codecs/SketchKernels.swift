@@ -110,10 +110,11 @@ private func medianOfRows(_ space: UnsafeMutableRawPointer, rows: Int) -> SIMD8<
     return lower * 0.5 + upper * 0.5
 }
 
-/// The k-th largest magnitude among `count` finite floats, and how many of the floats that equal it are among the k largest.
+/// Returns the k-th largest magnitude among `count` finite floats. Also returns the number of ties: how many of the k
+/// largest floats have exactly that magnitude.
 ///
-/// Bit patterns are ordered like magnitudes, so three passes suffice, for digits of 11, 10 and 10 bits. `histogram` has room for 2,048 counters,
-/// and 1 <= k <= count.
+/// Bit patterns are ordered like magnitudes, so a radix selection finds the result in three passes, with digits of 11,
+/// 10 and 10 bits. `histogram` must have room for 2,048 counters, and 1 <= k <= count.
 @_documentation(visibility: internal)
 public func largestMagnitudes(
     _ values: UnsafePointer<Float>, count: Int, k: Int, histogram: UnsafeMutablePointer<UInt32>

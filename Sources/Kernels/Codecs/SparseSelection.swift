@@ -39,7 +39,7 @@ public import Platform
     /// The number of blocks in a vector.
     public static func blockCount(of count: Int) -> Int { (count + block - 1) / block }
 
-    /// The elements of a block.
+    /// The range of vector indices that a block covers.
     func range(ofBlock index: Int) -> Range<Int> { index * Self.block..<min(count, (index + 1) * Self.block) }
 
     /// The bytes that encode the indices: a UInt32 per block for its number of chosen elements, then a UInt16 per

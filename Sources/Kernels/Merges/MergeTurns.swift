@@ -1,4 +1,4 @@
-// Keeps workers from merging into the same part of the shared model at once. All workers use it at the same time.
+// Keeps workers from merging into the same part of the shared model at once. Runs on all worker threads concurrently.
 
 internal import CPlatformShims
 internal import Synchronization
@@ -10,7 +10,7 @@ internal import Synchronization
 /// does not grow with N, and a preempted worker blocks no other.
 @safe package struct MergeTurns {
     static let chunkFloats = 256
-    /// Flags are 128 bytes apart.
+    /// The distance between two locks, in 32-bit words (128 bytes).
     private static let spacing = 32
     private static let mostPauses = 256
 

@@ -3,19 +3,20 @@
 internal import CPlatformShims
 
 /// Merges a worker's changes into a common copy while other threads do the same. If two threads merge the same cache
-/// line at once, the changes of one are lost, as in a shared model. `MergeTurns` make that rare.
+/// line at once, the changes of one thread are lost, as in a shared model. `MergeTurns` makes that rare.
 ///
-/// The merge damps each coordinate's change by its own share (see `MergeShares`), except in the direction of the mean
-/// row. An error common to all rows, such as too high a click rate, moves the model in that direction. If this move
-/// were damped per coordinate, rare features would take over the work of the intercept, and stay wrong. So the whole
-/// move gets one share s.
+/// The merge damps the change: it multiplies each coordinate's change by that coordinate's share (see `MergeShares`).
+/// The direction of the mean data row is an exception. An error common to all rows, such as too high a click rate,
+/// moves the model in that direction. If this move were damped per coordinate, rare features would take over the work
+/// of the intercept, and stay wrong. So the whole move is multiplied by a single share s.
 ///
-/// Let u be the unit vector of the mean row, Q = 1 - u u^T, and S the coordinates' shares. The merge adds (s u u^T + Q
-/// S Q) times the change. This matrix is symmetric and positive.
+/// Let u be the unit vector of the mean row, Q = 1 - u u^T, and S the diagonal matrix of the coordinates' shares. The
+/// merge adds (s u u^T + Q S Q) times the change. This matrix is symmetric and positive definite.
 @safe package struct RacingMerge {
-    /// The value of y (see `MergeShares`) at which damping begins. The features' curvatures are upper bounds, and
-    /// mostly far too high. So changes are damped only if a round of merges could reach the optimum. A round then
-    /// overshoots by at most about 25%, which is still stable.
+    /// Changes are not damped until the quantity y of `MergeShares` exceeds this value.
+    ///
+    /// The features' curvatures are upper bounds, and mostly far too high. So changes are damped only if one merge by
+    /// every worker could reach the optimum. These merges then overshoot by at most about 25%, which is still stable.
     private static let slack: Float = 0.5
 
     private let own: UnsafeMutablePointer<Float>
@@ -23,10 +24,12 @@ internal import CPlatformShims
     private let direction: UnsafePointer<Float>
     private let curvature: Float
     private let (count, width): (Int, Int)
-    /// The floats in a stripe. A stripe holds eight features, so it fills whole SIMD vectors. Its lane i belongs to
-    /// output i % `width`.
+    /// The number of floats in a stripe. A stripe is the parameters of eight features, so it fills whole SIMD vectors.
+    /// Float i of a stripe belongs to output i % `width`.
     private let stripe: Int
-    /// For each lane of a stripe, the component along u of the change (`along`) and of its damping by S (`leaked`).
+    /// Two dot products with the mean row's direction u, for each output. `along` holds the product with the worker's
+    /// change. `leaked` holds the product with the correction that the per-coordinate damping makes. Each has the
+    /// length of a stripe.
     private let along: UnsafeMutablePointer<Float>
     private let leaked: UnsafeMutablePointer<Float>
 

@@ -9,15 +9,16 @@ public import Synchronization
 /// The number of floats in a cache line. `LineMerge` merges whole cache lines.
 public let lineFloats = 16
 
-/// The share of a replica's change that is added to the common copy of N replicas, for each coordinate.
+/// The factors, called shares, by which a replica's changes are multiplied before they are added to the common copy of
+/// N replicas. Each coordinate has its own share.
 ///
-/// Along a coordinate of curvature h, a replica covers the fraction 1 - exp(-z) of the way to the optimum, where z is h times the sum of the
-/// step sizes of its rows. A single worker with the rows of all replicas would cover 1 - exp(-N z), but the sum of N changes goes up to N times
-/// too far. So each change is multiplied by (1 - exp(-N z)) / (N (1 - exp(-z))): about 1 if the replicas have hardly moved, and 1/N if each has
-/// reached the optimum.
+/// Along a coordinate of curvature h, a replica covers the fraction 1 - exp(-z) of the way to the optimum, where z is h
+/// times the sum of the step sizes of its rows. A single worker with the rows of all replicas would cover 1 - exp(-N
+/// z), but the sum of N changes goes up to N times too far. So each change is multiplied by (1 - exp(-N z)) / (N (1 -
+/// exp(-z))). This share is about 1 if the replicas have hardly moved, and 1/N if each has reached the optimum.
 ///
-/// The code uses the approximation 1/N + (1 - 1/N) / (1 + y + y^2 / 2) with y = N z / 2, which has the same value and slope at 0 and the same
-/// limit. A y below 2^-8 counts as 0, so that the changes are then added exactly.
+/// The code uses the approximation 1/N + (1 - 1/N) / (1 + y + y^2 / 2) with y = N z / 2. It has the same value and
+/// slope at 0, and the same limit. A y below 2^-8 counts as 0, so that the changes are then added exactly.
 @_documentation(visibility: internal)
 @safe public struct MergeShares {
     /// The curvature h of each coordinate, as the upper 16 bits of a float.
@@ -25,8 +26,8 @@ public let lineFloats = 16
     private let least: Float
     private let rest: Float
     private let pace: Float
-    /// The curvature of the penalty. Up to this much of h is not scaled by the measured ratio: `penaltyPace` undoes
-    /// that scaling.
+    /// The curvature of the penalty. `pace` multiplies the whole curvature h by `MeasuredCurvature.ratio`, but that
+    /// ratio applies only to the loss. So `penaltyPace` undoes the multiplication for the penalty's part of h.
     private let penalty: Float
     private let penaltyPace: Float
 
@@ -60,7 +61,7 @@ public let lineFloats = 16
         return shares
     }
 
-    /// The share along a direction of this curvature.
+    /// The share for a direction in which the objective has this curvature.
     @inline(__always) func share(curvature: Float) -> Float {
         let excess = (-Self.smallest).addingProduct(min(curvature, penalty), penaltyPace).addingProduct(curvature, pace)
         return excess > 0 ? least + rest / Float(1).addingProduct(Float(1).addingProduct(excess, 0.5), excess) : 1
@@ -148,13 +149,15 @@ private func mergeEight(
     unsafe (b + at).storeBytes(of: x, as: SIMD8<Float>.self)
 }
 
-/// Merges `count` floats of a replica that several workers continue to change. Uses relaxed atomics, as for every model that threads share.
+/// Merges `count` floats of a replica while several workers continue to change the replica. Uses relaxed atomics, as
+/// for every model that threads share.
 ///
 /// A worker may change a coordinate between this function's load and its store. The store then overwrites the worker's
 /// change. Workers that share a model lose updates in the same way.
 ///
-/// The function stores only if the merged value differs from the loaded one: if another replica has changed the
-/// coordinate, or if only a share of the change counts. Without a store, the worker's change is merged next time.
+/// To lose fewer updates, the function skips the store if the merged value equals the loaded one. A concurrent change
+/// is then merged next time. The two values differ only if another replica has changed the coordinate, or if the share
+/// is below 1.
 @_documentation(visibility: internal)
 public func mergeSharedChanges(
     into total: UnsafeMutablePointer<Float>, from own: ParameterPointer, since base: UnsafeMutablePointer<Float>,

@@ -1,6 +1,8 @@
-// Draws random bits for code that needs some for every element of a vector, such as codecs. Any thread may use it. The
-// bits are a pure function of (seed, rank, step) and the index, so they can be drawn in any order. 128 bits take a few
-// cycles.
+// Draws random bits for codecs and other code that needs random bits for every element of a vector. Any thread may run
+// this code.
+//
+// The bits are a pure function of (seed, rank, step) and the index, so they can be drawn in any order. Drawing 128 bits
+// takes a few cycles.
 
 internal import CPlatformShims
 

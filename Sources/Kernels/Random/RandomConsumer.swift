@@ -1,18 +1,19 @@
 // Lists the purposes for which random numbers are drawn. The values are immutable, and any thread may use them.
 
-/// All purposes for which a run draws random numbers. Each has independent streams, whatever seeds, ranks and steps the others use.
+/// All purposes for which a run draws random numbers. The streams of different purposes are independent, whatever their
+/// seeds, ranks and steps.
 public enum RandomConsumer: UInt64, CaseIterable, Sendable {
     /// The order in which a worker visits its rows.
     case rowOrder = 1
     /// The duration of a modelled computation.
     case straggler
-    /// The seed of each site in a run at which messages are compressed.
+    /// The codec seeds of a run: one for each point in an exchange at which a vector is compressed.
     case codecSite
     /// A codec's random choices: rounding directions, kept elements and projections.
     case codec
     /// The initial model.
     case modelStart
-    /// The coordinate that is monitored for staleness in a sampled update.
+    /// The coordinate that is monitored when the staleness of an update is measured.
     case stalenessSample
     /// The direction in which tiny steps of a penalty are rounded.
     case rounding
@@ -37,9 +38,11 @@ public enum RandomConsumer: UInt64, CaseIterable, Sendable {
     /// The rows that are held out for testing.
     case holdOut
 
-    /// The Philox key for a seed: element `rawValue` of the SplitMix64 sequence (Steele et al. 2014) that begins at the scrambled seed.
+    /// The Philox key for this consumer and a seed. It is element `rawValue` of a SplitMix64 sequence (Steele et al.
+    /// 2014) that begins at the scrambled seed.
     ///
-    /// Every step is a bijection, so two consumers never share a key under one seed, nor do two seeds for one consumer.
+    /// Every step of the computation is a bijection. So different consumers with the same seed get different keys, and
+    /// so do different seeds with the same consumer.
     @inlinable public func key(seed: UInt64) -> SIMD2<UInt32> {
         let z = Self.scrambled(Self.scrambled(seed) &+ rawValue &* 0x9E37_79B9_7F4A_7C15)
         return SIMD2(UInt32(truncatingIfNeeded: z), UInt32(truncatingIfNeeded: z &>> 32))

@@ -1,5 +1,5 @@
-// Draws random numbers that are not uniform, and creates streams for synthetic data. Any thread may do so with its own
-// streams.
+// Draws random numbers that are not uniform, and creates streams for synthetic data. Any thread may run this code with
+// its own streams.
 
 internal import Glibc
 

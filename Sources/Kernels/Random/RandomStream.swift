@@ -1,5 +1,5 @@
-// Draws counter-based random numbers. Any thread may do so with its own streams. Every number is a pure function of
-// (seed, consumer, rank, step, index), so that threads and runs agree without sharing state.
+// Draws counter-based random numbers. Any thread may run this code with its own streams. Every number is a pure
+// function of (seed, consumer, rank, step, index), so that threads and runs agree without sharing state.
 
 /// A stream of random bits from Philox4x32-10 (Salmon et al., SC 2011). The key comes from seed and consumer, and the counter is (index, rank,
 /// step).

@@ -1,10 +1,10 @@
-// Writes floats as decimal text: the innermost loop of saving a model. Any thread may use it.
+// Writes floats as decimal text: the innermost loop of saving a model. Any thread may run this code.
 //
-// The float is multiplied by a power of ten, so that the gap to its neighbours is between 1 and 10. The interval of
-// numbers that round to this float then includes an integer, and at most one multiple of 10. That multiple, or else the
-// nearest integer, has the fewest digits (Giulietti 2020, "The Schubfach way to render doubles"). The scaled value is
-// below 2^28, so Double arithmetic is accurate to 10^-7. The few cases that need more accuracy are left to the standard
-// library.
+// The float is multiplied by a power of ten, so that the gap to the neighbouring floats is between 1 and 10. The
+// interval of numbers that round to this float then includes an integer, and at most one multiple of 10. If there is
+// such a multiple, it has the fewest digits; otherwise the nearest integer does (Giulietti 2020, "The Schubfach way to
+// render doubles"). The scaled value is below 2^28, so Double arithmetic is accurate to 10^-7. The few cases that need
+// more accuracy are left to the standard library.
 
 /// Formats a number as the shortest text that parses back to it. The text equals the number's `description`, except
 /// that NaN has no sign.
@@ -31,15 +31,15 @@ package enum FloatText {
     /// The bit that marks a value which the standard library must format.
     private static var rare: UInt32 { 1 << 31 }
 
-    /// For each exponent field of a Float, 10 to the power of its `decimals`. The table never changes.
+    /// A table of 10^decimals(field:) for each of the 256 values of a Float's exponent field. The table never changes.
     private nonisolated(unsafe) static let powers: UnsafePointer<Double> = {
         let table = UnsafeMutablePointer<Double>.allocate(capacity: 256)
         for field in 0..<256 { unsafe (table + field).initialize(to: Double("1e\(decimals(field: field))")!) }
         return unsafe UnsafePointer(table)
     }()
 
-    /// The power of ten that scales the gap between floats, 2^(field - 150), to at least 1. 1233 / 4096 is log10(2),
-    /// rounded down.
+    /// Returns the smallest n for which 10^n times the gap between neighbouring floats is at least 1. For the exponent
+    /// field `field`, that gap is 2^(field - 150). 1233 / 4096 is log10(2), rounded down.
     @inline(__always) private static func decimals(field: Int) -> Int { ((150 &- field) &* 1_233 &+ 4_095) &>> 12 }
 
     /// Writes lines of `columns` values each, and advances `text` past them. Values are separated by spaces. With
@@ -112,8 +112,9 @@ package enum FloatText {
         let multiple = (scaled * 0.1).rounded(.toNearestOrEven) * 10
         let excess = abs(scaled - multiple) - halfGap
         let chosen = nearest + (multiple - nearest) * (0.5 - Double(signOf: excess, magnitudeOf: 0.5))
-        // Each of the following values has its sign bit set in one of the rare cases. Powers of two are such a case,
-        // because the gap below them is smaller.
+        // Detect the rare cases that the standard library must format. Each of the following values has its sign bit
+        // set in one of these cases. Powers of two are included because the gap to the next smaller float is only half
+        // as wide.
         let margins = (abs(excess) - 1e-6).bitPattern | (0.5 - 1e-6 - abs(scaled - nearest)).bitPattern
         let subnormal = bits &- (1 << 23)
         let large = (150 << 23) &- 1 &- bits
@@ -132,7 +133,8 @@ package enum FloatText {
             padding: lacksOne &+ lacksTwo)
     }
 
-    /// The digits of a number below 10,000, the first in the lowest byte. Both pairs are divided by 10 at once.
+    /// Returns the four decimal digits of a number below 10,000, one per byte, with the leftmost digit in the lowest
+    /// byte. The number is split into two pairs of digits, and one multiplication divides both pairs by 10.
     @inline(__always) private static func fourDigits(_ number: UInt32) -> UInt32 {
         let hundreds = (number &* 10_486) &>> 20
         let pairs = hundreds | (number &- hundreds &* 100) &<< 16
@@ -150,7 +152,8 @@ package enum FloatText {
         }
         unsafe p.pointee = UInt8(ascii: "-")
         unsafe p += Int(value.bitPattern &>> 31)
-        // The exponent is at most 6. For the value 0 it becomes -1, which produces the text 0.0 without a special case.
+        // The decimal exponent is at most 6. For the value 0 it becomes -1, which produces the text 0.0 without a
+        // special case.
         let field = Int(value.exponentBitPattern)
         let exponent = (8 &- Int(digits.padding) &- decimals(field: field)) | (field &- 1) &>> 63
         let rest = UInt64(digits.middle) | UInt64(digits.last) &<< 32

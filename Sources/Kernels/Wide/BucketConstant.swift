@@ -1,9 +1,9 @@
 // Names the five floats that describe how a bucket is quantized. Any thread may use these indices.
 
-/// Indices into the constants of a bucket, which `Quantizer` passes to the wide kernels as an array of floats.
+/// Indices into the constants of a bucket, which `Quantizer` passes to the SIMD kernels as an array of floats.
 ///
-/// Encoding turns x into the fixed-point number (x * scale + offset) * factor, whose integer part is the code.
-/// Decoding turns code c into low + c * step.
+/// Encoding turns x into the fixed-point number (x * scale + offset) * factor, whose integer part is the code. Decoding
+/// turns code c into low + c * step.
 enum BucketConstant {
     /// The value of code 0.
     static var low: Int { @inline(__always) get { 0 } }

@@ -1,4 +1,5 @@
-// Multiplies matrices by dot products, with the same bits on every processor. Each thread runs it on its own memory.
+// Multiplies matrices by dot products, with the same bits on every processor. Each thread runs this code on its own
+// memory.
 //
 // A is m x k, B is k x n, and C is m x n. Each dot product has eight partial sums. They fill a register of AVX2, and a
 // register of AVX-512 holds those of two columns.
@@ -39,8 +40,10 @@ private struct DotSums {
     }
 }
 
-/// Adds the dot products for a tile of C with up to 3 rows and 4 columns. Callers pass a constant for `rows`. The last
-/// register of a row overlaps the one before it, and `fresh` selects its new lanes.
+/// Adds the dot products for a tile of C with up to 3 rows and 4 columns. Callers pass a constant for `rows`.
+///
+/// If k is not a multiple of 8, the last load of a row overlaps the previous load. The mask `fresh` selects the lanes
+/// that have not been counted yet.
 @inline(__always) private func dotTile(
     rows: Int, _ a: UnsafePointer<Float>, _ aStride: Int, _ b: UnsafePointer<Float>, columns: Int, k: Int,
     fresh: SIMD8<UInt32>, into c: UnsafeMutablePointer<Float>, stride: Int
@@ -157,7 +160,8 @@ public func wideDotProducts(
     unsafe dotProducts(a, aStride, b, into: c, m: m, n: n, k: k, inPairs: partCount == 1)
 }
 
-/// `inPairs` chooses the tiles for AVX-512. Tests also run them on other processors.
+/// The implementation of `wideDotProducts`. `inPairs` selects the tiles that are designed for AVX-512. It is a
+/// parameter so that tests can run those tiles on other processors too.
 @inline(__always) package func dotProducts(
     _ a: UnsafePointer<Float>, _ aStride: Int, _ b: UnsafePointer<Float>, into c: UnsafeMutablePointer<Float>, m: Int,
     n: Int, k: Int, inPairs: Bool

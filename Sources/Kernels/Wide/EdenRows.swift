@@ -1,5 +1,5 @@
-// Rounds a rotated block to the nearest of a few levels, and converts codes back to levels. Each thread runs it on its
-// own memory.
+// Rounds a rotated block to the nearest of a few levels, and converts codes back to levels. Each thread runs this code
+// on its own memory.
 //
 // A code has the index of a positive level in its low bits, and the sign in its highest bit. Here each code has a byte
 // of its own. Up to 4 bits, the levels fit into a register. More levels are looked up in memory, which is slower.
@@ -40,7 +40,8 @@ package func wideRoundToLevels(
     let ahead: UnsafePointer<Float>
     let codes: UnsafeMutableRawPointer
 
-    // A separate loop for each case. The compiler inlines only a limited amount into one function.
+    // Each code width has its own function, because the compiler inlines only a limited amount of code into one
+    // function.
     @inline(never) func write1() -> Float { unsafe write(1, inMemory: false) }
     @inline(never) func write2() -> Float { unsafe write(2, inMemory: false) }
     @inline(never) func write3() -> Float { unsafe write(3, inMemory: false) }

@@ -1,4 +1,5 @@
-// Converts float32 to and from the 8-bit floats E4M3 and E5M2, 32 at a time. Each thread runs it on its own memory.
+// Converts float32 to and from the 8-bit floats E4M3 and E5M2, 32 at a time. Each thread runs this code on its own
+// memory.
 
 internal import CPlatformShims
 
@@ -18,8 +19,8 @@ internal import CPlatformShims
 /// maximum.
 ///
 /// - `e5m2`: whether the format is E5M2 rather than E4M3.
-/// - `draw`: base and key of a `DrawBits` to round at random; nil to round to nearest, ties to even. Of every two rows,
-///   the first uses the upper half of each random word.
+/// - `draw`: base and key of a `DrawBits` to round at random; nil to round to nearest, ties to even. Two rows of 16
+///   floats share their random words: the first row uses the upper halves, the second row the lower halves.
 /// - `block`: the first block to draw from. Each block serves 8 floats.
 package func wideFloat8s(
     e5m2: Bool, _ x: UnsafePointer<Float>, pairs: Int, factor: Float, draw: UnsafePointer<UInt64>?, block: UInt64,
@@ -74,7 +75,8 @@ private struct Float8Limits {
     let block: UInt64
     let out: UnsafeMutableRawPointer
 
-    // Each case has its own loop, because the compiler would not inline a closure that distinguishes them.
+    // Each combination of format and rounding has its own loop. The compiler would not inline a closure that chooses
+    // between them.
     @inline(never) func writeE4M3() { unsafe write(.e4m3, stochastic: false) }
     @inline(never) func writeE4M3Stochastic() { unsafe write(.e4m3, stochastic: true) }
     @inline(never) func writeE5M2() { unsafe write(.e5m2, stochastic: false) }
@@ -128,8 +130,9 @@ package func wideFloatsOfFloat8s(
         }
     }
 
-    /// Converts through float16. An E5M2 number is the upper byte of a float16. An E4M3 number becomes a float16 by
-    /// inserting a zero before its exponent, but is then 256 times too small.
+    /// Decodes the 8-bit floats by way of float16. An E5M2 number is the upper byte of a float16. An E4M3 number
+    /// becomes a float16 if a zero bit is inserted before its exponent, but the result is 256 times too small and must
+    /// be scaled.
     @inline(__always) private func run(e5m2: Bool, _ sink: Sink) -> Bool {
         let (scales, units) = unsafe (Floats(repeating: scale), Floats(repeating: e5m2 ? unit : 256 * unit))
         var largest = SIMD16<UInt16>()

@@ -1,4 +1,5 @@
-// Draws the distances between elements that are kept independently with the same probability. Each thread runs it on its own memory.
+// Draws the distances between elements that are kept independently with the same probability. Each thread runs this
+// code on its own memory.
 
 internal import CPlatformShims
 
@@ -20,8 +21,8 @@ public func wideGeometric(
     let top = SIMD8<UInt64>(repeating: 0x4330_0000_0000_0000)
     let bias = SIMD8<Double>(repeating: 0x1p52 + 1023)
     let half = SIMD8<Double>(repeating: 0.5)
-    // Subtracting this before rounding to the nearest integer rounds down. The 2^-40 is for results that are below 0
-    // only because of rounding errors: they become 0 and not -1.
+    // To round down, subtract this constant and round to the nearest integer. It is 2^-40 less than 1/2, so that a
+    // result which is slightly negative because of rounding errors becomes 0 and not -1.
     let down = SIMD8<Double>(repeating: 0.5 - 0x1p-40)
     let root = SIMD8<Double>(repeating: 1.414_213_562_373_095_1)
     // Adding this number rounds to an integer, which is then in the low bits.

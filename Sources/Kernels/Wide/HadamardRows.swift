@@ -1,5 +1,5 @@
 // Rotates a block of floats at random, and back: random signs D, and the Walsh-Hadamard transform H. Each thread runs
-// it on its own memory.
+// this code on its own memory.
 //
 // H is not normalised: H_ij = (-1)^popcount(i & j), and H H = count. A block has a power of two of at least 64 floats.
 // The sums are formed in the same order with every instruction set.

@@ -1,14 +1,14 @@
-// Converts float32 to and from bfloat16 and IEEE float16, 32 at a time. Each thread runs it on its own memory.
+// Converts float32 to and from bfloat16 and IEEE float16, 32 at a time. Each thread runs this code on its own memory.
 
 internal import CPlatformShims
 
-/// Rounds 32 * `pairs` floats to 16-bit floats. Returns whether the bit patterns of all magnitudes are at most `limit`, which also excludes
-/// NaNs.
+/// Rounds 32 * `pairs` floats to 16-bit floats. Returns false if a float is a NaN or has a magnitude above `limit`,
+/// which is given as a bit pattern.
 ///
 /// - `bf16`: whether to convert to bfloat16 rather than float16.
 /// - `scale`: a factor for x before it is converted to float16. Ignored for bfloat16.
-/// - `draw`: base and key of a `DrawBits` to round at random, so that the mean is exact; nil to round to nearest, ties to even. Of every two
-///   rows, the first uses the upper half of each random word.
+/// - `draw`: base and key of a `DrawBits` for unbiased random rounding; nil to round to nearest, ties to even. Two rows
+///   of 16 floats share their random words: the first row uses the upper halves, the second row the lower halves.
 /// - `block`: the first block to draw from. Each block serves 8 floats.
 @_documentation(visibility: internal)
 public func wideHalves(
@@ -29,7 +29,8 @@ public func wideHalves(
     let block: UInt64
     let out: UnsafeMutableRawPointer
 
-    // Each case has its own loop, because the compiler would not inline a closure that distinguishes them.
+    // Each combination of format and rounding has its own loop. The compiler would not inline a closure that chooses
+    // between them.
     @inline(never) func writeBF16() -> Bool { unsafe write(bf16: true, stochastic: false) }
     @inline(never) func writeBF16Stochastic() -> Bool { unsafe write(bf16: true, stochastic: true) }
     @inline(never) func writeFP16() -> Bool { unsafe write(bf16: false, stochastic: false) }
@@ -66,8 +67,8 @@ public func wideHalves(
     }
 }
 
-/// The number to add before truncating, to round to nearest, ties to even: half a step if the lowest remaining bit is odd, otherwise slightly
-/// less.
+/// The offset that turns truncation to 16 bits into rounding to nearest, ties to even. It is half a step if the lowest
+/// kept bit is 1, and slightly less otherwise.
 @inline(__always) private func toNearest(_ word: Words) -> Words { relaxed_bit_16_of16(word) &+ 0x7FFF }
 
 @inline(__always) private func halves(bf16 word: Words, _ dither: Words) -> SIMD16<UInt16> {

@@ -1,9 +1,10 @@
-// Checks the codes of whole units before they are decoded. Each thread runs it on its own memory.
+// Checks that received quantization codes are in range, before they are decoded. Each thread runs this code on its own
+// memory.
 
 internal import CPlatformShims
 
-/// Whether all codes in `units` units are at most `last`. The layout is the same as for `wideDequantize`; with 2 bits,
-/// `last` must be 2.
+/// Whether all codes are at most `last`. The codes are packed in groups called units, as QuantizeRows.swift describes,
+/// and `units` is the number of these groups. With 2 bits per code, `last` must be 2.
 @_documentation(visibility: internal)
 public func wideIsWithin(bits: Int, _ codes: UnsafeRawPointer, units: Int, last: UInt32) -> Bool {
     var largest = Words()

@@ -1,9 +1,11 @@
-// Counts and collects floats whose magnitude reaches a threshold. Each thread runs it on its own memory.
-// Magnitudes are compared as the lower 31 bits of the floats, which have the same order. Infinities and NaNs are the largest.
+// Counts and collects floats whose magnitude reaches a threshold. Each thread runs this code on its own memory.
+// Magnitudes are compared as the lower 31 bits of the floats, which have the same order. Infinities and NaNs are the
+// largest.
 
 internal import CPlatformShims
 
-/// Counts how many of `count` floats have a magnitude of at least each of seven thresholds, which are below 2^31.
+/// For each of seven thresholds, counts how many of `count` floats have at least that magnitude. The thresholds are bit
+/// patterns below 2^31.
 @_documentation(visibility: internal)
 public func wideCountMagnitudes(
     _ x: UnsafePointer<Float>, count: Int, thresholds: UnsafePointer<UInt32>, into counts: UnsafeMutablePointer<Int>
@@ -53,7 +55,8 @@ public func wideCountMagnitudes(
     }
 }
 
-/// The threshold minus 1, because the only vector comparison of integers is "greater than".
+/// The threshold minus 1, in every lane. SIMD integers can only be compared with "greater than", so x >= threshold is
+/// computed as x > threshold - 1.
 @inline(__always) private func below(_ threshold: UInt32) -> Words { Words(repeating: threshold &- 1) }
 
 @inline(__always) private func magnitudes(_ x: UnsafePointer<Float>) -> Words {
@@ -70,10 +73,11 @@ public func wideCountMagnitudes(
     return sum
 }
 
-/// Appends each of `count` floats whose magnitude is at least `threshold`, along with its index counted from `first`.
-/// `threshold` must be below 2^31.
+/// Appends every float whose magnitude is at least `threshold` to the output, together with its index. Indices are
+/// counted from `first`. `threshold` is a bit pattern below 2^31.
 ///
-/// Returns their number, or -1 if it would exceed `capacity` - 64. Writes up to 64 elements beyond those that it counts.
+/// Returns the number of appended floats, or -1 if that number would exceed `capacity` - 64. May overwrite up to 64
+/// elements after the appended ones.
 @_documentation(visibility: internal)
 public func wideCollectMagnitudes(
     _ x: UnsafePointer<Float>, count: Int, threshold: UInt32, first: UInt16, capacity: Int,
@@ -117,8 +121,8 @@ private func append(
         unsafe places[found] = first &+ UInt16(truncatingIfNeeded: place)
         unsafe values[found] = from[place]
     }
-    // Usually few bits are set. So the first two are handled without a branch, which would be mispredicted: if no bit
-    // is left, a dummy element is written but not counted.
+    // Usually few bits are set. So the first two set bits are handled without branches, which would often be
+    // mispredicted. If no set bit is left, a dummy element is written but not counted.
     take()
     found &+= mask == 0 ? 0 : 1
     mask &= mask &- 1
@@ -132,8 +136,9 @@ private func append(
     }
 }
 
-/// Samples each of `count` floats x with probability min(1, |x| / scale), and appends it along with its index counted
-/// from `first`. Returns how many were appended. Writes up to 64 elements beyond those that it counts.
+/// Chooses each of `count` floats x with probability min(1, |x| / scale), and appends the chosen floats and their
+/// indices to the output. Indices are counted from `first`. Returns the number of appended floats. May overwrite up to
+/// 64 elements after the appended ones.
 ///
 /// - `draw`: base and key of a `DrawBits`. Each float takes 32 bits.
 /// - `block`: the first block to draw from.

@@ -1,7 +1,9 @@
-// Encodes whole blocks of 512 floats with natural compression, and decodes them. Each thread runs it on its own memory.
+// Encodes whole blocks of 512 floats with natural compression, and decodes them. Each thread runs this code on its own
+// memory.
 //
-// A row is sixteen floats, one per lane. The exponents of four rows fill one word per lane, and the signs of 32 rows fill another, so packing
-// and unpacking never cross lanes. A block has 512 bytes of exponents and then 64 bytes of signs.
+// A row is sixteen floats, one per lane. The exponents of four rows fill one word per lane, and the signs of 32 rows
+// fill another, so packing and unpacking never cross lanes. A block has 512 bytes of exponents and then 64 bytes of
+// signs.
 
 internal import CPlatformShims
 

@@ -1,4 +1,4 @@
-// Multiplies matrices tile by tile, with the sums of a tile in registers. Each thread runs it on its own memory.
+// Multiplies matrices tile by tile, with the sums of a tile in registers. Each thread runs this code on its own memory.
 //
 // A is m x k, B is k x n, and C is m x n. The rows of C are contiguous.
 
@@ -127,10 +127,12 @@ private struct PanelSums {
     }
 }
 
-/// C = A B, or C += A B with `adding`. The steps are a matrix's strides between rows and between columns.
+/// C = A B, or C += A B with `adding`. `aSteps` and `bSteps` are the strides of A and B, between rows and between
+/// columns.
 ///
-/// Works on blocks of B with at most `block.depth` rows and `block.columns` columns, a multiple of 32. `scratch` has
-/// room for `block.depth` x (`block.columns` + 16) + 192 floats. All extents are at least 1.
+/// Works on blocks of B with at most `block.depth` rows and `block.columns` columns. `block.columns` must be a multiple
+/// of 32. `scratch` must have room for `block.depth` x (`block.columns` + 16) + 192 floats. All extents must be at
+/// least 1.
 @_documentation(visibility: internal)
 public func wideProduct(
     _ a: UnsafePointer<Float>, _ aSteps: (row: Int, column: Int), _ b: UnsafePointer<Float>,
@@ -149,7 +151,8 @@ public func wideProduct(
             var i = 0
             @inline(__always) func advance(by rows: Int) {
                 var (part, steps) = unsafe (a + (i &* aSteps.row &+ p &* aSteps.column), aSteps)
-                // Columns of A that are far apart would evict each other from the first-level cache.
+                // Copy this part of A into a contiguous buffer. Its columns are far apart in memory, and would evict
+                // each other from the first-level cache.
                 if steps.row == 1 && depth > 32 {
                     for q in 0..<depth {
                         unsafe UnsafeMutableRawPointer(sliver + q &* rows).copyMemory(

@@ -1,9 +1,9 @@
-// Encodes whole units of a bucket with min-max quantization (eq. 3.1), and decodes them. Each thread runs it on its own
-// memory.
+// Encodes whole units of a bucket with min-max quantization (eq. 3.1 of the book), and decodes them. Each thread runs
+// this code on its own memory.
 //
-// A row is sixteen floats, one per lane. Each lane packs its codes one after the other into 32-bit words, from the lowest bit on, and the words
-// of the sixteen lanes are interleaved. So packing and unpacking never cross lanes. A unit is the smallest number of rows that fills whole
-// words: 512 / gcd(bits, 32) floats in 16 * bits / gcd(bits, 32) words.
+// A row is sixteen floats, one per lane. Each lane packs its codes one after the other into 32-bit words, from the
+// lowest bit on, and the words of the sixteen lanes are interleaved. So packing and unpacking never cross lanes. A unit
+// is the smallest number of rows that fills whole words: 512 / gcd(bits, 32) floats in 16 * bits / gcd(bits, 32) words.
 
 internal import CPlatformShims
 
@@ -12,8 +12,8 @@ internal import CPlatformShims
 /// The result is returned in registers. If it went through memory, loading both floats at once would wait for all
 /// earlier stores.
 ///
-/// `wideQuantize` prefetches for this function. It runs five times as long, so it can spread the prefetches out. Here
-/// they would exceed the number that a core can have in flight.
+/// This function does not prefetch, because it is so fast that its prefetches would exceed the number that a core can
+/// have in flight. `wideQuantize` runs five times as long, and prefetches this function's input instead.
 @_documentation(visibility: internal)
 @inline(never) public func wideRange(_ x: UnsafePointer<Float>, count: Int) -> (low: Float, high: Float) {
     guard count >= 16 else {
@@ -86,9 +86,9 @@ internal import CPlatformShims
     return (low, high)
 }
 
-/// How many floats ahead the encoder prefetches. The distance is two buckets of 512, because the search for the next
-/// bucket's range does not prefetch, and disturbs the hardware prefetcher. Other loops over two vectors use the same
-/// distance.
+/// How many floats ahead the encoder prefetches: two buckets of 512. One bucket would be too little, because the search
+/// for the next bucket's range does not prefetch, and disturbs the hardware prefetcher. Other loops over two vectors
+/// use the same distance.
 var prefetchDistance: Int { @inline(__always) get { 1024 } }
 
 /// Returns the step and the factor (see `BucketConstant`) of a bucket whose floats span `range`. Returns nil if the
@@ -140,7 +140,8 @@ public func wideQuantize(
     }
 }
 
-// These types turn the width of a code, and a flag, into compile-time constants, so that each gets a specialised loop.
+// These types make the width of a code and a Boolean flag compile-time constants. The compiler then generates a
+// specialised loop for each combination.
 private protocol CodeWidth { static var bits: UInt32 { get } }
 private enum Eight: CodeWidth { static var bits: UInt32 { @inline(__always) get { 8 } } }
 private enum Four: CodeWidth { static var bits: UInt32 { @inline(__always) get { 4 } } }
@@ -332,7 +333,8 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
     }
 }
 
-/// The state of `writePacked` for one register's worth of each row: half a row with AVX2, a whole row with AVX-512.
+/// The state of `writePacked` for the part of each row that fits into one register. That part is half a row with AVX2,
+/// and a whole row with AVX-512.
 @unsafe private struct PackedPart {
     private var random: RandomRows
     private var from: UnsafePointer<Float>
@@ -374,8 +376,8 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
             if Feedback.isOn && bits < 8 {
                 four = codes.0 | left(codes.1, bits) | (left(codes.2, 2 &* bits) | left(codes.3, 3 &* bits))
             } else {
-                // left(..., 16) undoes an earlier right(..., 16), so one instruction joins two codes. With feedback, the codes are needed
-                // separately anyway.
+                // The compiler merges left(..., 16) with the earlier right(..., 16), so one instruction joins two
+                // codes. With feedback this saves nothing, because the shifted codes are needed anyway.
                 let pairs = codes.0 | left(codes.2, 16) | left(codes.1 | left(codes.3, 16), bits)
                 four = bits == 8 ? pairs : pairs | right(pairs, 16 &- 2 &* bits)
             }
@@ -444,7 +446,8 @@ private struct AnyWidthCoder {
     let feedback: Bool
     /// The number of fraction bits below a code in fixed point. A 16-bit code leaves room for only 15.
     var fractionBits: UInt32 { @inline(__always) get { bits == 16 ? 15 : 16 } }
-    /// The dither for nearest rounding: half a step, in both halves of each word. It is added instead of random bits.
+    /// The offset for rounding to nearest, which is added instead of random bits. It is half a step, stored in both
+    /// halves of each word.
     var half: LaneWords { @inline(__always) get { LaneWords(repeating: 0x8000_0000 | 1 &<< (fractionBits &- 1)) } }
 
     @inline(__always) init(_ constants: UnsafePointer<Float>, bits: UInt32, feedback: Bool) {

@@ -1,7 +1,9 @@
-// Encodes floats as one bit each with a scale per bucket, and decodes them. Each thread runs it on its own memory.
+// Encodes floats as one bit each with a scale per bucket, and decodes them. Each thread runs this code on its own
+// memory.
 //
-// Sums use 32 lanes, which are then folded by halves. That keeps enough additions in flight, and the order is the same on every machine. Blocks
-// of 512 floats are summed in single precision, and the blocks of a longer bucket in double precision.
+// Sums are accumulated in 32 lanes, so that enough additions are in flight. At the end, the upper half of the lanes is
+// repeatedly added to the lower half. The order of additions is the same on every machine. Blocks of 512 floats are
+// summed in single precision. In a longer bucket, the sums of the blocks are added in double precision.
 
 internal import CPlatformShims
 

@@ -62,8 +62,8 @@ enum Sink {
     }
 }
 
-// Vectors that fill one register: 8 lanes with AVX2, 16 with AVX-512. They are for loops that need many vectors at
-// once, because vectors of 16 lanes would take two of the few AVX2 registers each.
+// Vectors that fill exactly one register: 8 lanes with AVX2, 16 with AVX-512. Loops that hold many vectors at once use
+// these types. AVX2 has few registers, and a vector of 16 lanes would take two of them.
 #if KERNELS_AVX512
     typealias Lanes = SIMD16<Float>
     typealias LaneWords = SIMD16<UInt32>
@@ -190,7 +190,7 @@ enum PairedRounds: Rounds {
     }
 }
 
-/// Like `RandomRows`, for whole rows.
+/// Random words for whole rows of 16 lanes. With AVX2, this combines one `RandomRows` for each half of the row.
 struct RandomWords {
     private var first: RandomRows
     #if !KERNELS_AVX512
