@@ -23,7 +23,7 @@ func checked(_ value: some BinaryInteger, in range: ClosedRange<Int>, _ name: St
     throw InputError(at: name, found: "\(value)", expected: "\(range.lowerBound) to \(range.upperBound)")
 }
 
-/// The `count` elements at `pointer`, which may be null if there are none.
+/// Returns the `count` elements at `pointer`. The pointer may be null if `count` is 0.
 func buffer<Value>(
     _ pointer: UnsafePointer<Value>?, count: some BinaryInteger, _ name: String
 ) throws(InputError) -> UnsafeBufferPointer<Value> {

@@ -1,6 +1,7 @@
-// Wraps every function of relaxed.h: checks the process, and turns errors into results. Any thread may use it.
+// Wraps every function of relaxed.h: checks the process, and turns errors into result codes. Any thread may use this
+// code.
 //
-// This module is compiled for plain x86-64, so it can run before the processor is checked.
+// This module is compiled for plain x86-64, so it can run before the processor's features have been checked.
 
 import CRelaxed
 import Compression

@@ -33,7 +33,7 @@ final class Handles<Object: Sendable>: Sendable {
         }
     }
 
-    /// Closes the handle. Calls that are using its object keep it alive.
+    /// Closes the handle. Its object stays alive until the calls that are still using the object have returned.
     @discardableResult
     func remove(_ handle: UInt64) throws(CallError) -> Object {
         let object = try self[handle]

@@ -88,7 +88,7 @@ public func textOfJob(
 ) -> Int32 {
     perform {
         let report = try Job.open[handle].host.report
-        // In the order of `relaxed_text`.
+        // The texts are in the order of the enum `relaxed_text`.
         let texts = [report.output, report.notes, report.activity, report.records, report.errorPlace]
         let chosen = texts[try checked(which, in: 0...texts.count - 1, "which")]
         unsafe try copy(chosen, to: text, capacity: capacity, length: length)

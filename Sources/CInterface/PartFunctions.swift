@@ -1,4 +1,5 @@
-// Implements the functions of relaxed.h for the caller's own parts. The header documents them.
+// Implements the functions of relaxed.h for the caller's own optimizers, codecs, schedules and algorithms. The header
+// documents these functions.
 
 public import CRelaxed
 import Platform
@@ -54,7 +55,8 @@ func read(_ pointer: UnsafePointer<relaxed_additions>, into problem: inout Hoste
     -> Job.Additions
 {
     let size = unsafe UnsafeRawPointer(try checked(pointer, "additions")).load(as: UInt.self)
-    // Programs that were compiled with an earlier header have no fields from `details` on.
+    // Programs that were compiled with an earlier header pass a shorter struct, which ends just before the field
+    // `details`.
     let layout = unsafe MemoryLayout<relaxed_additions>.self
     guard unsafe size == layout.size || size == layout.offset(of: \.details)! else {
         throw InputError(at: "size", found: "\(size)", expected: "sizeof(relaxed_additions)")
@@ -89,8 +91,8 @@ private func optionalText(_ pointer: UnsafePointer<CChar>?, _ name: String) thro
     unsafe pointer == nil ? nil : try text(pointer, name)
 }
 
-/// Decodes tensor shapes. Each is stored as its number of dimensions, followed by their sizes. Together they must have
-/// `count` elements.
+/// Decodes tensor shapes. Each shape is stored as its number of dimensions, followed by the size of each dimension. The
+/// tensors must have `count` elements in total.
 private func shapes(_ numbers: [Int64], of count: Int) throws(InputError) -> [[Int]] {
     var (rest, shapes) = (numbers[...], [[Int]]())
     while let first = rest.popFirst() {

@@ -5,7 +5,7 @@ import Platform
 import Training
 
 extension HostedProblem.Facts {
-    /// Row orders and message headers count in 32 bits.
+    /// The upper limit for counts, because row orders and message headers store them in 32 bits.
     private static let most = Int(Int32.max)
 
     init(_ pointer: UnsafePointer<relaxed_problem>) throws(InputError) {

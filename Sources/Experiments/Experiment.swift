@@ -1,4 +1,4 @@
-// Checks, tunes, schedules, saves and resumes many runs. It prints nothing. One thread uses an experiment.
+// Checks, tunes, schedules, saves and resumes many runs. Prints nothing. One thread uses an experiment.
 
 internal import Glibc
 public import Measurement
@@ -40,13 +40,14 @@ public final class Experiment {
 
     /// All runs, by request and seed.
     public var runs: [PreparedRun] { scheduler.runs }
-    /// The record of each of `runs`; nil if it has not been made.
+    /// The record of each of `runs`. An element is nil if that run has not been executed yet.
     public var records: [RunRecord?] { scheduler.records }
 
     /// The number of runs that the searches for step sizes have made so far.
     public var trialCount: Int { scheduler.trialCount }
 
-    /// The summary of each series that has a run which was not interrupted.
+    /// A summary of each series. A series is left out unless at least one of its runs has ended without being
+    /// interrupted.
     public var summaries: [RunSummary] { series.compactMap { RunSummary(of: $0.records) } }
 
     /// The series that have records so far, each with the index of its request.
@@ -56,9 +57,9 @@ public final class Experiment {
 
     // MARK: Resuming
 
-    /// Takes the finished runs from the record at `path`, if there is such a file, and returns their number.
+    /// Loads the finished runs from the record file at `path`, if the file exists. Returns the number of runs loaded.
     ///
-    /// Throws if the file has a finished run that this experiment would not make, because saving would lose that run.
+    /// Throws if the file has a finished run that is not part of this experiment, because saving would lose that run.
     @discardableResult public func resume(from path: String) throws -> Int {
         unsafe access(path, F_OK) == 0 ? try resume(RunRecords.runs(in: path), of: path, formerIdentity: nil) : 0
     }
@@ -85,10 +86,10 @@ public final class Experiment {
 
     // MARK: Running
 
-    /// Makes the runs that have no record yet. `finished` is called after each, on the calling thread.
+    /// Executes the runs that have no record yet. `finished` is called after each run, on the calling thread.
     ///
-    /// The file at `path` is replaced atomically after each run, or after several short ones. It is a record as
-    /// `relaxed train --json` writes it. After `stop`, the current runs end early, and no others start.
+    /// The file at `path` is replaced atomically after each run, or after several short runs. It has the format that
+    /// `relaxed train --json` writes. When `stop` is requested, the current runs end early, and no others start.
     public func run(
         savingTo path: String? = nil, stop: StopRequest = StopRequest(),
         finished: @escaping (PreparedRun, TrainingResult) -> Void = { _, _ in }
@@ -137,7 +138,7 @@ public final class Experiment {
 
     // MARK: Results
 
-    /// A table with a line for each series that has records. A short one fits 80 columns.
+    /// A table with a line for each series that has records. Without `isDetailed`, the table fits into 80 columns.
     public func table(isDetailed: Bool = false) -> String {
         table(swept: Set(runs.flatMap(\.swept.keys)).sorted())?.rendered(isDetailed: isDetailed) ?? "nothing was run\n"
     }

@@ -7,7 +7,8 @@ package struct ExperimentObserver {
     /// Called periodically. If exactly one run is executing, the argument is its index and progress; otherwise it is
     /// nil.
     package var progress: (_ alone: (index: Int, progress: TrainingProgress)?) -> Void = { _ in }
-    /// Called after each run. `team` holds the threads that evaluated it; nil if it ran concurrently with other runs.
+    /// Called after each run. `team` holds the threads that evaluated the run. It is nil if the run executed
+    /// concurrently with other runs.
     package var finished: (_ index: Int, _ result: TrainingResult, _ team: WorkerTeam?) -> Void = { _, _, _ in }
 
     package init() {}

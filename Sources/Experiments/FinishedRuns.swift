@@ -20,8 +20,8 @@ enum FinishedRuns {
             guard var identity = record.identity?.reparsed else {
                 throw InputError(at: place, found: "a run without the key \"identity\"", expected: "a newer record")
             }
-            // If a record of tuning names no schedule, the tuning kept the run's own schedule. Its identity may not say
-            // so.
+            // A tuning result without a schedule means that the tuning kept the run's own schedule. The stored identity
+            // may lack the key for this, so add the key before matching.
             if open[identity] == nil, let tuning = record.tuning, tuning.schedule == nil, identity.isCanonical {
                 identity[RunIdentity.keepsSchedule] = ""
             }

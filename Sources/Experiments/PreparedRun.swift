@@ -23,13 +23,14 @@ public struct PreparedRun: Sendable {
         package var dataName: String?
         package var defaults: ChosenDefaults?
         package var notes: [Note] = []
-        /// Defaults that apply only if the user gives no step size. To repeat a pilot's result, the user must give them
-        /// explicitly.
+        /// Defaults that apply only if the user gives no step size. A command that repeats the run with the pilot's
+        /// step size must therefore list these values explicitly.
         package var pilotOnlyDefaults: [(setting: Setting, value: String)] = []
     }
 
     public private(set) var problem: any MinibatchProblem
-    /// `epochs` is the length of the run, even if that was given in rounds.
+    /// The options of the run. `options.epochs` always holds the run's length, even if the user gave the length in
+    /// rounds.
     public internal(set) var options: TrainingOptions
     /// N, the number of workers.
     public private(set) var workers: Int
@@ -72,7 +73,7 @@ public struct PreparedRun: Sendable {
     private(set) var awaitsPilot = false
     let pilotsMomentum: Bool
     private var pilot: PilotResult?
-    /// The first step size without a pilot; nil for `auto`.
+    /// The initial step size to use if no pilot chooses one. Nil means `auto`.
     private let safeStepSize: Double?
     private let pilotStepFactor: Double?
 
@@ -218,15 +219,16 @@ public struct PreparedRun: Sendable {
         return run
     }
 
-    /// The run on which the pilot tries step sizes. By default it starts from a new model, because a saved model may
-    /// have been trained on the rows that the pilot holds out.
+    /// The run on which the pilot tries step sizes. If `pilotStepFactor` is set, this run starts from a new model
+    /// instead of the saved one. The saved model may have been trained on the rows that the pilot holds out.
     var forPilot: PreparedRun {
         var run = self
         if pilotStepFactor != nil { run.options.startParameters = nil }
         return run
     }
 
-    /// The initial step size of the run, given the pilot's result `piloted`. For both, nil means `auto`.
+    /// The initial step size of the run, given the step size `piloted` that the pilot has chosen. In the argument and
+    /// in the result, nil means `auto`.
     private func firstStepSize(piloted: Double?) -> Double? {
         guard let pilotStepFactor else { return piloted ?? safeStepSize }
         return StepSize.rounded(pilotStepFactor * (piloted ?? needs.stepSize))
@@ -249,8 +251,8 @@ public struct PreparedRun: Sendable {
             options.clock.processes == nil
         else { return nil }
         if record.status != .diverged {
-            // With a decaying step size, a model can blow up and yet stay finite. A rising test loss suggests that, and
-            // the training loss must confirm it.
+            // With a decaying step size, a model can blow up and yet stay finite. Treat the run as failed only if both
+            // the test loss and the training loss are higher than at the start.
             guard record.status == .completed, record.points[record.keptPoint].loss > record.points[0].loss else {
                 return nil
             }
@@ -277,10 +279,11 @@ public struct PreparedRun: Sendable {
 
     // MARK: Making
 
-    /// Trains. `progress` is called from time to time. A run whose search was stopped counts as interrupted.
+    /// Executes the run. `progress` is called from time to time. If the search for the step size was stopped, the run
+    /// counts as interrupted.
     ///
-    /// The threads of `team` evaluate. For algorithms in shared memory they are also the workers. Algorithms that
-    /// exchange messages get threads of their own. Under the virtual clock one thread runs all ranks.
+    /// The threads of `team` evaluate the model. For algorithms in shared memory, these threads are also the workers.
+    /// Algorithms that exchange messages get threads of their own. Under the virtual clock one thread runs all ranks.
     package func make(
         team: WorkerTeam, stop: StopRequest, checkpoint: ((RunRecord) -> Void)? = nil,
         progress: (TrainingProgress) -> Void = { _ in }

@@ -12,12 +12,14 @@ public struct RunRequest {
     /// N, the number of workers.
     public var workers: Int
     public var options: TrainingOptions
-    /// One run is made per seed, so there must be at least one. Each replaces the seeds in `options`, including those
-    /// of faults and stragglers.
+    /// The seeds, of which there must be at least one. One run is made per seed. That seed replaces all seeds in
+    /// `options`, including the seeds of faults and stragglers.
     public var seeds: [UInt64]
-    /// Whether to search for the step size that reaches the target soonest or, without a target, gives the lowest
-    /// training loss. The search tries a constant and a cosine schedule, unless `options` sets a schedule other than
-    /// the default.
+    /// Whether to search for the best step size. The best one reaches the target soonest. If there is no target, the
+    /// best one gives the lowest training loss.
+    ///
+    /// The search tries a constant schedule and a cosine schedule. If `options` sets a schedule other than the default,
+    /// the search keeps that schedule.
     public var tunesStepSize = false
     /// The number of trials for tuning the step size, all with the lowest seed. Default: about 28, spread over all
     /// seeds.
@@ -42,7 +44,8 @@ public struct RunRequest {
     /// The part of the run's identity that describes `problem`, if it is already known. Computing it takes a pass over
     /// the rows.
     package var problemIdentity: RunIdentity?
-    /// The threads that evaluate. Default: one for each worker, but in virtual time the size of the data decides.
+    /// The threads that evaluate the model. By default there is one for each worker. In virtual time, the default
+    /// depends on the size of the data instead.
     package var team: Placement?
     /// With MPI: given the total number of ranks, places those that belong to this process. Nil without MPI.
     package var placeOwnRanks: ((Int) throws(InputError) -> Placement?)?
@@ -50,15 +53,18 @@ public struct RunRequest {
     package var startParameters: ((_ seed: UInt64) -> [Float])?
     /// The constants of the problem, if the step size is to come from the theorems.
     package var survey: ProblemSurvey?
-    /// Whether tuning must keep the schedule in `options`. If nil, it is kept unless it is the algorithm's default.
+    /// Whether tuning must keep the step size schedule in `options`. Nil means: keep the schedule unless it is the
+    /// algorithm's default.
     package var namesSchedule: Bool?
-    /// The upper limit for a timing trial that chooses N for a shared-memory algorithm; nil to keep `workers`.
+    /// If set, a timing trial chooses the number of workers of a shared-memory algorithm, up to this many. If nil, the
+    /// run uses `workers`.
     package var coresForWorkerTrial: Int?
-    /// Replaces the clock of a trial of layouts, in tests.
+    /// Tests set this to supply the speeds that a timing trial of layouts would otherwise measure.
     var trialTiming: WorkerCountTrial.Timing?
     /// Whether the pilot also tries Nesterov momentum. The options must have plain SGD.
     package var pilotsMomentum = false
-    /// When continuing a saved model: the factor on the step size that the pilot finds for a new model.
+    /// Set if the run continues a saved model. The pilot finds a step size for a new model, and the run multiplies that
+    /// step size by this factor.
     package var pilotStepFactor: Double?
     /// The problem with held-out training rows, if several requests share it.
     package var heldOut: (any MinibatchProblem)?
@@ -85,7 +91,7 @@ public struct RunRequest {
 
     var hasPilot: Bool { pilotsStepSize && !tunesStepSize }
 
-    /// `problem` with a quarter of its training rows as the test rows.
+    /// Returns a copy of `problem` in which a quarter of the training rows are held out as test rows.
     package static func holdingOut(_ problem: any MinibatchProblem) throws(InputError)
         -> any MinibatchProblem
     {
@@ -102,7 +108,8 @@ public struct RunRequest {
     /// instead of the value.
     func identity(hasChosenWorkers: Bool) -> RunIdentity {
         var identity = problemIdentity ?? RunIdentity(of: problem)
-        // Parameters that a saved model lacks are random. A fixed seed gives all runs the same ones here.
+        // Parameters that a saved model lacks are initialised randomly. Use a fixed seed for them here, so that all
+        // runs of the series get the same identity.
         identity.add(options(seed: 0))
         identity[.workers] = options.algorithm.facts.isSerial || hasChosenWorkers ? nil : "\(workers)"
         identity[.placement] =

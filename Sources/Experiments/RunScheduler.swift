@@ -1,5 +1,5 @@
-// Executes the runs of an experiment: one at a time on real clocks, and concurrently in virtual time. It prints
-// nothing. The main thread uses it, and starts the threads for concurrent runs.
+// Executes the runs of an experiment: one at a time on real clocks, and concurrently in virtual time. Prints nothing.
+// The main thread uses this code, and starts the threads for concurrent runs.
 
 internal import Measurement
 internal import Messaging
@@ -50,7 +50,7 @@ final class RunScheduler {
         let observer: ExperimentObserver
     }
 
-    /// `team` is reused by the runs that have its placement.
+    /// Runs that have the same placement as `team` reuse its threads.
     init(_ series: [[PreparedRun]], on machine: Topology, team: WorkerTeam) {
         runs = series.flatMap(\.self)
         self.machine = machine
@@ -193,7 +193,8 @@ final class RunScheduler {
         }
     }
 
-    /// How many runs, each with N `workers` and `bytes` of memory, can execute concurrently: 1 to `most`.
+    /// Returns how many runs can execute concurrently, from 1 to `most`. Each run has `workers` workers and needs
+    /// `bytes` of memory.
     static func width(_ most: Int, bytes: Int, workers: Int, freeBytes: Int?, freeAddresses: Int?) -> Int {
         // The stack of each rank takes two of the 65,530 mappings that Linux allows by default. Each of a run's two
         // threads reserves addresses for its stack and for an arena of malloc.

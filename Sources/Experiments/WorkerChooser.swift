@@ -32,7 +32,8 @@ struct WorkerChooser {
         if !choice.trial.isEmpty { timed[Work(run, cores: choice.cores)] = choice }
     }
 
-    /// The choice that replaces the first estimate of `run`; nil if that estimate stands.
+    /// Returns the worker count and layout that replace the initial estimate of `run`; nil if the run keeps that
+    /// estimate.
     mutating func choice(for run: PreparedRun) throws(InputError) -> RunRecord.WorkerChoice? {
         guard run.awaitsWorkers, let first = run.workerChoice, let estimates = first.estimates else { return nil }
         if let known = timed[Work(run, cores: first.cores)] { return known }

@@ -15,15 +15,15 @@ public struct AlgorithmFigure: Sendable {
     public let isRemark: Bool
     /// What to try first if the run diverged, such as `try a smaller consensus step`.
     public let advice: String?
-    /// What the default output of one run prints instead of `text`; nil if it prints `text` as a note.
+    /// A short form for the default output of a single run. If nil, that output prints `text` as a note.
     package private(set) var summary: Summary?
 
-    /// A few words on one of the run's choices.
+    /// A few words that explain how the run's step size or number of workers was chosen.
     package struct Summary: Sendable {
         package enum Choice: Sendable { case stepSize, workers }
 
         package let choice: Choice
-        /// Nil if the figure is left to `--details`.
+        /// The words to print; nil if the value is only shown with `--details`.
         package let text: FigureText?
     }
 
@@ -39,7 +39,7 @@ public struct AlgorithmFigure: Sendable {
         self.advice = advice
     }
 
-    /// This figure, with the words that the default output adds to its line on `choice`.
+    /// Returns a copy with a summary. The default output appends `text` to its line about `choice`.
     package func summarised(under choice: Summary.Choice, as text: FigureText?) -> Self {
         var figure = self
         figure.summary = Summary(choice: choice, text: text)

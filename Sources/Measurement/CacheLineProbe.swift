@@ -1,5 +1,5 @@
-// Measures how long a cache line takes from one CPU to another. The main thread starts it, and pinned workers pass the
-// lines in pairs.
+// Measures how long a cache line takes to move from one CPU to another. The main thread starts the measurement, and
+// pairs of pinned workers pass the lines back and forth.
 
 public import Platform
 import Synchronization
@@ -14,7 +14,8 @@ import Synchronization
         let counters = InlineArray<9, PaddedCounter> { _ in PaddedCounter() }
     }
 
-    /// The time between all pairs of the workers of `placement`, which must be pinned to different CPUs.
+    /// The seconds to transfer a cache line between each pair of workers. The workers of `placement` must be pinned to
+    /// different CPUs.
     ///
     /// N / 2 pairs measure at once, so the duration grows with N, not with N^2.
     package static func seconds(among placement: Placement) throws(InputError) -> [[Double]] {
@@ -67,7 +68,8 @@ import Synchronization
         return found.withLock { $0 }
     }
 
-    /// Takes every second turn, and returns the mean time of a turn.
+    /// Plays one worker's side of the exchange: changes the counter at every second turn. Returns the mean time of a
+    /// turn.
     private static func pass(_ counter: borrowing PaddedCounter, firstTurn: UInt64) -> Double {
         // After its second turn a worker knows that its partner has arrived.
         take(2, turnsOf: counter, from: firstTurn)

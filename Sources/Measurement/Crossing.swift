@@ -5,7 +5,8 @@ package struct Crossing: Sendable {
     /// The two evaluations. They are the same if the initial model already meets the target.
     package let before, after: TrainingPoint
 
-    /// Whether the evaluations are more than one update and 5 percent apart, so that `after` is only an upper bound.
+    /// Whether `after` is only an upper bound on when the target was met. This is so if the two evaluations are far
+    /// apart: by more than one update and more than 5 percent.
     package var isBound: Bool { !isExact && Double(before.updates) + 1 < 0.95 * Double(after.updates) }
     private var isExact: Bool { Double(after.updates) <= Double(before.updates) + 1 }
 

@@ -15,8 +15,8 @@ public struct LockWaits: Sendable {
 
     private var counts = [UInt64](repeating: 0, count: 64)
     private var sums = [UInt64](repeating: 0, count: 64)
-    /// The number of sampled waits, and the sum and the sum of squares of the updates that other workers made during
-    /// each wait.
+    /// Statistics on how many updates other workers made during each sampled wait: the number of waits, the sum, and
+    /// the sum of squares.
     private var missed = (count: 0.0, sum: 0.0, squares: 0.0)
 
     public init() {}

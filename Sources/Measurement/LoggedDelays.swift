@@ -1,8 +1,8 @@
-/// Counts the updates that other workers made while one worker trained, and how many of them it missed while it was
-/// paused.
+/// Counts the updates that other workers made while one worker trained, and how many of these updates fell into its
+/// absences.
 ///
-/// A time in which the system has paused a worker is called an absence: see `UpdateProbe`. All updates count, with or
-/// without time stamps.
+/// An absence is a time in which the operating system has paused the worker: see `UpdateProbe`. All updates count, with
+/// or without time stamps.
 struct LoggedDelays: Sendable {
     /// The number of this worker's own updates.
     var updates: UInt64 = 0
@@ -49,8 +49,8 @@ struct LoggedDelays: Sendable {
         for index in 1...last {
             guard let place = ownLog[index].absence else { continue }
             let (before, after) = (ownLog[index - 1], ownLog[index])
-            // The worker also made updates between the two entries. Half of their time is taken to be before the
-            // absence, half after it.
+            // The worker also made updates between the two log entries. Assume that half of this work came before the
+            // absence, and half after it.
             let work = Double(after.completed &- before.completed) * ownLog.usualUpdateTicks
             let margin = UInt64(min(work, Double(after.begin &- before.begin)) / 2)
             let (from, to) = (max(time.lowerBound, before.begin &+ margin), min(time.upperBound, after.begin &- margin))

@@ -8,7 +8,7 @@ public struct ProbeWindows: Sendable, Equatable {
     /// When the first period begins, which may be before the first update. All times are in clock ticks.
     public let start: UInt64
     public let period: UInt64
-    /// The length of a window, or `period` if all updates are stamped.
+    /// The length of a window. It equals `period` if all updates are stamped.
     public let length: UInt64
     /// A stamped update is evaluated only if its read starts within this range, in ticks after the window opened.
     ///
@@ -40,19 +40,20 @@ public struct ProbeWindows: Sendable, Equatable {
         self.seed = seed
     }
 
-    /// Windows in which about one update in `every` is stamped, in a stretch of training that begins about now. Each
-    /// window is long enough for at least 64 updates.
+    /// Creates the windows for a stretch of training that begins about now. About one update in `every` gets time
+    /// stamps. Each window is long enough for at least 64 updates.
     public init(every: Int, now: UInt64, updateTicks: Double, segment: Int) {
         self.init(every: every, now: now, updateTicks: updateTicks, segment: segment, shortest: 0)
     }
 
-    /// Windows of at least `shortest` ticks in which about one update in `every` is stamped, in a stretch of training
-    /// that begins about now.
+    /// Creates the windows for a stretch of training that begins about now. About one update in `every` gets time
+    /// stamps.
     ///
     /// - `now`: the time in ticks.
     /// - `updateTicks`: about how long one update of one worker takes.
-    /// - `segment`: the number of the stretch, which shifts its windows. If stretches are short, most of them therefore
-    ///   have no window, and the others have it at different places.
+    /// - `segment`: the number of the stretch. It shifts the windows, so that they fall at different places in
+    ///   different stretches. If stretches are short, most of them get no window.
+    /// - `shortest`: the minimum length of a window, in ticks.
     public init(every: Int, now: UInt64, updateTicks: Double, segment: Int, shortest: UInt64) {
         func ticks(_ updates: Double) -> UInt64 {
             UInt64(min(max(1, updates * updateTicks), 1e15 / Double(every)))

@@ -2,7 +2,8 @@
 @_documentation(visibility: internal)
 public struct EstimatedConstant: Codable, Sendable, Equatable {
     public var value: Double
-    /// The standard error of a mean over random draws. For a value computed from all rows, the largest error to expect.
+    /// The standard error, if the value is a mean over random draws. If the value was computed from all rows, this is
+    /// the largest error to expect.
     public var standardError: Double
 
     public init(_ value: Double, standardError: Double) {
@@ -29,14 +30,15 @@ public struct ProblemConstants: Codable, Sendable, Equatable {
     public enum LipschitzMethod: String, CaseIterable, Codable, Sendable {
         /// The largest eigenvalue of the Hessian, by power iteration.
         case hessian
-        /// The largest norm(f'(x) - f'(y)) / norm(x - y) of successive points of a descent, for problems without a
-        /// Hessian.
+        /// For problems without a Hessian: the largest ratio norm(f'(x) - f'(y)) / norm(x - y), where x and y are
+        /// successive points of a descent.
         case ratio
     }
 
     /// The constants at one point x.
     public struct Place: Codable, Sendable, Equatable {
-        /// `start` for x_1, or `end` for the best point of a descent from there.
+        /// The name of the point: `start` for the initial model x_1, or `end` for the best point of a descent from
+        /// there.
         public var name: String
         /// L, the Lipschitz constant of the gradient.
         public var lipschitz: EstimatedConstant
@@ -106,7 +108,7 @@ public struct ProblemConstants: Codable, Sendable, Equatable {
     }
 }
 
-/// The constants of the theorems. Each theorem uses those that occur in it and ignores the others.
+/// The constants of the book's theorems. Each theorem uses the constants that occur in it, and ignores the others.
 @_documentation(visibility: internal)
 public struct TheoremConstants: Codable, Sendable, Equatable {
     /// L of Assumption 1, the Lipschitz constant of the gradient.

@@ -1,7 +1,7 @@
 // Defines how a run compares with the run of one worker. Any thread may use these plain values.
 
 extension RunRecord {
-    /// How many times as fast a run was as one worker with the same seed and the same other settings.
+    /// The speed-up of a run over a run with one worker. Both runs have the same seed and the same other settings.
     @_documentation(visibility: internal)
     public struct SpeedUp: Codable, Sendable, Equatable {
         public var inUpdatesPerSecond: Double
@@ -11,7 +11,7 @@ extension RunRecord {
         /// The target loss: the final loss of one worker, plus 1 percent of its improvement over the initial loss. Nil
         /// if the loss did not improve.
         public var loss: Double?
-        /// The run's time to that loss, interpolated between two evaluations.
+        /// The time that this run needed to reach the target loss, interpolated between two evaluations.
         public var secondsToLoss: Double?
         /// The run's own final loss, if it did not reach `loss`. The times are then compared at this loss instead.
         public var ownLoss: Double?

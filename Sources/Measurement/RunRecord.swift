@@ -23,8 +23,8 @@ public struct TrainingPoint: Codable, Sendable, Equatable {
     public var objective: Double?
     /// The squared norm of the objective's full gradient on the training rows; nil if it was not requested.
     public var gradientNormSquared: Double?
-    /// (1/N) sum_n norm(x_n - mean)^2 for workers with their own models x_n, whose mean is evaluated; nil if they share
-    /// one.
+    /// The consensus distance (1/N) sum_n norm(x_n - mean)^2, if each worker has its own model x_n. The other metrics
+    /// are then those of the mean model. Nil if the workers share one model.
     public var consensusDistance: Double?
     /// Bytes that all workers and servers have sent so far; nil if they do not exchange messages.
     public var bytesSent: Int?
@@ -55,7 +55,8 @@ public struct TrainingPoint: Codable, Sendable, Equatable {
 }
 
 extension TrainingPoint {
-    /// Encodes null for metrics that do not apply or were not requested, except that the last six keys are left out.
+    /// Encodes null for metrics that do not apply or were not requested. The keys from `consensusDistance` on are
+    /// omitted instead of being null.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: CodingKeys.self)
         try container.encode(epoch, forKey: .epoch)
@@ -215,10 +216,11 @@ public struct RunRecord: RecordWithFigures, Sendable {
         /// The model size that the clock simulates: messages and codecs take as long as they would with this many
         /// parameters. Nil if the actual size is used.
         ///
-        /// `secondsPerMegabyte` is not scaled by it, and `codecTime` is per megabyte of the actual model.
+        /// This size does not change the recorded `secondsPerMegabyte`. `codecTime` is per megabyte of the actual
+        /// model.
         public var pricedParameters: Int?
         public var secondsPerIteration = 0.0
-        /// The switch model's prediction of `secondsPerIteration`, for a run with as many iterations.
+        /// The switch model's prediction of `secondsPerIteration`, for a run with the same number of iterations.
         public var predictedSecondsPerIteration: Double?
         /// Bytes and messages that all ranks together send, on average.
         public var bytesPerIteration = 0.0
@@ -385,8 +387,8 @@ public struct RunRecord: RecordWithFigures, Sendable {
     /// The number of epochs between two evaluations. Nil if there are several in an epoch, or none between start and
     /// end.
     public var epochsPerEvaluation: Int?
-    /// The size of the sample of training rows, for the points that used a sample. In older records, it applies to all
-    /// points.
+    /// The number of sampled training rows, for the points that were evaluated on a sample. In older records, all
+    /// points used the sample.
     public var sampledRows: Int?
     public var updatesPerSecond: Double
     public var samplesPerSecond: Double

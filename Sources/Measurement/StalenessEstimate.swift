@@ -5,17 +5,20 @@
 /// - fe: the share of the other workers' updates that fall between this worker's reads and writes.
 /// - C: the number of updates that other workers make while this worker is running, per update of its own.
 ///
-/// The mean staleness has two parts. Concurrency is fe C. Interruption comes from absences, in which the system has
-/// paused a worker: it is the number of updates that others make during absences between a read and a write, per
-/// update. If it is unknown where in the loop an absence fell, it counts with weight f.
+/// The mean staleness has two parts:
+/// - Concurrency is the product fe * C.
+/// - Interruption comes from absences, in which the operating system has paused a worker. Take the absences between a
+///   read and a write, count the updates that others make in them, and divide by the number of updates. An absence at
+///   an unknown place in the loop counts with weight f.
 @_documentation(visibility: internal)
 public struct StalenessEstimate: Sendable {
     /// The share of absences that are assigned to the wrong side of the write. A worker reads its `InterruptionMark`
     /// some nanoseconds before it writes, and misses an absence between the two. With all updates stamped, this
     /// happened in 9 of 742 absences.
     static let misplaced = 0.012
-    /// The relative error of fe that more windows do not reduce. With all updates stamped, the windows' fe was 1.0 to
-    /// 1.4 percent too low on one virtual machine, and less on others.
+    /// The systematic relative error of fe, which does not shrink with more windows. It was measured in runs that
+    /// stamped all updates: the estimate from the windows was 1.0 to 1.4 percent too low on one virtual machine, and
+    /// closer on others.
     static let windowBias = 0.01
 
     /// Estimates of f and fe over all windows.
@@ -35,8 +38,8 @@ public struct StalenessEstimate: Sendable {
         }
     }
 
-    /// Row i, column j: the estimated number of updates by rank j between the reads and the writes of all updates by
-    /// worker i. Nil if no updates were stamped in any window.
+    /// Estimates the matrix of who delayed whom. Row i, column j counts the updates by rank j between the reads and the
+    /// writes of worker i. Nil if no updates were stamped in any window.
     public func delayedBy(_ results: [UpdateMerge.Result]) -> [[UInt64]]? {
         guard let f = timeShare.value else { return nil }
         let fe = updateShare.value ?? f
@@ -94,8 +97,8 @@ public struct StalenessEstimate: Sendable {
             interruptedUpdates: UInt64(interrupted.rounded()))
     }
 
-    /// The staleness of all updates of one worker. Its log shows the staleness of interrupted updates. All other
-    /// updates are assumed to have the same distribution as `stamped`.
+    /// Estimates the distribution of staleness over all updates of one worker. The worker's log gives the staleness of
+    /// its interrupted updates. All other updates are assumed to have the same distribution as `stamped`.
     public func distribution(_ stamped: StalenessRecorder, _ result: UpdateMerge.Result) -> StalenessRecorder {
         let (all, logged) = (StalenessRecorder(), result.logged)
         all.merge(logged.stalenessInUpdate)

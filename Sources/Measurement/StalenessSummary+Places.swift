@@ -8,7 +8,8 @@ extension StalenessSummary {
         /// The number of the cache or of the node.
         public let number: Int
         public let ranks: [Int]
-        /// The number of their recorded updates, and the mean tau of these; nil without updates.
+        /// The number of updates recorded for these workers, and their mean tau. The mean is nil if there are no
+        /// updates.
         public let count: UInt64
         public let mean: Double?
         /// For these workers together: how many updates they missed from each group. It sums their rows of

@@ -22,7 +22,8 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         /// tau: the number of updates of the model between the read for a gradient and the update that applies this
         /// gradient.
         case staleness
-        /// Merge delay, which is not tau: updates by other replicas of the model that a replica had not merged yet.
+        /// Merge delay: the number of updates that other replicas of the model had made, and that a replica had not
+        /// merged yet. This is not the same as tau.
         case mergeDelay = "merge-delay"
     }
 
@@ -184,7 +185,8 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     public var overTime: [Period]?
     /// A sample of the updates that waited for a lock, by the length of the wait.
     public var lockWaits: [LockWait]?
-    /// The part of the mean that arose while workers waited for the lock, from the same sample.
+    /// The part of the mean staleness that arose while workers waited for the lock. It is estimated from the same
+    /// sample as `lockWaits`.
     public var waitingForLock: StalenessParts.Mean?
     /// The workers by last-level cache and by NUMA node, if they were pinned.
     public var perCache: [Group]?
@@ -197,8 +199,8 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     /// The share of a worker's time between the start of a read and the start of the write, in stamped updates. If
     /// workers are always busy, their mean staleness is about N - 1 times this share.
     public var shareReadToWrite: Double?
-    /// The share of a worker's time in which another worker trained, too, on average over the other workers. It is
-    /// below 1, because workers do not start and finish at the same time.
+    /// The share of a worker's time in which a given other worker was training, too, averaged over the other workers.
+    /// It is below 1, because workers do not start and finish at the same time.
     public var shareTogether: Double?
     /// The source of the time stamps.
     public var clock: String?
@@ -233,7 +235,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         if !readSpans.isEmpty { readSpan = Distribution(StalenessRecorder(all: readSpans)) }
     }
 
-    /// The keys of `all` are on the same level as the others. The format of the run record requires this.
+    /// The run record stores the fields of `all` directly in this object, not in a nested one.
     private enum CodingKeys: String, CodingKey {
         case method, every, perWorker, readSpan, delayedBy, shareReadToWrite, shareTogether, clock
         case lostUpdateRate, lostUpdateSamples, measurementCost, fit
@@ -403,8 +405,8 @@ public struct StalenessOverTime: Sendable {
     private static let most = 512
     private var seen: (count: UInt64, sum: UInt64) = (0, 0)
     private var periods: [(updates: UInt64, count: UInt64, sum: UInt64)] = []
-    /// The number of stretches between evaluations that make up a period, and how many of them the last period has so
-    /// far.
+    /// A stretch is the training between two evaluations. `length` is the number of stretches in a full period, and
+    /// `filled` is the number in the last period so far.
     private var length = 1
     private var filled = 0
 

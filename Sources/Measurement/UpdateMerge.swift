@@ -8,12 +8,12 @@ public struct UpdateMerge {
     public struct Result: Sendable {
         /// Updates by each rank between the reads and the writes of this worker's stamped updates.
         public var delayedBy: [UInt64]
-        /// Ticks from the start of a read to the start of the write, and ticks of whole updates, summed over the
-        /// stamped updates.
+        /// Sums over the stamped updates. `inFlightTicks` counts from the start of a read to the start of the write,
+        /// and `updateTicks` counts whole updates.
         public var inFlightTicks = 0.0
         public var updateTicks = 0.0
-        /// Ticks that this worker spent training, and their overlap with another worker's training, averaged over the
-        /// other workers.
+        /// `workTicks` is the time that this worker spent training. `togetherTicks` is the part in which another worker
+        /// trained, too, averaged over the other workers.
         public var workTicks = 0.0
         public var togetherTicks = 0.0
         /// What the log says about all updates, stamped or not.

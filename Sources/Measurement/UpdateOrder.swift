@@ -1,13 +1,13 @@
-/// Reconstructs the order of the updates of one window of the model from the workers' traces. It finds which worker
-/// made each update, whose updates delayed it, and how many gradients were in flight.
+/// Reconstructs the order of the updates to one window (a server's part of the model) from the workers' traces. It
+/// finds which worker made each update, whose updates delayed that update, and how many gradients were in flight.
 @_documentation(visibility: internal)
 public final class UpdateOrder {
     /// The most memory for all traces of a run, in bytes.
     public static let mostBytes = 64 << 20
     /// The largest number of workers for which the matrix `delayedBy` is computed. A larger matrix would be unreadable.
     public static let mostWorkers = 256
-    /// The limit on additions to the matrix in one segment. That many take a few tenths of a second. Later updates are
-    /// left out of the matrix.
+    /// The maximum number of additions to the matrix in one segment, which take a few tenths of a second. Once the
+    /// limit is reached, further updates are left out of the matrix.
     private static let mostAdditions = 1 << 28
     /// How many earlier versions are remembered, each with the worker that wrote it. An update that read an older
     /// version may be left out.
@@ -39,7 +39,8 @@ public final class UpdateOrder {
     private var writers: [UInt8] = []
     /// For each version, how many more gradients are in flight than at the version before.
     private var steps: [Int32] = [0]
-    /// The running prefix sum of `steps`: how many elements it covers, and its value since the start of the run.
+    /// The running prefix sum of `steps`. `count` is the number of elements summed so far, and `value` is the total
+    /// since the start of the run.
     private var summed = (count: 0, value: 0)
 
     /// `workers` must be at most `mostWorkers`.
@@ -140,7 +141,8 @@ public final class UpdateOrder {
     @unsafe private struct PartOrder {
         /// The parts of all traces; empty if an update can have several entries.
         let parts: [TracePart]
-        /// Where the parts begin and end, and where the segment began.
+        /// `begin` and `end` are the versions at which the parts begin and end. `offset` is the version at which the
+        /// segment began.
         let begin: Int
         let end: Int
         let offset: Int
@@ -173,8 +175,8 @@ public final class UpdateOrder {
     ) {
         let (entries, offset) = unsafe (part.entries, order.offset)
         let isOneEach = unsafe !order.parts.isEmpty
-        // The first read and the last update of a sequence, and the number of updates between them. `last` is -1 before
-        // the first sequence.
+        // These describe the current sequence: its first read, its last update, and the number of updates between the
+        // two. `last` is -1 before the first sequence.
         var read = 0
         var last = -1
         var between = UInt64(0)

@@ -1,10 +1,10 @@
 public import Platform
 
-/// One worker's log of time stamps, from which its staleness is computed. The log covers one stretch of training, after
-/// which it is evaluated and cleared. It has its own memory, so recording touches no cache line of another worker.
+/// One worker's log of time stamps, from which its staleness is computed. The log covers one stretch of training, and
+/// is then evaluated and cleared. Each log has its own memory, so recording touches no cache line of another worker.
 ///
-/// The worker passes the time to all methods. Outside the sampling windows, it checks the clock every
-/// ``updatesPerLook`` updates, and the probe learns how long these usually take. If a check comes much later than
+/// The worker passes the current time to all methods. Outside the sampling windows, the worker checks the clock every
+/// ``updatesPerLook`` updates, and the probe learns the usual time between two checks. If a check comes much later than
 /// usual, the operating system or a hypervisor had paused the worker. Such a pause is called an absence.
 ///
 /// The log has an entry at least every 100 microseconds, and before and after each absence. So ``UpdateMerge`` can
@@ -77,8 +77,8 @@ public import Platform
     private var wasInterrupted: Bool? = false
     private var lastEntryTime: UInt64 = 0
 
-    /// A log with room for `capacity` stamped updates of a stretch, 32 bytes each. Only used entries take memory. This
-    /// log does not detect absences.
+    /// Creates a log that does not detect absences. It has room for `capacity` stamped updates per stretch. An entry
+    /// takes 32 bytes, and only used entries take memory.
     public convenience init(capacity: Int) throws(InputError) {
         try self.init(capacity: capacity, thresholds: .none, contextSwitches: { 0 })
     }
@@ -258,8 +258,8 @@ extension UpdateStamps {
         /// The worker was paused between two updates: the operating system counted a context switch, but the
         /// `InterruptionMark` of the update was intact.
         case betweenUpdates
-        /// Unknown: the operating system did not notice the absence, as when a hypervisor pauses a virtual processor,
-        /// or does not report interruptions.
+        /// The place is unknown. Either the operating system does not report interruptions, or it did not notice this
+        /// absence. For example, it does not notice when a hypervisor pauses a virtual processor.
         case unknown
     }
 
@@ -367,7 +367,7 @@ struct RunningMedian: Sendable {
     private(set) var value: UInt64 = 0
 
     /// Moves the estimate by a 64th towards `next`. If `next` is less than half of the estimate, the earlier values are
-    /// taken for outliers, and `next` becomes the estimate.
+    /// treated as outliers, and `next` becomes the estimate.
     mutating func add(_ next: UInt64) {
         if value == 0 || next < value / 2 {
             value = max(1, next)

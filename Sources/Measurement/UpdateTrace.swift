@@ -1,7 +1,7 @@
 public import Platform
 
-/// The updates that one worker makes to one window of the model in a segment, with their staleness. Each takes 8 bytes,
-/// in memory that no other worker touches.
+/// Records the updates that one worker makes to one window of the model during a segment, with their staleness. Each
+/// update takes 8 bytes, in memory that no other worker touches.
 @_documentation(visibility: internal)
 @safe public final class UpdateTrace: @unchecked Sendable {
     // Sendable: one worker writes while it runs, and the coordinator only reads and clears the trace while all workers
@@ -27,8 +27,8 @@ public import Platform
     /// Room for `capacity` updates. Only used entries take memory.
     public init(capacity: Int) throws(InputError) {
         self.capacity = UInt64(capacity)
-        // The entries are not counted here, because most of the capacity stays unused. The run counts the memory of all
-        // its traces together.
+        // The entries are not added to the memory count here, because most of the capacity stays unused. The run counts
+        // the memory of all its traces together.
         buffer = try PageBuffer(count: capacity + 1, touching: 1)
         unsafe cells = buffer.pointer
     }
@@ -36,8 +36,8 @@ public import Platform
     /// The window's version at the start of the segment.
     public private(set) var start: UInt64 = 0
 
-    /// For a worker that reads right after each of its updates: the version of its very first read. Nil for other
-    /// workers, and before the first read.
+    /// The version that the worker read first. It is only set for a worker that reads again right after each of its
+    /// updates. Nil for other workers, and before the first read.
     ///
     /// It must be set before the first update.
     public var firstRead: UInt64?

@@ -10,7 +10,7 @@ package struct AlgorithmChoice {
     /// Selects one of the named algorithms for this variant. The others are not run, but still affect its defaults.
     package struct Focus {
         let index: Int
-        /// The settings that were swept, or given to this algorithm alone. They always apply to it.
+        /// The settings that were swept, or given to this algorithm alone. They always apply to this algorithm.
         let own: Set<Setting>
 
         package init(index: Int, own: Set<Setting>) { (self.index, self.own) = (index, own) }
@@ -19,13 +19,14 @@ package struct AlgorithmChoice {
     /// The algorithms that the user named; nil to use the default algorithms.
     package let named: [Algorithm]?
     let focus: Focus?
-    /// A staleness study runs all of these. Training picks one, depending on whether the rows are sparse.
+    /// The algorithms to use if the user names none. A staleness study runs all of them. Training picks one, depending
+    /// on whether the rows are sparse.
     private var defaultAlgorithms: [Algorithm]
     /// The purpose whose default algorithms apply. With `--with-train`, a staleness study adds those of `.training`.
     let purpose: RunPurpose
     /// Notes on the default algorithms that a staleness study omits, because they do not support a given setting.
     let omissionNotes: [String]
-    /// Whether only weight decay keeps the default training from using `hogwild`.
+    /// Whether the default training would use `hogwild` if there were no weight decay.
     let onlyWeightDecayExcludesHogwild: Bool
 
     /// `given` has the settings that differ from their defaults. Throws if the algorithms cannot use one of them.

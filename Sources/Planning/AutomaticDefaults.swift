@@ -7,8 +7,8 @@ internal import Training
 struct AutomaticDefaults {
     /// The minimum work per worker. With less, waiting for the other workers would cost more than it gains.
     private static let minimum = (batchSize: 16, operationsPerUpdate: 2e5, operationsPerEpoch: 2e7)
-    /// The cores that typically share a last-level cache. With more workers, summing gradients takes about four times
-    /// as long.
+    /// The number of cores that typically share a last-level cache. With more workers than this, summing gradients
+    /// takes about four times as long.
     private static let workersPerCache = 8
     /// Small data sets get extra epochs, up to this total.
     private static let maxEpochs = 20

@@ -24,8 +24,8 @@ struct DefaultsBasis {
         return automatic.allSatisfy { $0.modelIn == nil || $0.pilot == nil } && (keptDecay || hadNoPilot)
     }
 
-    /// The bases from which the `stored` runs may have got their defaults, the most likely first. `cpus` is from the
-    /// record's header.
+    /// Returns the core counts and versions from which the `stored` runs may have got their defaults, the most likely
+    /// first. `cpus` is from the record's header.
     static func candidates(for stored: [RunRecord], cpus: Int?, purpose: RunPurpose, on machine: Topology)
         -> [DefaultsBasis]
     {
@@ -35,8 +35,8 @@ struct DefaultsBasis {
                 DefaultsBasis(cores: stored.compactMap { $0.defaults?.cores }.first(where: possible.contains) ?? own)
             ]
         }
-        // Old records do not store the core count. It equals their largest default N, unless the sweep was stopped
-        // early.
+        // Old records do not store the core count. The largest default worker count among their runs equals the core
+        // count, unless the sweep was stopped early.
         struct Choice: Codable { let cores: Int }
         let largest = stored.filter { purpose == .staleness || $0.settings.options?[Setting.workers.name] == nil }
             .compactMap {

@@ -203,8 +203,8 @@ package struct ExperimentPlan {
         add(notes.distinct, to: 0..<1)
     }
 
-    /// Adds a note if a pilot search finds that the default step size is far too small. Such small steps hide the harm
-    /// that staleness does.
+    /// Adds a note if a pilot search finds that the default step size is far too small. With steps that small,
+    /// staleness would seem harmless.
     package mutating func noteSmallSteps() throws {
         let request = variants[0].request
         guard request.stepSizeChoice == nil, request.tuning == nil, request.parts.isEmpty, request.modelIn == nil,

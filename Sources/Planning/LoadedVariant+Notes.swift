@@ -67,10 +67,11 @@ extension LoadedVariant {
         )
     }
 
-    /// A note that `--model-in` has restarted the decaying default step size, with the option that would continue it.
+    /// A note that `--model-in` has restarted the decay of the default step size. The note names the option that would
+    /// continue the old schedule instead.
     ///
-    /// Nil if there was no restart. Also nil if the model was trained on other rows, because the end of its old
-    /// schedule is far too small for new data.
+    /// Nil if there was no restart. Also nil if the model was trained on other rows, because the final step size of the
+    /// old schedule is far too small for new data.
     package func restartNote(_ run: PreparedRun, _ record: RunRecord) -> Note? {
         guard rows.continuation?.isRepeated == true, !hasPilot, request.stepSizeChoice == nil, request.tuning == nil,
             let last = record.points.last,

@@ -1,4 +1,4 @@
-// The part of planning that only runs with `--clock mpi`. The main thread of each process uses this code.
+// The part of planning that only applies to `--clock mpi`. Runs on the main thread of each process.
 
 internal import Datasets
 internal import Glibc

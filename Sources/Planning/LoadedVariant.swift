@@ -78,7 +78,8 @@ package struct LoadedVariant {
     private mutating func updateProblemIdentity() {
         problemIdentity = RunIdentity(
             of: rows.problem, groups: groups?.checksum ?? 0, needsDataChecksum: request.needsDataChecksum)
-        // The checksum already covers these two. Listing them makes error messages and series names more specific.
+        // The checksum already covers the label column and the hold-out rule. Listing them separately makes error
+        // messages and series names more specific.
         problemIdentity[.label] = rows.format == .csv ? rows.networkRecord?.label : nil
         problemIdentity[.holdOut] = request.data.holdOut.map {
             switch $0 {
@@ -113,8 +114,8 @@ package struct LoadedVariant {
         guard choice.named == nil, choice.purpose == .training, request.problem == nil, !basis.isVersion03 else {
             return nil
         }
-        // Sparse rows use minibatches only if an option rules out hogwild. Then, too, the batch size must not depend on
-        // the cores.
+        // Sparse rows use minibatches only if an option rules out hogwild. As with dense rows, the batch size must then
+        // be independent of the number of cores.
         let fixesGlobalBatch = kind == .dense || request.workers == nil && !request.clock.hasWorkersElsewhere
         return AutomaticDefaults(
             rows.problem, rows: rowsOfAllProcesses,

@@ -12,8 +12,8 @@ package enum ClockKind: String, CaseIterable {
 
     /// Whether the switch model determines how long messages take.
     package var isModel: Bool { self == .wall || self == .virtual }
-    /// Whether the workers run apart from the threads that read and evaluate. In virtual time one thread runs all
-    /// workers, and with MPI they are spread over processes.
+    /// Whether the workers run somewhere other than on the threads that read and evaluate. In virtual time one thread
+    /// runs all workers, and with MPI they are spread over processes.
     var hasWorkersElsewhere: Bool { self == .virtual || self == .mpi }
 }
 
@@ -21,7 +21,7 @@ package enum ClockKind: String, CaseIterable {
 package struct VariantRequest {
     package enum StepSizeChoice {
         case given(StepSize)
-        /// Nil for the default schedule.
+        /// A pilot search chooses the initial step size. `schedule` is nil for the default schedule.
         case pilot(schedule: StepSize?)
         case theory
     }
@@ -52,8 +52,8 @@ package struct VariantRequest {
     package var clock = ClockKind.native
     /// The highest rank that the network file names, plus 1; 0 without such a file.
     package var ranksOfNetwork = 0
-    /// Adds the clock and the faults to the options. Both refer to ranks, so they depend on N. `parameters` is the size
-    /// of the model; nil before the data are read.
+    /// Adds the clock and the faults to the options. Both refer to ranks, so they depend on the number of workers.
+    /// `parameters` is the size of the model, or nil before the data are read.
     package var addClock: (inout TrainingOptions, _ workers: Int, _ parameters: Int?) throws(InputError) -> Void = {
         _, _, _ in
     }

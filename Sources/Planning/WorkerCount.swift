@@ -44,7 +44,8 @@ extension LoadedVariant {
         return defaults.workers(of: algorithms, rows: rows.rowCount, most: most)
     }
 
-    /// The upper limit for a timing trial that chooses N for a shared-memory algorithm; nil if N is decided otherwise.
+    /// The largest worker count that a timing trial may choose for a shared-memory algorithm. Nil if the count is not
+    /// chosen by a trial.
     var coresForWorkerTrial: Int? {
         let isUnconstrained =
             request.workers == nil && request.purpose == .training && listedCPUs == nil && groups == nil
@@ -135,7 +136,8 @@ extension LoadedVariant {
     /// The largest worker count that fits into the MPI processes and leaves room for the servers.
     func mostWorkers(in layout: RankLayout) throws -> Int {
         let all = layout.capacity
-        // Some algorithms refuse N = `all` but accept N - 1, which they need anyway because of their server.
+        // An algorithm with a server needs one rank for it, which leaves `all` - 1 workers. Try that count first,
+        // because some algorithms throw an error for `all` workers.
         if all > 1, (try? ranks(workers: all - 1)) == all { return all - 1 }
         return max(1, all - max(0, try ranks(workers: all) - all))
     }

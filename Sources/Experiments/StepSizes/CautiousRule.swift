@@ -1,15 +1,17 @@
-// The pilot's rule for dense rows, and for all runs without a rule of their own. The main thread uses this code.
+// The pilot's default rule for choosing a step size. It applies to dense rows, and to all runs that no other rule
+// covers. Runs on the main thread.
 
 internal import Measurement
 internal import Theory
 internal import Training
 
-/// Doubles the step size while that clearly lowers the loss of held-out rows, and then takes half of it.
+/// Doubles the step size as long as each doubling clearly lowers the loss on held-out rows. Then chooses half of the
+/// best step size, as a safety margin.
 struct CautiousRule: PilotRule {
     /// The sample is an eighth of the rows, within these limits.
     private static let sampleRows = 2_000.0...100_000.0
-    /// The margin by which a step size must lower the loss to be better, as a share of the loss of the best constant
-    /// prediction.
+    /// A step size counts as better only if it lowers the loss by this margin. The margin is a share of the loss of the
+    /// best constant prediction.
     private static let margin = 0.01
     private static let momentum = 0.9
 
@@ -53,8 +55,9 @@ struct CautiousRule: PilotRule {
             lossToBeat = loss - margin * constant
             return (.usable, true)
         }
-        // The run makes more updates than the trials, and the held-out rows may have been easy by chance.
-        // So the step size is halved, unless the sample has all rows and the next doubling still lowered the loss.
+        // The run makes more updates than the trials, and the held-out rows may have been easy by chance. So the best
+        // step size is halved for safety. The exception is a sample that has all rows, if the next doubling still
+        // lowered the loss.
         if hasAllRows, least.isFinite, StepLadder.upwards.contains(best + 1), let next = try ladder.loss(at: best + 1),
             next < least
         {

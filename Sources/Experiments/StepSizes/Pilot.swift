@@ -13,7 +13,8 @@ package struct Pilot {
     private static let mostEpochs = 20
 
     private let machine: Topology
-    /// Cached results. Runs share one if they differ only in their clock or network, and for some algorithms in N.
+    /// Cached results. Runs share a result if they differ only in their clock or network. For some algorithms, the
+    /// number of workers may differ, too.
     private var known: [ObjectIdentifier: [RunIdentity: PilotResult]] = [:]
 
     package init(on machine: Topology) { self.machine = machine }
@@ -36,8 +37,9 @@ package struct Pilot {
         return result
     }
 
-    /// Converts the run into a trial, still on all rows. One worker replaces threads that race on a model, and workers
-    /// that only split a minibatch. All other algorithms run in virtual time.
+    /// Converts the run into a trial, which still uses all rows. The trial has a single worker if the run's threads
+    /// race on one model, or if its workers only split a minibatch among them. The trials of all other algorithms run
+    /// in virtual time.
     private static func trial(of run: PreparedRun) throws -> RunRequest {
         let options = run.options
         let dividesRows =

@@ -1,4 +1,4 @@
-// Defines what the rules of the pilot share. The main thread uses them.
+// Defines the protocol and the helpers that all rules of the pilot share. Runs on the main thread.
 
 internal import Measurement
 internal import Training

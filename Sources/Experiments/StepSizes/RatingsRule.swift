@@ -1,4 +1,4 @@
-// The pilot's rule for single ratings. The main thread uses this code.
+// The pilot's rule for runs that update the model one rating at a time. Runs on the main thread.
 
 internal import Measurement
 internal import Training
@@ -7,7 +7,8 @@ internal import Training
 /// overfit with `auto`.
 struct RatingsRule: PilotRule {
     private static let mostRows = 100_000.0
-    /// A sample with fewer ratings for each user and item overfits sooner than the run, and would choose too small a step.
+    /// The minimum density of the sample, relative to the full data. A sample with fewer ratings per user and item
+    /// overfits sooner than the run, and would choose too small a step size.
     private static let leastRelativeDensity = 0.5
 
     let problem: RatingsProblem

@@ -1,4 +1,5 @@
-// The pilot's rule for single sparse rows with a falling step size. The main thread uses this code.
+// The pilot's rule for runs that update the model one sparse row at a time, with a decaying step size. Runs on the main
+// thread.
 
 internal import Measurement
 internal import Training
@@ -12,10 +13,11 @@ struct SparseRule: PilotRule {
 
     /// The first sample is an eighth of the rows, within these limits.
     private static let firstRows = 5_000.0...50_000.0
-    /// A sample is accepted if it is too small by at most this factor. Its rare features still show the benefit of
-    /// large steps.
+    /// The sample is not enlarged if it would have to grow by at most this factor. The rare features of such a sample
+    /// still show the benefit of large steps.
     private static let toleratedGrowth = 2.0
-    /// The minimum growth that justifies a second sample. With less, it would give the same step size.
+    /// A second sample is drawn only if it is larger than the first by at least this factor. A smaller one would give
+    /// the same step size again.
     private static let leastGrowth = 1.5
     /// Trials use two epochs with this decay. That moves a model about as far as a longer run whose decay is at most
     /// `usualDecay`.
@@ -53,9 +55,11 @@ struct SparseRule: PilotRule {
         return (ladder.result(choosing: best), isEnough ? 1 : sample.neededGrowth)
     }
 
-    /// Whether a step size of at least 4 times `auto` beats `auto` by 1% of the loss of a constant prediction. If so,
-    /// the sample already shows the benefit of large steps, as with word counts, and more rows would hardly change the
-    /// choice.
+    /// Whether the sample already shows the benefit of large steps, as word counts do. More rows would then hardly
+    /// change the choice.
+    ///
+    /// This is the case if a step size of at least 4 times `auto` has a clearly lower loss than `auto`. The required
+    /// margin is 1% of the loss of a constant prediction.
     private static func hasSeenGain(_ ladder: StepLadder, best: Int) throws -> Bool {
         guard best >= 2, let first = try ladder.loss(at: 0), let least = try ladder.loss(at: best) else { return false }
         return first - least >= 0.01 * ladder.constantLoss

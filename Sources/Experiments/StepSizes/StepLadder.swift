@@ -5,7 +5,8 @@ internal import Measurement
 internal import Platform
 internal import Training
 
-/// The held-out losses of the step sizes 2^rung times `auto`. Each trial runs when a rule first asks for its loss.
+/// Computes the held-out loss for a ladder of step sizes. Rung k has the step size 2^k times `auto`. Each trial runs
+/// when a rule first asks for its loss.
 ///
 /// Spare cores run the next trials speculatively. Trials that no rule asks for do not affect the result.
 final class StepLadder {
@@ -32,7 +33,7 @@ final class StepLadder {
     static let downwards = (-6...(-1)).reversed()
     /// The maximum number of concurrent trials. Few searches need more than this in total.
     private static let mostAtOnce = 8
-    /// The margin by which a step size must lower the loss to be better, as a share of `constantLoss`.
+    /// A step size counts as better only if it lowers the loss by this share of `constantLoss`.
     private static let leastGain = 0.001
     /// A search stops when the loss exceeds the lowest one by this share of `constantLoss`.
     private static let clearLoss = 0.01
@@ -62,7 +63,7 @@ final class StepLadder {
         constantLoss = sample.constantLoss
     }
 
-    /// The held-out loss at the end of a trial; nil if it has diverged, or if a stop is requested.
+    /// The held-out loss at the end of the trial for `rung`. Nil if the trial has diverged, or if a stop is requested.
     func loss(at rung: Int) throws -> Double? {
         if !asked.contains(rung) { asked.append(rung) }
         if losses[rung] == nil {

@@ -1,4 +1,5 @@
-// Chooses the trials of `--tune step-size`, and the best of them. It makes no runs. One thread uses a tuner.
+// Decides which trials `--tune step-size` makes, and picks the best one. The caller executes the trials. Only one
+// thread may use a tuner.
 
 internal import Glibc
 internal import Measurement
@@ -41,7 +42,8 @@ struct StepSizeTuner {
     private var trials: [Candidate: [Int: StepSizeTuning.Trial]] = [:]
     private var firstObjective = Double.infinity
 
-    /// Starts near `stepSize`. A `budget` is the number of trials, all with the first seed.
+    /// Starts the search near `stepSize`. If `budget` is given, the search makes that many trials, all with the first
+    /// seed.
     init(schedules: [StepSize], near stepSize: Double, seeds: [UInt64], budget: Int?) {
         self.schedules = schedules
         self.seeds = seeds
@@ -94,7 +96,7 @@ struct StepSizeTuner {
             if all(candidate).count > 1, objective(candidate).isFinite { first.meanObjective = objective(candidate) }
             return first
         }
-        // If all finalists have diverged with some seed, the next best is the safer choice.
+        // If every finalist has diverged with some seed, the best remaining candidate is the safer choice.
         let best = ranked.first { finalists.contains($0) && objective($0).isFinite } ?? ranked[0]
         let sorted = trials.keys.sorted { ($0.schedule, $0.power) < ($1.schedule, $1.power) }
         var tuning = StepSizeTuning(sorted.map(summary), best: summary(best), seed: seeds[0])
@@ -134,7 +136,8 @@ struct StepSizeTuner {
         return trials.keys.map { ($0, rank($0)) }.sorted { $0.1 < $1.1 }.map(\.0)
     }
 
-    /// The step sizes next to a schedule's best one, which must be tried before it can be accepted.
+    /// The step sizes just above and below the best one of a schedule. They must be tried before the best one is
+    /// accepted.
     private func neighbours(in schedule: Int) -> [Candidate] {
         let own = ranked.filter { $0.schedule == schedule }.map {
             (($0.power - start) / 2, isTooLarge($0) ? StepSizeSearch.Outcome.tooLarge : .usable)
@@ -145,8 +148,8 @@ struct StepSizeTuner {
         }
     }
 
-    /// The next trial if the number of trials is limited. It tries factors of 4 from the best step size so far, then
-    /// finer factors and the other schedules.
+    /// The next candidate for a search with a limited number of trials. The search first multiplies and divides the
+    /// best step size so far by 4. It then tries finer factors and the other schedules.
     private var nearest: Candidate? {
         guard let best = ranked.first else { return Candidate(schedule: schedules.count - 1, power: start) }
         let wider = (0...2 * Self.reach).flatMap { distance in

@@ -4,10 +4,10 @@
 package struct ChosenDefaults: Codable, Sendable, Equatable {
     /// The number of usable cores; nil if no default depended on it.
     package let cores: Int?
-    /// Whether the run is what `relaxed train` makes of a built-in model if no algorithm is named.
+    /// Whether the run used the default training: `relaxed train` on a built-in model, without `--algorithm`.
     package let hasAutomaticAlgorithm: Bool
 
-    /// Released records fix the keys.
+    /// The keys must not change, because records of released versions use them.
     private enum CodingKeys: String, CodingKey {
         case cores
         case hasAutomaticAlgorithm = "isPlain"

@@ -5,7 +5,7 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
     package struct Trial: Codable, Sendable, Equatable {
         /// The first step size of the schedule.
         package let stepSize: Double
-        /// Such as `auto*cosine`; nil in records whose search kept the schedule of the run.
+        /// The schedule, such as `auto*cosine`. It is nil in records whose search kept the run's own schedule.
         package let schedule: String?
         /// The final training loss plus the penalty, or the loss on the held-out rows if `byHeldOutRows` is set. Nil if
         /// the run diverged.
@@ -14,8 +14,8 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         package let testLoss: Double?
         /// True if the objective rose to more than twice its initial value on the way; otherwise nil.
         package var blewUp: Bool?
-        /// The time after which every evaluation met the target. The first such evaluation is not used, because it may
-        /// be luck.
+        /// The time from which on every evaluation met the target. An earlier, isolated evaluation that met the target
+        /// does not count, because it may have been luck.
         package let secondsToTarget: Double?
         /// The mean `objective` of all seeds, if all were run and none has diverged.
         package var meanObjective: Double?

@@ -7,7 +7,8 @@ struct DelayColumns {
     private static let delayNames: Set = ["tau", "delay", "staleness"]
     private static let workerNames: Set = ["worker", "rank", "thread"]
     private static let indexNames: Set = ["", "index", "t", "step", "update", "iteration"]
-    /// Seconds since 1970 are above this number, and plausible delays are far below it.
+    /// Values from this one on look like time stamps: seconds since 1970 are above it, and plausible delays are far
+    /// below it.
     static let leastTimeStamp: UInt64 = 1_000_000_000
 
     /// The delays of each worker, in the order of the file.

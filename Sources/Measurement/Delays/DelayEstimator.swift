@@ -5,8 +5,8 @@ internal import Glibc
 /// The minimum density power divergence estimator with exponent 1/2 (Basu et al. 1998).
 ///
 /// It minimises the sum of P(tau)^1.5 over all tau, minus 3 times the mean of P(tau)^0.5 over the updates. This is
-/// nearly as precise as maximum likelihood, also on sparse histograms. But an update counts less the less likely it is,
-/// so a few interrupted updates do not move the result.
+/// nearly as precise as maximum likelihood, also on sparse histograms. But updates with an unlikely tau get little
+/// weight, so a few interrupted updates do not move the result.
 struct DelayEstimator {
     typealias Family = DelayDistribution.Family
     /// Two parameters: the mean, and either the number of trials (binomial) or the shape (negative binomial).

@@ -58,7 +58,7 @@ struct DelayFitter {
     /// The sampling noise in the difference of two distances. One update changes a distance by at most 1 / `samples`.
     private var margin: Double { 1 / samples.squareRoot() }
 
-    /// `distribution` must not be empty. It was estimated from one update in `every`.
+    /// `distribution` must not be empty. `every` is the sampling period: one update in this many was observed.
     init(_ distribution: StalenessSummary.Distribution, every: Int) {
         let count = Double(distribution.count)
         cells = distribution.histogram.map { pair in
@@ -74,8 +74,8 @@ struct DelayFitter {
     var fit: StalenessSummary.Fit {
         var best: Candidate = (DelayDistribution(.constant, [mode]), 1)
         if best.law != nil { best.distance = 1 - (cells.map(\.share).max() ?? 0) }
-        // If a constant already fits, skip the binomial: with a mean close to its number of trials, it would be that
-        // constant again.
+        // If a constant delay already fits, skip the binomial distribution. Its fit would have a mean close to its
+        // number of trials, and would just reproduce the constant.
         let flexible: [Family] = best.distance < Self.tolerance ? [.negativeBinomial] : [.binomial, .negativeBinomial]
         for families in [[.geometric, .poisson], flexible] where best.distance > margin {
             // A search through a wide histogram takes so long that each family gets a thread.

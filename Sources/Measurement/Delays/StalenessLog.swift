@@ -52,8 +52,8 @@ extension StalenessSummary {
         }
     }
 
-    /// Reads three columns without a header. They are taken as a log of updates, unless the write version would be
-    /// below the read version in many lines. Then they are the delays of three workers.
+    /// Reads three columns without a header. They are normally read as a log of updates. If many lines would then have
+    /// a write version below their read version, the columns are read as the delays of three workers instead.
     private static func threeColumns(_ bytes: ArraySlice<UInt8>, name: String, notes: inout [String]) throws(InputError)
         -> StalenessSummary
     {
@@ -119,11 +119,12 @@ extension StalenessSummary {
         }
     }
 
-    /// Whether `writeVersion` seems to be off by one, because it counts the update itself. The sign is that no tau is
-    /// 0, although some update overlapped with no other.
+    /// Whether `writeVersion` seems to be off by one, because it counts the update itself. `updates` must be sorted by
+    /// write version.
     ///
-    /// An update with tau 1 overlapped with no other if it is the first of all, or if the one update that it seems to
-    /// have missed is its own worker's previous update. `updates` must be sorted by write version.
+    /// An update that overlaps with no other update must have tau 0. So the log is off by one if no tau is 0, and such
+    /// an update has tau 1. Two kinds of update reveal this: the very first one, and one that seems to have missed only
+    /// its own worker's previous update.
     private static func countsOwnWrite(_ updates: [LoggedUpdate]) -> Bool {
         guard let first = updates.first, updates.allSatisfy({ $0.tau > 0 }) else { return false }
         return first.read == 0 && first.tau == 1
@@ -132,8 +133,8 @@ extension StalenessSummary {
             }
     }
 
-    /// Row i, column j: the updates by worker j between the reads and the writes of worker i. Nil if the log lacks some
-    /// updates, because their workers are then unknown.
+    /// Returns the matrix of who delayed whom. Row i, column j counts the updates by worker j between the reads and the
+    /// writes of worker i. Nil if the log lacks some updates, because their workers are then unknown.
     private static func delays(_ updates: [LoggedUpdate], workers: Int) -> [[UInt64]]? {
         guard workers <= UpdateOrder.mostWorkers, let first = updates.first?.write else { return nil }
         let reads = updates.sorted { $0.read < $1.read }

@@ -8,7 +8,8 @@ struct StoredDelays {
     /// The first columns of the CSV of `--staleness-out`.
     static let columns = "table,index,value,count"
 
-    /// The algorithm and the number of workers, and the seed. Both are empty if the file does not name them.
+    /// `label` names the algorithm and the number of workers. `label` and `seed` are empty if the file does not give
+    /// them.
     var label = ""
     var seed = ""
     /// The run's line in the table that `relaxed staleness` printed, which may differ from its position in the file.

@@ -19,7 +19,7 @@ struct UpdateLogReader {
     private var lineNumber = 0
     /// Nil until the first line with fields has been read.
     private var separator: UInt8?
-    /// The position of each of `columns` in a line, and the names of all columns of the file.
+    /// `places` has the position of each of `columns` in a line. `header` has the names of all columns of the file.
     private var places = [0, 1, 2]
     private var header = columns
     private var hasHeader = false

@@ -1,12 +1,13 @@
-// Defines the part of a run record that says which cache lines of the model several rows write. Any thread may use
-// these plain values.
+// Defines the part of a run record that describes contention: which cache lines of the model are written by the updates
+// of many rows. Any thread may use these plain values.
 
 extension RunRecord {
     /// Statistics on the cache lines of the model that the updates for single rows write.
     package struct CacheLines: Codable, Sendable, Equatable {
         /// A cache line that several rows write.
         package struct Line: Codable, Sendable, Equatable {
-            /// The features on it, such as `features 1-16`; nil if it is hot only through the intercept.
+            /// The features stored in this cache line, such as `features 1-16`. Nil if the line is only hot because it
+            /// holds the intercept.
             package let features: String?
             package let hasIntercept: Bool
             package let shareOfRows: Double

@@ -53,7 +53,8 @@ extension RunRecord {
         /// Splits the run's time by cause. Each share is the time that one control adds to the previous control. No
         /// share is negative.
         package var shares: Shares {
-            // A run and a control differ by up to a third through noise alone.
+            // Noise alone can make a run up to a third slower than its control. Only a larger difference counts as
+            // unexplained time.
             let total = 3 * runSeconds > 4 * sharedSeconds ? runSeconds : sharedSeconds
             let shared = sharedSeconds / total
             let alone = min(shared, aloneSeconds / total)
@@ -70,8 +71,8 @@ extension RunRecord {
         package var isSharingCostly: Bool { shares.sharing >= 0.25 }
     }
 
-    /// The timings of the control runs. `relaxed staleness` makes them for `hogwild` with the most workers; otherwise
-    /// nil.
+    /// The timings of the control runs. `relaxed staleness` makes control runs only for its `hogwild` run with the most
+    /// workers. Nil for all other runs.
     package var controls: Controls? {
         get { figures["controls"] }
         set { figures["controls"] = newValue }

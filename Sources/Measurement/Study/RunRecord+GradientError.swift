@@ -16,7 +16,8 @@ extension RunRecord {
         }
     }
 
-    /// The error of stale gradients. `relaxed staleness` measures it for the runs with the most workers; otherwise nil.
+    /// The error of stale gradients. `relaxed staleness` measures it only for the runs with the most workers. Nil for
+    /// all other runs.
     package var gradientError: GradientError? {
         get { figures["gradientError"] }
         set { figures["gradientError"] = newValue }

@@ -3,12 +3,14 @@
 internal import SwitchModel
 
 extension IterationPrograms {
-    /// Seconds of `iterations` >= 1 iterations, from a common start until the last rank has finished.
+    /// The seconds that `iterations` iterations take, from a common start until the last rank has finished.
+    /// `iterations` must be at least 1.
     ///
     /// Iterations overlap if some ranks can continue before others, such as the worker that a server answers first. So
-    /// n iterations can take less than n times the first one. At most 64 iterations are simulated, and fewer if they
-    /// would have more than 4 million operations. Later iterations are assumed to take as long as those in the second
-    /// half of the simulation.
+    /// n iterations can take less than n times the first one.
+    ///
+    /// At most 64 iterations are simulated, and fewer if they would have more than 4 million operations. Later
+    /// iterations are assumed to take as long as those in the second half of the simulation.
     func seconds(iterations: Int, over cost: NetworkCost) -> Double {
         let most = most(64)
         if iterations <= most { return timeline(iterations, cost).programsEnd }
@@ -55,7 +57,8 @@ extension IterationPrograms {
         return (short.seconds - mean(few) + mean(iterations), short.megabytes)
     }
 
-    /// The number of iterations to simulate: `iterations`, limited to 4 million operations in total, but at least 2.
+    /// The number of iterations to simulate. This is `iterations`, reduced if they would have more than 4 million
+    /// operations in total. It is at least 2.
     private func most(_ iterations: Int) -> Int {
         max(2, min(iterations, 4_000_000 / operationCount))
     }

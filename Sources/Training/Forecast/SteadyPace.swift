@@ -8,7 +8,8 @@ struct SteadyPace {
     /// Seconds from one step to the next: the mean over the second half of the given steps.
     let step: Double
 
-    /// `seconds(n)` returns the time of the first n steps. It is called with `count`, at least 2, and with half of that.
+    /// `seconds(n)` must return the time of the first n steps. It is called for `count` steps and for half as many.
+    /// `count` must be at least 2.
     init(of count: Int, seconds: (Int) -> Double) {
         let (half, all) = (seconds(count / 2), seconds(count))
         self.count = count
@@ -16,6 +17,6 @@ struct SteadyPace {
         step = (all - half) / Double(count - count / 2)
     }
 
-    /// The time of `steps` steps, at least as many as were given.
+    /// The extrapolated time of `steps` steps. `steps` must be at least the `count` that was passed to `init`.
     func seconds(of steps: Int) -> Double { seconds + Double(steps - count) * step }
 }

@@ -1,5 +1,5 @@
-// Predicts without a run how long a step of an algorithm takes on a modelled clock, and what it sends. Any thread may
-// use this code.
+// Predicts how long a step of an algorithm takes on a modelled clock, and how many bytes it sends, without running the
+// algorithm. Any thread may use this code.
 
 internal import Collectives
 internal import Datasets
@@ -28,7 +28,8 @@ public struct StepForecast: Sendable {
     public var largestStaleness: Int?
     /// The mixing matrix W, if the algorithm averages models with one.
     public var mixing: Mixing?
-    /// Steps until a worker's update has reached all models, if the algorithm has no W that determines it.
+    /// The number of steps until a worker's update has reached all models. Only set if the algorithm has no mixing
+    /// matrix W from which this number follows.
     public var stepsUntilMixed: Int?
 
     /// The number of ranks beyond the workers.

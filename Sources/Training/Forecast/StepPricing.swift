@@ -56,8 +56,8 @@ struct StepPricing {
 
     // MARK: Runs of a given length
 
-    /// Seconds per step: the mean over a run of `steps` >= 1 steps, each with the workers' computation and then the
-    /// exchange. Nil if the model has no program for the exchange.
+    /// The mean seconds per step in a run of `steps` steps, which must be at least 1. A step consists of the workers'
+    /// computation and the exchange. Nil if the switch model has no program for the exchange.
     func seconds(steps: Int) -> Double? {
         let factors = factors
         if shape.isAsynchronous {
@@ -88,7 +88,8 @@ struct StepPricing {
         return evaluations(of: servers, gradientSeconds).seconds(of: updates) / Double(updates)
     }
 
-    /// The number of rounds after which servers with unequal chunks see the workers in a steady order.
+    /// The number of rounds to simulate for servers with unequal chunks. After this many rounds, the workers reach the
+    /// servers in a steady order.
     private static let simulatedRounds = 60
 
     private func evaluations(of servers: ServerLoads, _ gradientSeconds: Double) -> SteadyPace {

@@ -52,7 +52,8 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
     let host: HostLink.Instance
     /// The settings, in the text format that the request RELAXED_START passes to the host.
     let settings: String
-    /// The graph, the collective and the server's optimizer are each nil if the algorithm cannot use them.
+    /// The communication graph; nil if the algorithm cannot use one. The same holds for `collective` and
+    /// `serverOptimizer`.
     let graph: GraphSettings?
     let collective: PlainSum?
     let serverOptimizer: ServerOptimizer?
@@ -99,7 +100,7 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
         unreadOptions = UnreadOptions(options)
         consistencyCheck = location == .rankZero ? ModelConsistencyCheck(of: algorithm.name) : nil
         serverOptimizer = location.hasWindow ? try ServerOptimizer(for: run) : nil
-        // The default is the same on every clock, so that real processes do what was simulated.
+        // The default collective is the same on every clock, so that a run on real processes matches its simulation.
         let isDefault = options.exchange.collective == nil
         collective = location.hasServer ? nil : isDefault ? PlainSum(.flat(.ring), for: run) : try run.plainSum()
         if let collective, collective.ranks(workers: run.workers) > run.workers {
@@ -118,8 +119,8 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
     var minibatchesPerRound: Int? { location.hasServerProgram ? draw.count * period : nil }
     func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: location.hasWindow ? Double(workers - 1) : 0) }
 
-    /// The host's loop is unknown, so this assumes that it communicates like the built-in ones. See
-    /// `RankWorker.mayStrandPeers`.
+    /// The number of steps until a stop request has reached every rank. The host's loop is unknown, so this assumes
+    /// that the loop communicates like the built-in algorithms. See `RankWorker.mayStrandPeers`.
     var stopLatency: UInt64? { location.hasWindow ? nil : UInt64((graph?.diameter ?? 1) * period) }
 
     var exchange: ExchangeShape {

@@ -1,4 +1,4 @@
-// Tracks which workers of a host program's algorithm are absent, and which messages are lost. It is used in virtual
+// Tracks which workers of a host program's algorithm are absent, and which messages are lost. Only used in virtual
 // time, where one thread runs all ranks.
 
 internal import Messaging

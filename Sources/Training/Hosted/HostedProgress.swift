@@ -46,12 +46,14 @@ final class WindowProgress: HostedProgress, @unchecked Sendable {
     }
 }
 
-/// The progress of a server that runs a loop of its own. One step is the number of gradients in a usual round.
+/// The progress of a server that runs a loop of its own. The schedule advances by one step for every `perRound`
+/// gradients.
 final class ServerProgress: HostedProgress, @unchecked Sendable {
     private let count: WorkCount
     /// The number of gradients in a usual round; nil if the run's length is given in rounds or steps.
     private let perRound: Int?
-    /// The rounds since the latest gradient, and the total of steps that were counted without any gradient.
+    /// `idleRounds` counts the rounds since the latest gradient. `idleSteps` counts all steps by which the schedule has
+    /// advanced without a gradient.
     private var (idleRounds, idleSteps) = (0, UInt64(0))
 
     init(_ count: WorkCount, perRound: Int?) { (self.count, self.perRound) = (count, perRound) }
@@ -66,10 +68,10 @@ final class ServerProgress: HostedProgress, @unchecked Sendable {
     }
 }
 
-/// The progress of workers that all run the same loop. One step is N gradients.
+/// The progress of workers that all run the same loop. The schedule advances by one step for every N gradients.
 ///
-/// All workers must stop at the same step, so the first one to reach a step decides the progress for all. It assumes
-/// that the slower workers continue to compute gradients at their rate so far.
+/// All workers must stop at the same step, so the first worker to reach a step decides the progress for all. Slower
+/// workers are assumed to keep computing gradients at their rate so far.
 final class SynchronousProgress: HostedProgress, @unchecked Sendable {
     private let count: WorkCount
     private let countsSteps, waitsForAll: Bool

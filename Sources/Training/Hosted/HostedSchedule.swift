@@ -1,4 +1,4 @@
-// Asks a host program for the step size of each step. All ranks use it.
+// Asks a host program for the step size of each step. All ranks use this code.
 
 internal import Platform
 

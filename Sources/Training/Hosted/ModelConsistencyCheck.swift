@@ -1,5 +1,5 @@
-// Checks a host program's promise that all workers have the same model x. The ranks use it, and the coordinator does
-// while they pause.
+// Checks a host program's promise that all workers have the same model x. The ranks use this code while they run, and
+// the coordinator uses it while they pause.
 
 internal import Messaging
 internal import Platform

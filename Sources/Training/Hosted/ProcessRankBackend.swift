@@ -62,7 +62,7 @@ final class ProcessRankBackend: HostedRankBackend {
             let taskExchange = HostedExchange(
                 algorithm, lane, HostedExchange.RankState(algorithm, rank: worker.rank), task: number)
             taskExchange.shared.round = exchange.shared.round
-            // The host cannot answer while it computes, so the first operation is fetched now.
+            // Fetch the task's first operation now. Later the host may be computing, and cannot answer then.
             let first = taskExchange.resume(with: .done)
             if case .mix = first?.operation { exchange.shared.round += 1 }
             return { _ = try taskExchange.serve(from: first, taskExchange.perform) }

@@ -10,11 +10,12 @@ struct StepFacts {
     var ownSize: Double?
     /// The expected mean tau if each worker has its own core; nil if the algorithm never has stale gradients.
     var staleness: Double?
-    /// The number of rows that a step averages, for an algorithm that would otherwise get the step size for single
-    /// rows.
+    /// The number of rows that a step averages. Only set for an algorithm that would otherwise get the step size for
+    /// single rows.
     var rowsInMean: Int?
-    /// A safety factor on the curvature of a neural network with the squared loss. Algorithms need it if their state or
-    /// their messages repeat a step that has overshot. `Bench/default-steps` checks the values.
+    /// A safety factor on the curvature of a neural network with the squared loss. An algorithm needs this factor if a
+    /// step that has overshot is applied again, through the algorithm's state or its messages. `Bench/default-steps`
+    /// checks the values.
     var curvatureFactor: Double?
 }
 
@@ -40,8 +41,8 @@ extension RunPlan {
         let steps = try (algorithm as? any AdjustsAutomaticStep)?.stepFacts(workers: workers) ?? StepFacts()
         let (network, weight) = (try capabilities.networkCurvature?(), try largestWeightOfStep(of: algorithm))
         let decay = options.stepRule.optimizer.facts.decouplesWeightDecay ? 0 : options.stepRule.appliedWeightDecay
-        /// Shrinks a step size to allow for weight decay, which adds to the curvature, and for workers whose steps are
-        /// weighted up because they have many rows.
+        /// Shrinks a step size for two reasons. Weight decay adds to the curvature, and workers with many rows multiply
+        /// their steps by a weight above 1.
         func scaled(_ size: Double) -> Double { decay > 0 ? 1 / (1 / (size / weight) + decay) : size / weight }
         let own = steps.ownSize ?? options.stepRule.optimizer.facts.stepSize
         let base = own ?? usualStepSize(rowsInMean: steps.rowsInMean)
@@ -64,7 +65,8 @@ extension RunPlan {
             let tau = staleness ?? steps.staleness ?? 0
             // The problem's automatic step size is at most 1 / L, so small delays are safe without an estimate of L.
             var safe = problem.automaticStepSize
-            // In a neural network, rows with a large norm cause overshoot, too, in addition to the delay.
+            // In a neural network, the step can overshoot because of rows with a large norm as well as because of the
+            // delay. So both effects are added.
             if let network {
                 safe = 1 / (max(1 / safe, network.ofAllRows) + self.curvature(of: steps, network) / max(1, tau))
             }
@@ -84,8 +86,9 @@ extension RunPlan {
             size: try options.stepSize.resolved(automatic: size, for: problem.summary.train.name), limit: reason)
     }
 
-    /// The curvature of a minibatch that contains the steepest row: that row's share, plus a third for the other rows.
-    /// It is 0 if gradients are bounded.
+    /// The curvature of a minibatch that contains the row with the largest curvature. That row contributes its
+    /// curvature divided by the batch size, and the other rows are assumed to add a third of this. The result is 0 if
+    /// gradients are bounded.
     private func curvatureOfSteepestMinibatch(_ rowsInMean: Int?) throws(InputError) -> Double {
         let facts = options.algorithm.facts
         if facts.automaticStep == .forGradients && !facts.options.contains(.batchSize) { return 0 }
@@ -134,8 +137,8 @@ extension RunPlan {
 }
 
 extension RunRecord {
-    /// Why the step size `auto` was lowered to 1 / (curvature x expected staleness), or to 2 / curvature if the
-    /// staleness is not the reason.
+    /// Explains why the step size `auto` was lowered. If staleness is the reason, the new size is 1 / (curvature x
+    /// expected staleness). Otherwise it is 2 / curvature.
     public struct StepLimit: Codable, Sendable, Equatable {
         /// The step size `auto` of one worker.
         public let unlimitedStepSize: Double

@@ -10,12 +10,14 @@ internal import Objectives
 /// many rows as training does, which takes 0.18 of the training time. The measured ratio is 0.2 to 0.45, and 0.5 for
 /// softmax regression, with all threads at work.
 struct EvaluationBudget {
-    /// Runs with fewer epochs and no test rows are evaluated on a sample, because the final evaluation on all rows
-    /// already uses up the budget.
+    /// A run without test rows is evaluated on a sample if it has fewer epochs than this. Its final evaluation on all
+    /// rows already uses up the budget.
     private static let fewEpochs = 5
-    /// Smaller data sets are not sampled: a sample would be too noisy, and a full pass takes no noticeable time.
+    /// Data sets with fewer rows than this are not sampled. A sample would be too noisy, and a full pass takes no
+    /// noticeable time.
     static let fewRows = 8_192
-    /// A pass with fewer multiplications takes less than 0.1 ms, so every epoch can be evaluated.
+    /// If a pass over the rows has fewer multiplications than this, every epoch is evaluated. Such a pass takes less
+    /// than 0.1 ms.
     private static let smallPass = 100_000.0
 
     /// Epochs from one evaluation to the next.

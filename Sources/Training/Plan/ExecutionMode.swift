@@ -15,8 +15,9 @@ enum ExecutionMode {
 extension RunPlan {
     /// Decides whether the workers share memory or exchange messages.
     ///
-    /// If an algorithm supports both, its `sharesMemory` decides. If that is nil, it uses messages with several
-    /// workers, `--partition`, dense rows, a modelled clock, or steps that need extra vectors, such as momentum.
+    /// If an algorithm supports both modes, its `sharesMemory` decides. If `sharesMemory` is nil, any of these selects
+    /// messages: several workers, `--partition`, dense rows, a modelled clock, or steps that need extra vectors, as
+    /// momentum does.
     func executionMode(of algorithm: any TrainingAlgorithm) -> ExecutionMode {
         let sender = algorithm as? any MessageAlgorithm
         let inPlace = capabilities.inPlace ?? (sender == nil ? GradientProblem(problem) : nil)

@@ -37,9 +37,9 @@ extension RunPlan {
         return .coordinates(sparseRows)
     }
 
-    /// The problem, if `SparseGradients` can compute its gradients in less memory than dense vectors take. It cannot be
-    /// used for compute traces, which time dense vectors, or for large minibatches, which are summed in double
-    /// precision.
+    /// The problem, if `SparseGradients` can compute its gradients in less memory than dense vectors take; otherwise
+    /// nil. Compute traces rule out `SparseGradients`, because they time dense vectors. So do large minibatches, which
+    /// are summed in double precision.
     private var sparseRows: (any SparseRowProblem)? {
         guard let problem = capabilities.sparseRows, problem.hasSparseGradients, options.stepRule.clipNorm == nil,
             !options.keepsComputeTrace, !options.clock.sendsMessages, !keepsRoundingErrors, options.batchSize <= 1_024,

@@ -47,10 +47,12 @@ struct MemoryBudget {
         let isVirtual = options.clock.kind.isVirtual
         var all = MemoryEstimate()
         all.add(WorkerTeam.threadBytes, times: (isVirtual ? 0 : ranks) + evaluators)
-        // The traces of all workers together have one entry per update of a segment, up to a limit.
+        // The workers' traces together hold one entry for each update of a segment. Their memory is capped at
+        // `UpdateOrder.mostBytes`.
         let traced = plan.recording.traceCapacity.multiplied(by: 8 * plan.run.workers)
         all.add(min(traced, UpdateOrder.mostBytes))
-        // x_0, the model that is kept and its copy, and the gradient of an evaluation in double precision.
+        // Three vectors of floats: the initial model x_0, the kept model and its copy. If the gradient norm is
+        // evaluated, add a gradient in double precision.
         all.add(options.gradientNorm == .never ? 12 : 20, times: d)
         if options.algorithm.facts.evaluates.isMean && options.clock.evaluatesHere {
             // The sum of the models, and a copy of each worker's model. In virtual time, fast workers also keep a copy
@@ -94,9 +96,10 @@ struct MemoryBudget {
         } else if isWindow && (options.keepsUpdateLog || options.recordsOrder) {
             let windows = max(1, plan.chunks.count)
             let entries = updates.multiplied(by: windows * plan.steps.gradients)
-            // Three copies: per worker, merged, and sorted. The spare capacity of growing arrays adds another half.
+            // The log exists three times: split by worker, merged, and sorted. The spare capacity of growing arrays
+            // adds half a copy.
             logs.add(entry * 7 / 2, times: entries)
-            // The order itself, its bytes, and lines of text.
+            // A recorded order is stored three ways: as entries, as encoded bytes, and as lines of text.
             if options.recordsOrder { logs.add(24, times: entries) }
             if options.keepsUpdateLog { logs.add(entry + 24, times: entries) }
         }

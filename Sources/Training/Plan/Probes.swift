@@ -36,8 +36,8 @@ struct Probes: Sendable {
 
     var count: Int { all.count }
 
-    /// Returns the regular segment that contains `segment`, and the step of the probe that ends `segment`, if there is
-    /// one.
+    /// Returns the regular segment that contains `segment`. Probes split the regular segments, and `segment` is an
+    /// index after that split. If `segment` ends with a probe, the result also has the probe's step.
     func place(of segment: Int) -> (usual: Int, probe: Int?) {
         let before = Self.first(below: count) { all[$0].segment >= segment }
         return (segment - before, before < count && all[before].segment == segment ? all[before].step : nil)
@@ -65,16 +65,18 @@ extension RunPlan {
         return options.hasTarget ? .forTarget : options.probing == .forSpeedUp ? .forSpeedUp : .off
     }
 
-    /// How many times probes halve the first segment on a real clock. This is only done with one worker, which may
-    /// reach the common target loss within that segment. With several workers, the pauses would change tau.
+    /// The number of probes in the first segment on a real clock. They fall at 1/2, 1/4, ... of the segment. Only a run
+    /// with one worker has them, because it may reach the common target loss that early. With several workers, the
+    /// pauses would change tau.
     var halvingsOfFirstSegment: Int {
         guard probing == .forSpeedUp, workers == 1, !options.clock.sendsMessages else { return 0 }
-        // A host's evaluations may be slow, so it gets probes only if a time limit may end the other runs early.
+        // A host program's evaluations may be slow. So its run gets probes only if a time limit may end the other runs
+        // early.
         return options.maxSeconds != nil || options.maxComparedWorkers > 1 && !capabilities.isHosted ? 5 : 0
     }
 
-    /// The steps after which a run of `total` steps makes probes. In virtual time they do not depend on the regular
-    /// evaluations.
+    /// The steps after which the run makes probes. `total` is the run's length in steps. In virtual time, the probes do
+    /// not depend on the regular evaluations.
     func probedSteps(total: Int, firstSegment: Int) -> [Int] {
         guard options.clock.kind.isVirtual, probing != .off else {
             return (0..<halvingsOfFirstSegment).reversed().map { firstSegment >> ($0 + 1) }

@@ -8,7 +8,7 @@ struct RankClock: Sendable {
     private let options: ClockOptions
     /// Whether each rank has a thread. Otherwise one thread runs all of them, and real time means nothing.
     let hasThreads: Bool
-    /// Whether ranks wait for injected delays, which a signal cuts short.
+    /// Whether ranks really wait for the modelled delays, as on the wall clock. A signal cuts these waits short.
     let cutsWaitsShort: Bool
     /// Whether access to a window is a message. Otherwise workers access it in place.
     let sendsWindows: Bool
@@ -20,7 +20,8 @@ struct RankClock: Sendable {
         hasThreads = !options.kind.isVirtual
         cutsWaitsShort = options.kind.isModel && hasThreads
         sendsWindows = options.sendsMessages
-        // A trace gives times in seconds, so they act as factors on a base time of one second.
+        // A trace gives computation times in seconds. They are applied as straggler factors, so the base time must be
+        // one second.
         compute =
             if options.straggler.isTrace {
                 ComputeTime(seconds: 1)
@@ -31,7 +32,7 @@ struct RankClock: Sendable {
             }
     }
 
-    /// The fabric that connects `count` ranks, of which the last `passive` run no program.
+    /// Creates the fabric that connects `count` ranks. The last `passive` ranks run no program.
     func fabric(count: Int, passive: Int, placement: Placement?, keptEvents: Int, lanes: Int) throws(InputError)
         -> Fabric
     {
@@ -45,7 +46,7 @@ struct RankClock: Sendable {
 struct ComputeTime: Sendable {
     /// Nil if the clock charges nothing.
     var seconds: Double?
-    /// Whether it was measured on this machine, so that the seed does not determine it.
+    /// Whether the time was measured on this machine. If so, the seed does not determine it.
     var wasMeasured = false
 }
 

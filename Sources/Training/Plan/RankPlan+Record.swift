@@ -47,8 +47,8 @@ extension RankPlan {
 
     /// How many of the workers' own models are evaluated after the run, and on which rows.
     ///
-    /// With the default evaluation schedule, the count is limited to about a tenth of the training time: see
-    /// `EvaluationBudget`.
+    /// With the default evaluation schedule, the count is limited so that these evaluations take about a tenth of the
+    /// training time: see `EvaluationBudget`.
     var ownModelEvaluations: (count: Int, figures: EvaluationFigures) {
         let options = run.options
         let rows = run.problem.rowCount

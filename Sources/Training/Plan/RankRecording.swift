@@ -9,8 +9,8 @@ internal import SwitchModel
 struct RankRecording: Sendable {
     /// Whether the ranks record staleness.
     let isOn: Bool
-    /// Whether the ranks detect that the kernel interrupted them. They cannot on a modelled clock, where a rank waits
-    /// in the middle of a computation and other threads record its updates.
+    /// Whether the ranks detect that the kernel interrupted them. Detection is impossible on a modelled clock: there, a
+    /// rank waits in the middle of a computation, and other threads record its updates.
     let detectsInterruptions: Bool
     /// Whether a thread that went to sleep counts as interrupted. A fair lock keeps a sleeping thread's turn, so the
     /// thread only falls behind if it wakes late. With a mutex and across processes, sleeping is a normal way to wait.
@@ -21,8 +21,8 @@ struct RankRecording: Sendable {
     let samplesLockWaits: Bool
     /// Whether the times of reads and updates come from the switch model.
     let hasModelledTimes: Bool
-    /// Whether the ranks log each update. The next two say whether the run returns this log, and the order of the
-    /// updates.
+    /// `keepsLog` says whether the ranks log each update. `returnsLog` and `returnsOrder` say whether the run returns
+    /// that log and the order of the updates.
     let keepsLog: Bool
     let returnsLog: Bool
     let returnsOrder: Bool
@@ -59,7 +59,8 @@ struct RankRecording: Sendable {
         (returnsLog, returnsOrder) = (options.keepsUpdateLog, options.recordsOrder)
         keepsLog = returnsLog || returnsOrder
         keptEvents = options.keptEvents
-        // Longer traces could not be read back. A replay wraps around when it reaches the end of the trace.
+        // The limit keeps the trace short enough to be read back. A replay wraps around when it reaches the end of the
+        // trace.
         timedComputations = options.keepsComputeTrace ? ComputeTrace.mostPerRank(of: run.workers) : 0
         discardsSteps = clock.kind.isModel && !clock.kind.isVirtual && !steps.areUpdates
         isAlone = run.workers == 1 && !facts.isSerial && !holdsBack

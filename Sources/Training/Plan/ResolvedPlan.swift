@@ -34,8 +34,8 @@ struct ResolvedPlan {
         }
     }
 
-    /// Whether a `StalenessStudy` can make extra passes. It cannot for replays, or if they would need a host program or
-    /// other processes.
+    /// Whether a `StalenessStudy` can make extra passes for this run. False for replays, and if the passes would need a
+    /// host program or other processes.
     private var mayBeStudied: Bool {
         !run.capabilities.isHosted && run.options.clock.processes == nil && run.options.replay == nil
     }

@@ -53,11 +53,11 @@ extension RunPlan {
             expected: "an algorithm with one server whose updates are atomic")
     }
 
-    /// Throws if the algorithm cannot run in shared memory: if the problem cannot update its model in place, or if the
-    /// clock is modelled.
+    /// Throws if the algorithm cannot run in shared memory. That is the case if the problem cannot update its model in
+    /// place, or if the clock is modelled.
     ///
-    /// With `isLinear`, also throws unless the problem is a linear model with one output on sparse rows. Without
-    /// `stepsAlongRows`, hidden layers are accepted.
+    /// - `isLinear`: also require a linear model with one output on sparse rows.
+    /// - `stepsAlongRows`: if false, models with hidden layers are accepted.
     func requireSharedMemory(
         for facts: AlgorithmFacts, isLinear: Bool = false, stepsAlongRows: Bool = true
     ) throws(InputError) {

@@ -26,8 +26,10 @@ extension RunPlan {
         return try RowGroups(column: column, floats: problem.values(ofColumn: column))
     }
 
-    /// The largest factor by which weighting a worker by its rows scales its steps. It is 1 if the workers have about
-    /// equally many rows, if steps use the mean gradient, or if the weights are applied when models are averaged.
+    /// The largest factor by which any worker's steps are scaled, when workers are weighted by their numbers of rows.
+    ///
+    /// The factor is 1 in three cases: the workers have about equally many rows, steps use the mean gradient, or the
+    /// weights are applied when models are averaged.
     func largestWeightOfStep(of algorithm: (any TrainingAlgorithm)?) throws(InputError) -> Double {
         guard options.partition?.hasUnequalSizes == true, options.algorithm.facts.evaluates != .rank0,
             !options.stepRule.optimizer.facts.isAdaptive,
@@ -46,8 +48,9 @@ extension RunPlan {
 }
 
 extension TrainingRun {
-    /// A note for the user if the workers have very different numbers of rows, but the run cannot weight them by their
-    /// rows; otherwise nil. Such a run minimises the mean loss of the workers, not that of the rows.
+    /// A note for the user if the workers have very different numbers of rows, but the run cannot weight the workers
+    /// accordingly; otherwise nil. Such a run minimises the mean of the workers' losses instead of the mean loss over
+    /// all rows.
     package static func whyWorkersCountEqually(
         problem: any MinibatchProblem, workers: Int, options: TrainingOptions
     ) throws(InputError) -> String? {

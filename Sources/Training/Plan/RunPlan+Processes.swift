@@ -28,8 +28,8 @@ extension RunPlan {
         }
     }
 
-    /// Returns the plan and the step size that all processes agree on. Their defaults can differ if each reads its own
-    /// file. Throws if they have read different models, graphs or faults.
+    /// Returns the plan and the step size that all processes agree on. The processes' defaults can differ if each reads
+    /// its own file. Throws if the processes have read different models, graphs or faults.
     func agreeing(on stepSize: StepSize) throws(InputError) -> (RunPlan, StepSize) {
         guard let group = options.clock.processes?.group else { return (self, stepSize) }
         try requireSame(try startParameters(), "other initial parameters", "\(Setting.modelIn)", in: group)
@@ -89,8 +89,8 @@ extension RunPlan {
     /// Each process's share of the training rows. Processes that run no workers are omitted.
     var sharesOfFiles: [Double]? { usedFiles?.map { Double($0.rows) / Double(rowCount) } }
 
-    /// The weight of a worker: N times its share of all rows, where the workers of a process get equal shares. Nil if
-    /// all processes read the same file.
+    /// The weight of a worker, which is N times its share of all rows. The workers of one process get equal shares of
+    /// that process's file. Nil if all processes read the same file.
     func weightOfFile(worker: Int) -> Double? {
         guard let layout = options.clock.processes, let usedFiles else { return nil }
         let process = layout.process(of: worker)
@@ -98,8 +98,8 @@ extension RunPlan {
         return share * Double(workers) / Double(layout.ranks(of: process, among: workers).count)
     }
 
-    /// The sampler of one of this process's workers, which divide its file among themselves. Nil if all processes read
-    /// the same file.
+    /// Creates the row sampler for a worker of this process, if each process has its own file. The workers of a process
+    /// divide its file among themselves. Nil if all processes read the same file.
     func samplerOfOwnFile(worker: Int, beginsAnywhere: Bool) throws(InputError) -> RowSampler? {
         guard let layout = options.clock.processes, let weight = weightOfFile(worker: worker) else { return nil }
         let (own, process) = (layout.ranks(among: workers), layout.group.process)

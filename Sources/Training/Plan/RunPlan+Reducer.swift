@@ -94,9 +94,11 @@ extension RunPlan {
         try codec.layered(problem.parameterShapes)
     }
 
-    /// A mean that compresses with `codec` and uses the collective in the options. Default: the first of `collectives`,
-    /// or `natural` for a codec that uses tensor shapes. If the collective is not supported, `insteadOfOthers` is
-    /// appended to the error.
+    /// Creates a mean that compresses vectors with `codec`, and uses the collective that the options name.
+    ///
+    /// The default collective is the first of `collectives`. For a codec that uses tensor shapes, the default is
+    /// `natural` if its messages can be summed, and an all-gather otherwise. If the options name an unsupported
+    /// collective, `insteadOfOthers` is appended to the error.
     func compressedMean(
         _ codec: CodecConfiguration, by collectives: [CompressedCollective] = CompressedCollective.allCases,
         insteadOfOthers: String = "", hasFeedback: Bool
@@ -145,7 +147,7 @@ extension RunPlan {
         return found
     }
 
-    /// The exchange of x or a gradient, d floats, through `collective`.
+    /// Describes the exchange of a vector of d floats, such as the model or a gradient, through `collective`.
     public func shape(of collective: AllReduceAlgorithm) -> ExchangeShape {
         .plain(collective.rawValue, collective.pattern, elements: problem.parameterCount, workers: workers)
     }

@@ -5,8 +5,8 @@ internal import Measurement
 internal import Platform
 
 extension RunPlan {
-    /// Creates one worker's buffers for gradients of up to `batchSize` rows. They count at least as much memory as the
-    /// problem declares.
+    /// Creates one worker's buffers for gradients of up to `batchSize` rows. The memory count grows by at least the
+    /// bytes that the problem declares for these buffers.
     func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
         let stated = Int(min(0x1p60, problem.gradientBytes(batchSize: batchSize)))
         return try MemoryCount.counting(atLeast: stated) { () throws(InputError) in
@@ -56,8 +56,8 @@ extension RunPlan {
             rank: worker % partitions, workers: partitions)
     }
 
-    /// The number of partitions of the rows. If workers do not wait for each other and there are too few rows for all,
-    /// they share partitions.
+    /// The number of partitions of the rows, normally one per worker. Asynchronous workers share partitions if there
+    /// are too few rows for each to have its own.
     private var partitionCount: Int {
         guard options.algorithm.facts.evaluates.countsUpdates else { return workers }
         let length = options.order.rowsPerBlock

@@ -1,4 +1,4 @@
-// Decides whether real threads can have the requested timeline and stragglers. The coordinator's thread uses this code.
+// Checks that a run on real threads supports the requested timeline and stragglers. Runs on the coordinator's thread.
 
 internal import Messaging
 internal import Platform

@@ -6,8 +6,8 @@ internal import Platform
 
 /// The problem, the worker count and the options of a run. An algorithm receives this when it is created.
 public struct RunPlan: Sendable {
-    /// The fields are boxed to keep the binary small. They hold dozens of references, and many types store a plan.
-    /// Without the box, the code that copies and destroys them would make up a quarter of this module.
+    /// The fields are boxed to keep the binary small. The fields hold dozens of references, and many types store a
+    /// plan. Without the box, the code that copies and destroys plans would make up a quarter of this module.
     private final class Contents: Sendable {
         let problem: any MinibatchProblem
         let capabilities: ProblemCapabilities
@@ -62,10 +62,10 @@ public struct RunPlan: Sendable {
         (contents.originalChecksum ?? problem.dataChecksum) &+ (options.rowGroups?.checksum ?? 0)
     }
 
-    /// The size in bytes of the copy of the rows that `movingRows` makes; 0 if it leaves the rows in place.
+    /// The size in bytes of the copy of the rows that `movingRows` makes; 0 if the rows stay in place.
     ///
-    /// Rows stay in place if each worker has its own (`--partition`), or if memory is short. Workers then visit them in the same order, only more
-    /// slowly.
+    /// Rows stay in place if each worker has its own (`--partition`), or if memory is short. Workers then visit the
+    /// rows in the same shuffled order, but more slowly.
     var movedBytes: Int {
         let hasOwnRows = options.partitioning != nil && options.algorithm.facts.options.contains(.partition)
         let usesOrder = (options.algorithm.type as? any SharedAlgorithm.Type)?.usesRowOrder ?? true

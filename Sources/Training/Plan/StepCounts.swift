@@ -106,8 +106,8 @@ extension RunPlan {
         return max(1, Int(min(1e9, (epochs - 1e-9).rounded(.up))))
     }
 
-    /// The number of rows that an epoch visits. Federated clients drop incomplete minibatches per round, so that is not
-    /// counted here.
+    /// The number of rows that an epoch visits. This ignores the incomplete minibatches that federated clients drop,
+    /// because they drop them per round and not per epoch.
     private func rowsPerEpoch(of algorithm: any MessageAlgorithm) -> Double {
         guard dropsLastRows, !(algorithm is any FederatedAlgorithm) else { return Double(rowCount) }
         let rowsOfAll = workers.multiplied(by: options.batchSize)

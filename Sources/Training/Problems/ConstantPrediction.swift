@@ -1,5 +1,5 @@
-// Computes the baseline loss of a model that predicts the same value for every row. The coordinator uses it after a
-// run.
+// Computes the baseline loss of a model that predicts the same value for every row. The coordinator uses this code
+// after a run.
 
 internal import Datasets
 internal import Glibc

@@ -79,7 +79,8 @@ public final class DenseProblem: MinibatchProblem {
             let names = train.columns.count > 40 ? ["1 of \(train.columns.count)"] : train.columns.map(\.name)
             throw InputError(at: "\(Setting.partition)", unknown: column, expected: names, as: "a column: ")
         }
-        // Only the indicator of the row's own category is above 0, however the indicators are scaled.
+        // Find each row's category among the indicator columns. Only the indicator of the row's own category is above
+        // 0, regardless of scaling.
         return (0..<rowCount).map { row in
             Float(categories.firstIndex { train.value(row, $0) > 0 } ?? categories.count)
         }
@@ -107,7 +108,8 @@ extension DenseProblem: InPlaceProblem {
     /// The floats of scratch space per row: one per output, and one per feature if the data are stored as bytes or
     /// packed.
     var outputCount: Int { network.outputs + (areUnpacked ? network.inputs : 0) }
-    /// Every row touches all parameters. Eight adjacent ones count as one, because they are processed together.
+    /// The work per row, in parameters. Every row touches all parameters, but eight adjacent parameters count as one,
+    /// because they are processed together.
     var parametersPerRow: Double { Double(parameterCount) / 8 }
 
     /// 1 / (4 (mean norm((x, 1))^2 + l2)). As on sparse rows, this is a quarter of the step size that would fit an
@@ -216,8 +218,8 @@ extension DenseProblem: InPlaceProblem {
         unsafe applyBiases(derivatives, stepSize)
     }
 
-    /// Applies the L2 penalty, which shrinks all weights. Tiny changes are accumulated until a float can represent them
-    /// to within 1 percent.
+    /// Applies the L2 penalty, which shrinks all weights. A tiny shrinkage would be lost to rounding, so it is
+    /// accumulated until a float can represent it to within 1 percent.
     private func shrinkWhereDue(_ stepSize: Float) {
         guard ownL2 > 0 else { return }
         worker.pendingShrinkage += Double(stepSize) * ownL2

@@ -1,5 +1,5 @@
-// Measures the gradient error of stale updates: it compares the gradient at the model that was read with the gradient
-// at the model that is written. All workers share one instance.
+// Measures the gradient error of stale updates. It compares the gradient at the model that the worker read with the
+// gradient at the model that receives the update. All workers share one instance.
 
 internal import Kernels
 internal import Measurement

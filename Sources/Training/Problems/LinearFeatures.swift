@@ -1,4 +1,4 @@
-// Describes the features of sparse rows to hogwild's layout `frequent`. All workers share one instance.
+// Describes the features of sparse rows, as hogwild's layout `frequent` needs them. All workers share one instance.
 
 internal import Datasets
 internal import Kernels

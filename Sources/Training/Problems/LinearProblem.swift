@@ -42,8 +42,9 @@ public final class LinearProblem: MinibatchProblem {
         max(train.meanRowNormSquared(intercept: objective.intercept), 1e-30)
     }
 
-    /// The largest change of a parameter in the first step, at step size 1. It is the largest derivative at a
-    /// prediction of 0, times the largest feature value, in a sample of about 1,024 rows.
+    /// Estimates the largest change of a parameter in the first step, at step size 1. The estimate is the largest
+    /// derivative of the loss at a prediction of 0, times the largest feature value. Both come from a sample of about
+    /// 1,024 rows.
     var largestFirstStep: Float {
         let (rows, stride) = unsafe (train.rows, max(1, rowCount / 1_024))
         var (derivative, value): (Float, Float) = (0, objective.intercept ? 1 : 0)
@@ -292,11 +293,11 @@ private final class LinearGradients: MinibatchGradients {
 }
 
 extension SparseDataset {
-    /// The values of a column in all rows. `column` is the number of a feature in the file, from 1; nil stands for the
-    /// labels.
+    /// The values of a column in all rows. `column` is the number of a feature in the file, counted from 1. Nil stands
+    /// for the labels.
     ///
-    /// For a range of features such as `12-27`, the value of a row is the number of the first feature in the range that
-    /// the row has, or 0.
+    /// `column` can also be a range of features, such as `12-27`. A row's value is then the number of its first feature
+    /// in that range, or 0 if it has none.
     package func values(ofColumn column: String?) throws(InputError) -> [Float] {
         let rows = unsafe self.rows
         guard let column else { return (0..<rowCount).map { unsafe rows.labels[$0] } }

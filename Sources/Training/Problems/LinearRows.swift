@@ -58,7 +58,8 @@ struct LinearRows: Sendable {
     var columns: Int { features + (hasIntercept ? 1 : 0) }
     /// The number of parameters with a penalty. They come first in the model.
     var weightCount: Int { features * outputs }
-    /// The largest second derivative of the loss along the scores; 1 for the hinge loss, which has no bound.
+    /// The largest second derivative of the loss with respect to the scores. The hinge loss has no such bound, and gets
+    /// the value 1.
     var curvature: Double { loss == nil ? 0.5 : loss == .logistic ? 0.25 : 1 }
 
     var predictsProbabilities: Bool { loss == nil || loss == .logistic }

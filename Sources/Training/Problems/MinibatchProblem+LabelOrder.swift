@@ -1,4 +1,4 @@
-// Finds out whether training rows are sorted by label. The main thread uses it before a run.
+// Finds out whether training rows are sorted by label. The main thread uses this code before a run.
 
 extension MinibatchProblem {
     /// Whether neighbouring rows have equal labels much more often than by chance. A block of such rows is not a random

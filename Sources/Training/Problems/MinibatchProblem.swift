@@ -6,13 +6,14 @@ public import Measurement
 public import Objectives
 public import Platform
 
-/// The objective f(x) = (1/M) sum_m F(x; row m) + a penalty over the training rows (equation 1.1), and optional test rows.
+/// A training problem: an objective on training rows, and optional test rows. The objective is f(x) = (1/M) sum_m F(x;
+/// row m) + penalty (equation 1.1 of the book).
 public protocol MinibatchProblem: Sendable {
     /// d, the length of x; at least 1.
     var parameterCount: Int { get }
     /// The shapes of the row-major tensors that make up x, in order, for codecs. Default: one vector.
     var parameterShapes: [[Int]] { get }
-    /// M; at least 1.
+    /// M, the number of training rows; at least 1.
     var rowCount: Int { get }
     /// Whether minibatch gradients may be mostly zeros, so that they can be sent in sparse form. Default: false.
     var hasSparseGradients: Bool { get }
@@ -33,11 +34,11 @@ public protocol MinibatchProblem: Sendable {
     var startsAtZero: Bool { get }
     /// Creates one worker's buffers for gradients of up to `batchSize` rows; throws if there is not enough memory.
     func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients
-    /// The approximate bytes of the buffers from `makeGradients`. Page buffers count themselves, and can be left out.
-    /// Default: 0.
-    func gradientBytes(batchSize: Int) -> Double
-    /// The approximate bytes of an evaluator that uses `workers` threads. Page buffers count themselves, and can be
+    /// The approximate bytes of the buffers from `makeGradients`. `PageBuffer`s are counted automatically, and can be
     /// left out. Default: 0.
+    func gradientBytes(batchSize: Int) -> Double
+    /// The approximate bytes of an evaluator that uses `workers` threads. `PageBuffer`s are counted automatically, and
+    /// can be left out. Default: 0.
     func evaluatorBytes(workers: Int, withGradient: Bool) -> Int
     /// Creates an evaluator, which may use all threads of `team`.
     func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator
@@ -181,7 +182,7 @@ final class DatasetEvaluator: ProblemEvaluator {
     ) throws(InputError) -> (train: Evaluation?, test: Evaluation?, penalty: Double) {
         if figures.contains(.gradient) { try self.gradient(parameters, &gradient) }
         if !figures.isDisjoint(with: [.training, .heldOut]) { evaluations += 1 }
-        // If there are test rows, the AUC is computed only on them. Only training rows are sampled.
+        // If there are test rows, the AUC is computed only on the test rows. Test rows are never sampled.
         let onTrain = test == nil ? figures : figures.subtracting(.auc)
         return (
             figures.contains(.training) ? train(parameters, onTrain) : nil,

@@ -37,8 +37,8 @@ struct NetworkCurvature {
         (ofSingleRows, ofLongestRow) = (squares / sum, largest)
     }
 
-    /// The effective curvature for minibatches of `batchSize` rows, if a model trains on only `rowsOfModel` rows. It
-    /// assumes that these include the row with the largest norm.
+    /// The effective curvature for minibatches of `batchSize` rows, for a model that trains on only `rowsOfModel` rows.
+    /// The row with the largest norm is assumed to be among these rows.
     func ofSteps(batchSize: Int, rowsOfModel: Int) -> Double {
         ofAllRows + ofSingleRows / Double(batchSize) + ofLongestRow / Double(max(1, rowsOfModel))
     }

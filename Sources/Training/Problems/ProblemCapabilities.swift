@@ -100,10 +100,11 @@ extension RatingsProblem {
 extension MinibatchProblem {
     public var capabilities: ProblemCapabilities { ProblemCapabilities() }
 
-    /// The floating-point operations of one row's gradient, on average (section 1.1.3).
+    /// The floating-point operations of one row's gradient, on average (section 1.1.3 of the book).
     ///
-    /// A linear model multiplies and adds each parameter that the row touches twice: for the prediction and for the
-    /// gradient. On dense rows that is 4 d. Losses, activations and penalties are not counted.
+    /// For each parameter that the row touches, a linear model does two multiplications and two additions: one pair for
+    /// the prediction, and one for the gradient. On dense rows that is 4 d operations. Losses, activations and
+    /// penalties are not counted.
     package var operationsPerRow: Double {
         if let layers = capabilities.layers { return layers.operationsPerRow }
         let (rows, intercept) = (summary.train, summary.intercept ? 1.0 : 0)

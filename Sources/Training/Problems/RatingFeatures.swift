@@ -1,4 +1,5 @@
-// Describes the users and items of ratings to hogwild's layout `frequent`. All workers share one instance.
+// Describes the users and items of ratings as features, which hogwild's layout `frequent` needs. All workers share one
+// instance.
 
 internal import Datasets
 internal import Kernels
@@ -11,8 +12,9 @@ struct RatingFeatures: SparseFeatures {
     let data: RatingsDataset
 
     var tables: FeatureTables { FeatureTables(features: shape.users + shape.items, widths: [shape.factors, 1]) }
-    /// The curvatures along a factor and along a bias. The K factors that a factor is multiplied with have a squared
-    /// norm of about sigma, the standard deviation of the ratings.
+    /// The curvature of the loss along one factor, and along one bias. A factor's curvature is about sigma / K, where
+    /// sigma is the standard deviation of the ratings. The reason is that a vector of K factors has a squared norm of
+    /// about sigma.
     var curvatures: [Float] { [shape.deviation / Float(shape.factors), shape.scale].map { $0 + Float(shape.l2) } }
     /// 0, since each rating's loss includes its penalty.
     var penaltyCurvature: Float { 0 }
@@ -33,8 +35,8 @@ struct RatingFeatures: SparseFeatures {
 
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows { try Renamed(self, wide) }
 
-    /// The ratings with remapped indices, for a factorisation with extra items that hold the workers' copies. Copies of
-    /// users are stored as items, too, because users and items share their tables.
+    /// The ratings with remapped indices. The indices refer to an enlarged factorisation, whose extra items hold the
+    /// workers' copies. Copies of users are stored as items, too, because users and items share their tables.
     @safe private final class Renamed: RenamedRows {
         private let data: RatingsDataset
         private let shape: MatrixFactorisation

@@ -117,8 +117,9 @@ extension RatingsProblem: InPlaceProblem {
     /// The curvature of a rating's loss along its own step.
     private var rowCurvature: Double { Double(2 * shape.scale + 2 * shape.deviation + Float(shape.l2)) }
 
-    /// The largest curvature of a single rating's loss. To fit a rating, the squared norms of the user's and the item's
-    /// factors each grow to the rating's distance from the mean.
+    /// The largest curvature of a single rating's loss. It is reached at the rating farthest from the mean. When the
+    /// model fits a rating, the squared norms of the user's factors and of the item's factors each grow to that
+    /// distance.
     var steepestRating: Double {
         let farthest = train.range.map { max(abs($0.lowerBound - shape.mean), abs($0.upperBound - shape.mean)) } ?? 0
         return 2 * Double(shape.scale) + 2 * Double(farthest)

@@ -4,8 +4,8 @@ internal import Kernels
 internal import Objectives
 internal import Platform
 
-/// An evenly spaced sample of the rows, including the intercept's 1. Only the columns that occur in it are stored, so
-/// the cost does not depend on the number of features.
+/// An evenly spaced sample of the rows. Each row includes a 1 for the intercept. Only the columns that occur in the
+/// sample are stored, so the cost does not depend on the number of features.
 struct RowSample {
     /// The approximate number of nonzeros in the sample. The sample has between 256 and 4,096 rows.
     private static let values = 1 << 16
@@ -46,8 +46,8 @@ struct RowSample {
         for index in entries.indices { entries[index].value /= squares[entries[index].column].squareRoot() }
     }
 
-    /// The largest eigenvalue of the mean of x x^T, by power iteration. It starts from a random vector and not from the
-    /// mean row, which in centred data is an eigenvector of a smaller eigenvalue.
+    /// The largest eigenvalue of the mean of x x^T, by power iteration. The iteration starts from a random vector. The
+    /// mean row would be a bad start, because in centred data it is an eigenvector of a smaller eigenvalue.
     var largestEigenvalue: Double {
         var stream = RandomStream(seed: 0, for: .theory)
         var vector = (0..<columnCount).map { _ in stream.nextUnitDouble() }

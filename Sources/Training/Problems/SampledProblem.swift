@@ -7,8 +7,8 @@ package import Platform
 
 /// A built-in problem, whose rows can be sampled and held out.
 package protocol SampledProblem: MinibatchProblem {
-    /// The same model on about `share` of the training rows. A quarter of these become its test rows. Nil if there are
-    /// too few.
+    /// Returns the same problem on about `share` of the training rows. A quarter of the sample is held out as test
+    /// rows. Nil if the sample would have too few rows.
     func sample(share: Double) throws(InputError) -> Self?
     /// The share of the training rows that are not of the most frequent class; 1 without classes.
     var minorityShare: Double { get }

@@ -283,8 +283,8 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
 
     var prefetchesByRow: Bool { weightPrefetch.isByRow }
 
-    /// Prefetches the weights for at most the first 32 features of a row. More prefetches at once would stall the core
-    /// for as long as the loads themselves.
+    /// Prefetches the weights for at most the first 32 features of a row. With more prefetches at once, the core would
+    /// stall as long as it does without prefetching.
     func prefetchWeights(of row: Int) {
         let (start, length) = nonzeros(row)
         let count = min(length, 32)

@@ -27,8 +27,8 @@ protocol SparseRowProblem: InPlaceProblem {
     ) -> Bool
 }
 
-/// The minibatches of one worker whose gradients are not applied yet. Only the coordinates of their rows are read,
-/// computed and changed. The results are bit-identical to computing with dense vectors.
+/// Holds one worker's minibatches whose gradients have not been applied yet. Only the coordinates of their rows are
+/// read, computed and changed. The results are bit-identical to computing with dense vectors.
 @safe final class SparseGradients: PendingGradients {
     private let problem: any SparseRowProblem
     /// B, the batch size.

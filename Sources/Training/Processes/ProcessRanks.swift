@@ -56,7 +56,8 @@ final class ProcessRanks: RankGroup {
         plan.run.releaseRows(except: workers[fabric.localRanks].flatMap(\.minibatches.samplers))
     }
 
-    /// Closures cannot be sent between processes, so this gives each local server a rule for applying gradients.
+    /// Begins the run, and installs on each local server the rule by which it applies gradients. Remote workers cannot
+    /// supply that rule, because closures cannot be sent between processes.
     func begin(segments: Int) throws -> RankSchedule {
         try local.begin(segments: segments) { schedule in
             if let algorithm = plan.submitting,
@@ -214,7 +215,7 @@ final class ProcessRanks: RankGroup {
         letter.add(local.schedule?.reachedSeconds ?? 0)
         letter.add(local.stop.isRequested)
         letter.add(polling[group.process])
-        // Before the first step, all processes have the same windows.
+        // The windows need not be sent before the first step, because all processes still have the same ones.
         if !isLast && local.schedule != nil { fabric.addWindows(to: &letter) }
         letter.add(plan.ownWork)
         plan.counting?.addFindings(to: &letter)

@@ -1,5 +1,5 @@
-// Defines the report on its ranks that each process sends to process 0. The coordinators' threads use it while the
-// ranks are paused.
+// Defines the report that each process sends to process 0 about its ranks. The coordinator of each process uses the
+// report while the ranks are paused.
 
 internal import Collectives
 internal import Measurement

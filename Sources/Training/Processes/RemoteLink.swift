@@ -1,4 +1,5 @@
-// Connects a worker to a server in another process. The worker's thread sends, and the server's service thread applies.
+// Connects a worker to a server in another process. The worker's thread sends each update, and the server's service
+// thread applies it.
 
 internal import Messaging
 internal import Platform

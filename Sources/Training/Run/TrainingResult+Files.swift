@@ -1,4 +1,4 @@
-// Makes the content of `--gradient-out` and `--update-log`. The main thread uses it after a run.
+// Makes the content of `--gradient-out` and `--update-log`. The main thread uses this code after a run.
 
 internal import Objectives
 package import Platform

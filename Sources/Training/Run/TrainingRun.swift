@@ -56,14 +56,14 @@ public final class TrainingRun {
     /// With MPI: called after each evaluation, with the record that the run would have if it were interrupted now.
     package var checkpoint: ((RunRecord) -> Void)?
 
-    /// Prepares a run of N workers, which `run` starts.
+    /// Prepares a run of N workers. Call `run` to start it.
     ///
-    /// Throws if the options or settings are invalid, if the codec does not suit the algorithm, if a worker would have no rows, or if the run needs
-    /// more memory than there is. All of this is checked before memory is allocated.
+    /// Throws if the options or settings are invalid, if the codec does not suit the algorithm, if a worker would have
+    /// no rows, or if the run needs more memory than there is. All of this is checked before memory is allocated.
     ///
     /// - `team`: the threads that evaluate. For algorithms in shared memory they are also the workers.
-    /// - `ranks`: the threads of the ranks, as many as `rankCount` says. If nil, the run starts them on the CPUs of `team`, which must
-    ///   then have as many threads. Under the virtual clock one thread runs all ranks.
+    /// - `ranks`: the threads of the ranks, as many as `rankCount` says. If nil, the run starts these threads on the
+    ///   CPUs of `team`, and `team` must have that many threads. Under the virtual clock one thread runs all ranks.
     public init(
         problem: any MinibatchProblem, workers: Int, team: WorkerTeam, ranks: WorkerTeam? = nil,
         options: TrainingOptions, stop: StopRequest = StopRequest()

@@ -140,8 +140,9 @@ struct TrainingState {
         return nil
     }
 
-    /// Returns the final status: `status`, or `unchanged` if at least one epoch left the model as it was although its
-    /// gradient is not 0. `changed` says whether the model differs from the initial one.
+    /// Returns the final status of the run. This is normally `status`. It is `unchanged` if the model did not change in
+    /// at least one epoch of training, although its gradient is not 0. `changed` says whether the model differs from
+    /// the initial one.
     func status(_ status: RunStatus, changed: Bool, _ evaluate: Evaluate) throws(InputError) -> RunStatus {
         switch status {
         case .completed, .stoppedEarly, .timeLimit:

@@ -1,5 +1,5 @@
-// Explains a finished run with short extra passes. They measure the gradient error, and time control runs to find what
-// limits the speed. The coordinator's thread uses this code.
+// Explains a finished run with short extra passes. The passes measure the gradient error, and time control runs to find
+// what limits the speed. Runs on the coordinator's thread.
 
 package import Measurement
 internal import Messaging
@@ -90,8 +90,8 @@ package struct StalenessStudy {
 
     // MARK: The speed
 
-    /// Times four control runs, each of which differs from the next in one respect. The original run cannot serve as
-    /// the last one, because its time includes page faults and cache misses after evaluations.
+    /// Times four control runs, each of which differs from the next in one respect. The original run cannot replace the
+    /// fourth control run, because its time includes page faults and cache misses after evaluations.
     private func controls(of run: RunPlan, _ record: RunRecord) throws -> RunRecord.Controls {
         func secondsPerUpdate(_ models: ControlModels, measuresTau: Bool, on team: WorkerTeam) throws -> Double {
             var options = sameSteps(as: run)
@@ -125,11 +125,12 @@ package struct StalenessStudy {
         return nil
     }
 
-    /// Times `remedy` in place of the run's algorithm. Returns nil if it diverges, or if its workers also end up
-    /// sharing one model.
+    /// Times `remedy` in place of the run's algorithm. Returns nil if the remedy diverges, or if its workers also end
+    /// up sharing one model.
     ///
-    /// Making the copies takes time, and they merge less often as the step size falls. So the trial runs all epochs,
-    /// but for at most half of the original run's time.
+    /// A short trial would be unfair to the remedy: copying the model takes time at the start, and the copies merge
+    /// less often as the step size falls. So the trial runs all epochs, but for at most half of the original run's
+    /// time.
     private func trial(of remedy: Algorithm, _ run: RunPlan, _ record: RunRecord) throws -> RunRecord.Controls.Remedy? {
         var options = run.options
         options.algorithm = remedy

@@ -1,4 +1,4 @@
-// Adds the options to the identity of a run. Any thread may use it.
+// Adds the options to the identity of a run. Any thread may use this code.
 //
 // Every new option that can change a result must be added here. `RunIdentityTests` fails until a new option is either
 // added or listed as irrelevant.
@@ -74,8 +74,8 @@ extension RunIdentity {
 
     private mutating func add(_ rule: StepRule) {
         let facts = rule.optimizer.facts
-        // If `--momentum` is given, it overrides a default of the optimizer, so settings that equal their defaults must
-        // be kept.
+        // `--momentum` overrides a default of the optimizer. If it is given, the identity therefore keeps even those
+        // optimizer settings that equal their defaults.
         let optimizer = rule.optimizer.tree.identity { _ in rule.momentum == 0 ? facts.settings : [] }.description
         self[.optimizer] = optimizer == OptimizerConfiguration.sgd.description ? nil : optimizer
         self[.momentum] = RunIdentity.number(unlessZero: rule.momentum)

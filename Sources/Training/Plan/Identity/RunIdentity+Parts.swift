@@ -54,7 +54,8 @@ extension Algorithm {
     func identity(among kinds: [OptimizerKind]) -> SettingTree {
         // Include the defaults of a host program's algorithm, because they can change from one job to the next.
         if let hosted { return hosted.completed(tree).identity { _ in [] } }
-        // A different outer optimizer has different defaults, so in that case no setting is dropped as a default.
+        // The defaults depend on the outer optimizer. So if the outer optimizer is not the standard one, the identity
+        // keeps all settings, even those that equal their usual defaults.
         let values = values
         let hasOwnOuterStep = facts.settings.contains {
             (OuterStep.optimizerKeys + ["outer-step"]).contains($0.key) && values[$0.key] != $0.standard

@@ -77,8 +77,8 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         LARS.self,
     ]
 
-    /// The algorithms that support `--compute-trace` on any data. The others do not on sparse rows, where steps are too
-    /// short to be timed individually.
+    /// The algorithms that support `--compute-trace` on any data. The other algorithms refuse the option on sparse
+    /// rows, where their steps are too short to be timed individually.
     public static var namesThatTimeAnyRows: [String] {
         builtIn.filter { type in
             let facts = type.facts
@@ -172,7 +172,7 @@ public struct Algorithm: Sendable, CustomStringConvertible {
     public var facts: AlgorithmFacts { hosted?.facts ?? type.facts }
     public var name: String { facts.name }
 
-    /// Whether the user has asked for the fastest layout, even if that has no tau.
+    /// Whether the user gave `layout=auto`. This selects the fastest layout, even one in which tau cannot be measured.
     package var asksForFastestLayout: Bool { tree["layout"]?.text == HogwildLayout.auto.rawValue }
 
     /// Whether the workers always change one model in shared memory.

@@ -36,8 +36,8 @@ public struct AlgorithmFacts: Sendable {
     public let order: RowOrder
     /// The default step size.
     public let stepSize: StepSize
-    /// What the algorithm does when messages are lost. If `options` lacks `faults`: why it cannot tolerate lost
-    /// messages.
+    /// Describes what the algorithm does when messages are lost. If the algorithm does not support `faults`, this text
+    /// explains why it cannot tolerate lost messages.
     public let underFaults: String
     /// The update rule in one line, which `relaxed algorithms NAME` prints.
     public private(set) var rule: String?
@@ -55,8 +55,8 @@ public struct AlgorithmFacts: Sendable {
         return facts
     }
 
-    /// The same facts for an algorithm that averages models with a `PeriodicAverage`. It then takes `--rounds`, codecs
-    /// and robust rules.
+    /// Returns a copy for an algorithm that averages models with a `PeriodicAverage`. The algorithm then accepts
+    /// `--rounds`, codecs and robust aggregation rules.
     public func averagingModels() -> Self { averaging(.rounds) }
 
     /// Whether a worker's optimizer gets that worker's own gradient, instead of the mean gradient or an estimate of the

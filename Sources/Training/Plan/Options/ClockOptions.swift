@@ -18,7 +18,8 @@ public struct ClockOptions: Sendable {
     package var isStrict = false
     /// The time that a modelled clock charges for encoding and decoding.
     public var codecTime: CodecTime = .none
-    /// The seconds that a modelled clock charges for fetching the model and a minibatch (Figures 2.1 to 2.3).
+    /// The seconds that a modelled clock charges for fetching the model and a minibatch (Figures 2.1 to 2.3 of the
+    /// book).
     public var fetchSeconds = 0.0
     /// The seconds that a modelled clock charges for updating all parameters.
     public var updateSeconds = 0.0
@@ -26,15 +27,16 @@ public struct ClockOptions: Sendable {
     public private(set) var pricedParameters: Int?
     /// The factor on the time that a byte takes on the network; `price` changes it.
     private(set) var messageScale = 1.0
-    /// The processes among which the ranks are divided; nil for this process alone. `kind` must then be native.
+    /// The processes among which the ranks are divided; nil if all ranks run in this process. With several processes,
+    /// `kind` must be native.
     package var processes: RankLayout?
 
     /// Whether ranks share no memory: on a modelled clock, and across processes.
     var sendsMessages: Bool { kind.isModel || processes != nil }
     /// Whether this process evaluates the model. Of several processes, only process 0 does.
     var evaluatesHere: Bool { processes?.group.isLeader ?? true }
-    /// The number of threads to start if the caller supplies none. Nil means one per core, because virtual workers need
-    /// no threads of their own.
+    /// The number of evaluation threads to start if the caller supplies none. In virtual time the result is nil, which
+    /// means one per core, because the workers need no threads of their own.
     func evaluators(workers: Int) -> Int? { kind.isVirtual ? nil : workers }
     /// The value of `--clock`.
     var name: String { processes == nil ? kind.name : "mpi" }
@@ -58,8 +60,8 @@ public struct ClockOptions: Sendable {
         if case .perMegabyte(let seconds) = codecTime { codecTime = .perMegabyte(seconds: seconds * messageScale) }
     }
 
-    /// The longest allowed time of a computation or a latency, and of transferring or coding a megabyte. With longer
-    /// times, sums would lose precision.
+    /// The upper limit, in seconds, for a computation, a latency, and the time to transfer or encode a megabyte. With
+    /// longer times, sums would lose precision.
     public static let longestSeconds = 1e9
 
     /// Throws if a time is longer than `longestSeconds`.
@@ -78,12 +80,12 @@ public struct ClockOptions: Sendable {
 
     private static let longestWaitSeconds = 3_600.0
 
-    /// Throws if an iteration of N workers would take more than an hour on the wall clock on average, which is surely a
-    /// mistake. The estimate counts only the latency of variable-length messages, and ignores exchanges without a
-    /// pattern.
+    /// Throws if an iteration of N workers would take more than an hour on the wall clock, on average. Such a setting
+    /// is surely a mistake.
     ///
-    /// Workers compute in parallel. If there are fewer `ranks` than workers, each rank computes for several workers in
-    /// turn.
+    /// For variable-length messages, the estimate counts only the latency. It ignores exchanges that have no
+    /// communication pattern. Workers compute in parallel. If there are fewer `ranks` than workers, each rank computes
+    /// for several workers in turn.
     func checkWait(_ shape: ExchangeShape, workers: Int, ranks: Int) throws(InputError) {
         guard case .wall(let network) = kind else { return }
         let cost = network.slowest

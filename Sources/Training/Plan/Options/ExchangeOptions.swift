@@ -12,15 +12,17 @@ public struct ExchangeOptions: Sendable {
     /// Error feedback: whether the error of each compression is added to the next vector that is compressed at the same
     /// place. ec-sgd always does this.
     public var hasErrorFeedback = false
-    /// Whether csgd accepts a biased codec, for which the results of section 3.2 do not hold.
+    /// Whether csgd accepts a biased codec. The results of section 3.2 of the book do not hold for biased codecs.
     public var allowsBias = false
     /// Whether sparse gradients are sent as dense vectors, zeros included.
     public var sendsZeros = false
-    /// How a server combines the workers' vectors; nil for their mean, by any collective.
+    /// The rule by which a server combines the workers' vectors. If nil, the vectors are averaged, and any collective
+    /// may do that.
     public var aggregate: AggregationRule?
     /// The attack of the Byzantine workers; nil if all workers are honest.
     public var attack: ByzantineAttack?
-    /// When the layers of a gradient are exchanged one by one; nil to exchange it as a whole.
+    /// If set, the layers of a gradient are exchanged one by one, and the value says when each exchange begins. If nil,
+    /// the gradient is exchanged as a whole.
     public var layerwise: Layerwise?
 
     /// When the exchange of a layer begins.

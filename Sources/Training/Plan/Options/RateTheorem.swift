@@ -7,7 +7,7 @@
 public enum RateTheorem: String, Sendable, CaseIterable, Codable {
     /// Theorem 1.1.1.
     case gradientDescent = "1.1.1"
-    /// Theorem 1.2.1; for N workers with minibatches equations 1.20 and 2.2.
+    /// Theorem 1.2.1. Equations 1.20 and 2.2 extend it to N workers with minibatches.
     case stochasticGradient = "1.2.1"
     /// Equation 3.6.
     case compression = "3.6"

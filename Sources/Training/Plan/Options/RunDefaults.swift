@@ -33,8 +33,8 @@ package struct RunDefaults: Sendable {
     package func batchSize(of algorithm: Algorithm) -> Int { batchSize ?? algorithm.facts.batchSize(among: compared) }
     private func order(of algorithm: Algorithm) -> RowOrder { order ?? algorithm.facts.order(for: kind) }
 
-    /// Returns `most`, or a smaller worker count if there are too few rows to give each worker a minibatch. It does not
-    /// go below two for that reason, so that a parallel algorithm stays parallel.
+    /// Returns `most`, or a smaller worker count if there are too few rows to give each worker a minibatch. A lack of
+    /// rows never lowers the count below two, so that a parallel algorithm stays parallel.
     package func workers(of algorithms: [Algorithm], rows: Int, most: Int) -> Int {
         let needed = algorithms.map { max(batchSize(of: $0), $0.facts.isDataParallel ? order(of: $0).rowsPerBlock : 1) }
         return min(most, rows, max(2, rows / (needed.max() ?? 1)))
@@ -117,15 +117,16 @@ extension TrainingOptions {
 }
 
 extension AlgorithmFacts {
-    /// Whether this is data-parallel SGD: all workers contribute to each step, on one model or on models that they average. It needs minibatches.
+    /// Whether this is data-parallel SGD, which needs minibatches. In data-parallel SGD all workers contribute to each
+    /// step, either on one model or on models that they average.
     public var isDataParallel: Bool { options.contains(.clock) && !evaluates.countsUpdates && !isSerial }
 
     /// Whether each update uses a single row by default.
     var stepsAlongRows: Bool { automaticStep == .forRows && batchSize == 1 }
 
-    /// The default batch size in a comparison of `algorithms`. If any are data-parallel, all use the largest batch size
-    /// among those, so that the comparison is fair. Otherwise, and for algorithms without `--batch-size`, it is the
-    /// algorithm's own default.
+    /// The default batch size in a comparison of `algorithms`. For a fair comparison, all algorithms use the largest
+    /// default batch size of the data-parallel ones. An algorithm keeps its own default if none is data-parallel, or if
+    /// it does not support `--batch-size`.
     public func batchSize(among algorithms: [Algorithm]) -> Int {
         guard options.contains(.batchSize) else { return batchSize }
         return algorithms.filter(\.facts.isDataParallel).map(\.facts.batchSize).max() ?? batchSize

@@ -2,7 +2,8 @@
 
 public import Platform
 
-/// A setting that only some algorithms can use. A run ignores it for the others, so a front end should refuse it.
+/// A setting that only some algorithms can use. A run of any other algorithm ignores the setting, so a front end should
+/// refuse it.
 package struct SettingUse: Sendable {
     package let setting: Setting
     /// An algorithm with one of these options can use the setting. So can an algorithm that has it in `ownSettings`.
@@ -88,9 +89,10 @@ extension AlgorithmFacts {
     /// Whether the length of a run can be given in rounds.
     var takesRounds: Bool { averaged == .rounds || ownSettings.contains(.rounds) }
 
-    /// Whether `setting` applies to this algorithm in a comparison. It applies only to the algorithms that depend on it
-    /// most, and the others serve as baselines. For a codec, `csgd` takes priority over `model-aggregation`, and that
-    /// over `local-sgd`.
+    /// Whether `setting` applies to this algorithm in a comparison. A setting applies only to the compared algorithms
+    /// that depend on it most. The other algorithms ignore it and serve as baselines.
+    ///
+    /// For example, a codec goes to `csgd` first, then to `model-aggregation`, and last to `local-sgd`.
     package func takes(_ setting: Setting, among compared: [Algorithm]) -> Bool {
         compared.allSatisfy { $0.facts.need(for: setting) <= need(for: setting) }
     }

@@ -6,15 +6,17 @@ package import Platform
 /// How a worker, or the server of an asynchronous algorithm, steps along a gradient.
 public struct StepRule: Sendable {
     public var optimizer = OptimizerConfiguration.sgd
-    /// mu of heavy-ball or Nesterov momentum, between -1 and 1. Unless it is 0, the optimizer must have the setting `momentum`.
+    /// The momentum coefficient mu, between -1 and 1, for heavy-ball or Nesterov momentum. A value other than 0
+    /// requires an optimizer that has the setting `momentum`.
     public var momentum = 0.0
     public var isNesterov = false
-    /// Weight decay, at least 0: this multiple of x, intercepts and biases included, is added to the gradient. `adamw`
-    /// subtracts gamma times as much from x instead.
+    /// The weight decay, which must be at least 0. This multiple of x is added to the gradient, for intercepts and
+    /// biases, too. `adamw` differs: it subtracts gamma * weightDecay * x directly from x.
     public var weightDecay = 0.0
     /// The largest norm of a worker's minibatch gradient; longer gradients are scaled down to it. Nil for no clipping.
     public var clipNorm: Double?
-    /// Epochs in which the step size grows linearly from 0 to its schedule, at least 0.
+    /// The length of the warm-up in epochs, at least 0. During the warm-up, the step size grows linearly from 0 to its
+    /// scheduled value.
     public var warmUpEpochs = 0.0
     /// The length of the warm-up in the unit of `TrainingOptions.steps`. If it is set, `warmUpEpochs` must be 0.
     public var warmUpSteps = 0

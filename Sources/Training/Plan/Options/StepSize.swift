@@ -6,9 +6,11 @@ public import Platform
 
 /// The schedule gamma(t, epoch) = start * decay^epoch / (1 + growth * t)^power, where t = 0, 1, … counts updates.
 ///
-/// On the command line it is written `0.5`, `0.5*0.8^epoch`, `2/t`, `2/(1+0.01t)`, `2/sqrt(t)` or `2/sqrt(1+0.01t)`. In the short forms t starts at
-/// 1, so `2/t` means `2/(1+1t)` with t from 0. `auto` in place of the first number chooses a start that suits the problem and the algorithm: see
-/// `MinibatchProblem`. `0.001*cosine`, `0.001*linear` and `0.001*cosine(0.1)` have an `annealing`.
+/// On the command line it is written `0.5`, `0.5*0.8^epoch`, `2/t`, `2/(1+0.01t)`, `2/sqrt(t)` or `2/sqrt(1+0.01t)`. In
+/// the short forms `2/t` and `2/sqrt(t)`, t starts at 1. So `2/t` is the same as `2/(1+1t)`, where t starts at 0.
+///
+/// The first number can be `auto`, which chooses a start that suits the problem and the algorithm: see
+/// `MinibatchProblem`. The forms `0.001*cosine`, `0.001*linear` and `0.001*cosine(0.1)` set `annealing`.
 public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     /// How gamma decreases with t.
     public enum Power: Sendable, Equatable {
@@ -110,7 +112,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     package func stretched(from usual: Int, to epochs: Int) -> StepSize {
         guard epochs > usual, decay < 1 else { return self }
         let loss = 1 - pow(decay, Double(usual) / Double(epochs))
-        // Three digits of 1 - decay, so that the schedule is short to print.
+        // Round 1 - decay to three digits, so that the schedule is short to print.
         let scale = pow(10, 2 - floor(log10(loss)))
         var copy = self
         copy.decay = (scale - (loss * scale).rounded()) / scale

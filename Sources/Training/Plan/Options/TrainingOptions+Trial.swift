@@ -6,8 +6,8 @@ package import Platform
 internal import SwitchModel
 
 extension TrainingOptions {
-    /// The minimum number of evaluations in a trial. Without a target, they only need to show whether the loss ever
-    /// rose.
+    /// The minimum number of evaluations in a trial. Without a target, few are needed, because they only have to show
+    /// whether the loss ever rose.
     private var evaluationsOfTrial: Int { hasTarget ? 24 : 6 }
 
     /// The options for a tuning trial: no stop rules, and enough evaluations of the training loss to show its curve. If
@@ -22,7 +22,7 @@ extension TrainingOptions {
         trial.trainLoss = .every
         trial.gradientNorm = .never
         trial.recordingCost = .never
-        // A target is defined on all rows.
+        // Without test rows, a target refers to all training rows, so it cannot be checked on a sample.
         trial.samplesTrainingRows =
             problem.rowCount >= EvaluationBudget.fewRows && (!hasTarget || problem.summary.test != nil)
         // A host program's model gets fewer evaluations, because their cost is unknown.
@@ -59,8 +59,8 @@ extension TrainingOptions {
         return pass
     }
 
-    /// The options for a pilot on a sample of the rows. It makes the same steps for at most `mostEpochs` and measures
-    /// nothing. Its result depends neither on the run's seed nor on the machine.
+    /// The options for a pilot on a sample of the rows. The pilot makes the same kind of steps as the run, for at most
+    /// `mostEpochs` epochs, and measures nothing. Its result depends neither on the run's seed nor on the machine.
     package func forPilot(mostEpochs: Int, sendsMessages: Bool) throws(InputError) -> TrainingOptions {
         var trial = TrainingOptions(algorithm)
         trial.batchSize = batchSize

@@ -9,8 +9,8 @@ public import Platform
 @_documentation(visibility: internal)
 public enum StalenessRecording: Sendable, Equatable {
     case off
-    /// Under Hogwild, records time stamps for one update in `every`. Default: 127 in long runs of short updates,
-    /// otherwise 1. ASGD always records every update.
+    /// Hogwild records time stamps for one update in `every`. The default is 127 for long runs with short updates, and
+    /// 1 for other runs. ASGD always records every update.
     case sampled(every: Int?)
     /// Records every update. Under Hogwild, all updates then take longer by the same amount.
     case exact
@@ -56,11 +56,11 @@ public struct TrainingOptions: Sendable {
     /// For algorithms with local steps: the number of rounds, each of which ends with an average or a server step. It
     /// replaces `epochs`.
     public var rounds: Int?
-    /// The length of the run in minibatches per worker, on average. It replaces `epochs`, and cannot be combined with
-    /// `rounds`.
+    /// The length of the run, as the average number of minibatches per worker. This replaces `epochs`, and cannot be
+    /// combined with `rounds`.
     ///
-    /// Like `stepsPerEvaluation` and `StepRule.warmUpSteps`, it is rounded to whole updates or rounds. Algorithms that
-    /// only work in shared memory support none of the three.
+    /// `steps`, `stepsPerEvaluation` and `StepRule.warmUpSteps` are all rounded to whole updates or rounds. Algorithms
+    /// that only work in shared memory support none of the three.
     public var steps: Int?
     /// B, the number of rows per gradient of one worker; gd and sgd ignore it.
     public var batchSize = 1
@@ -69,7 +69,8 @@ public struct TrainingOptions: Sendable {
     public var order: RowOrder = .shuffleOnce
     /// A variant of the row order. If set, its base order overrides `order`.
     public var orderVariant: OrderVariant?
-    /// How the rows are divided among workers that exchange messages; nil for chunks spread evenly over the data, so that workers have similar rows.
+    /// How the rows are divided among workers that exchange messages. If nil, each worker gets chunks that are spread
+    /// evenly over the data, so that all workers have similar rows.
     public var partition: PartitionRule?
     /// A simpler view of `partition`. Setting it gives all workers about the same number of rows.
     public var partitioning: Partitioning? {
@@ -80,22 +81,23 @@ public struct TrainingOptions: Sendable {
     /// column.
     package var rowGroups: RowGroups?
     public var stepSize = StepSize(nil)
-    /// If `stepSize` is a default: the number of epochs that it was chosen for. Its decay is slowed if `steps` makes
-    /// the run longer.
+    /// The number of epochs for which the default `stepSize` was chosen; nil if the step size is not a default. If
+    /// `steps` makes the run longer than this, the step size decays more slowly.
     package var epochsOfStepSize: Int?
     /// The default step size that `RunDefaults` chose; nil if it chose none.
     package var usualStepSize: StepSize?
     /// The initial parameters, with the intercept of a linear model last; nil for the problem's own.
     public var startParameters: [Float]?
-    /// For dsgd: gives each worker a random initial model at this distance (above 0) from the mean model. Nil for equal
-    /// models.
+    /// For dsgd: gives each worker a random initial model at this distance from the mean model. The distance must be
+    /// above 0. If nil, all workers start from the same model.
     public var startSpread: Double?
     /// For gd: whether to use a line search, which halves each step until the loss decreases enough.
     public var searchesLine = false
     public var seed: UInt64 = 1
     /// Evaluations per epoch. With 0, only the initial and the final model are evaluated, and no rule stops the run by its loss.
     public var evaluationsPerEpoch = 1
-    /// Epochs between evaluations if `evaluationsPerEpoch` is 1; at least 1. The initial and the final model are always evaluated.
+    /// The number of epochs between evaluations, at least 1. It only applies if `evaluationsPerEpoch` is 1. The initial
+    /// and the final model are always evaluated.
     public var epochsPerEvaluation = 1
     /// Steps between evaluations, in the unit of `steps`. It replaces `epochsPerEvaluation`, and needs an
     /// `evaluationsPerEpoch` of at most 1.
@@ -119,9 +121,10 @@ public struct TrainingOptions: Sendable {
     package var probing = Probing.forTarget
     /// When to compute the squared norm of the gradient over the training rows.
     public var gradientNorm: EvaluationTimes = .never
-    /// Stop when the loss is at most this: the test loss, if there are test rows.
+    /// Stop when the loss is at most this value. The test loss is used if there are test rows.
     public var targetLoss: Double?
-    /// Stop when the accuracy is at least this, above 0 and at most 1: the test accuracy, if there are test rows.
+    /// Stop when the accuracy is at least this value, which must be in (0, 1]. The test accuracy is used if there are
+    /// test rows.
     public var targetAccuracy: Double?
     /// Stop after this many seconds of training.
     public var maxSeconds: Double?
@@ -134,8 +137,8 @@ public struct TrainingOptions: Sendable {
     /// Whether `hogwild` and `buckwild` count tau only while all workers train, ignoring the time in which some are
     /// starting or have finished.
     package var countsTauWhileAllTrain = false
-    /// The largest N among the runs that this one is compared with. All of them record staleness with the method chosen
-    /// for that N.
+    /// The largest worker count among the runs that this run is compared with. All these runs record staleness with the
+    /// method chosen for that count.
     package var maxComparedWorkers = 1
     /// Whether the run only measures the speed of its steps. It then does not shuffle the rows, and makes no other
     /// passes over them.
@@ -157,9 +160,11 @@ public struct TrainingOptions: Sendable {
     public var recordsOrder = false
     /// The recorded order of updates to replay on one thread.
     public var replay: RecordedOrder?
-    /// Whether to record the duration of each computation: for workers that exchange messages, under the native clock.
+    /// Whether to record the duration of each computation. This applies to workers that exchange messages under the
+    /// native clock.
     public var keepsComputeTrace = false
-    /// How many events to keep for a timeline: messages and computations, or on real threads changes of activity.
+    /// How many events to keep for a timeline. An event is a message or a computation. On real threads, it is a change
+    /// of a thread's activity.
     public var keptEvents = 0
     /// What workers send to each other.
     public var exchange = ExchangeOptions()

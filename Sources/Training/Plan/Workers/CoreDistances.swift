@@ -10,7 +10,8 @@ struct CoreDistances {
     private static let socketSeconds = 125e-9
     private static let remoteSeconds = 225e-9
 
-    /// How many of the first workers share a last-level cache, a memory node and a socket.
+    /// The number of workers, counted from rank 0, that share one last-level cache. The next two properties count the
+    /// same for a memory node and a socket.
     let perCache: Int
     let perNode: Int
     let perSocket: Int
@@ -29,7 +30,8 @@ struct CoreDistances {
         cacheBytes = sizes.filter { $0 > 0 }.min()
     }
 
-    /// The worker counts that fill a cache, a node or a socket, ascending. One more worker would be further away.
+    /// The worker counts that exactly fill a cache, a node or a socket, in ascending order. One more worker would cross
+    /// that boundary.
     var boundaryCounts: [Int] { Set([perCache, perNode, perSocket]).sorted() }
 
     /// The seconds to modify a cache line that the most distant of N `workers` holds. The line is first read and then

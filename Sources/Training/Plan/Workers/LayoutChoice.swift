@@ -1,4 +1,4 @@
-// Chooses the layout of hogwild, from the counts of features, rows and workers. The coordinator uses it.
+// Chooses the layout of hogwild, from the counts of features, rows and workers. The coordinator uses this code.
 
 internal import Datasets
 internal import Kernels

@@ -1,4 +1,4 @@
-// Estimates the speed of hogwild's layouts on sparse rows. The coordinator uses it.
+// Estimates the speed of hogwild's layouts on sparse rows. The coordinator uses this code.
 //
 // The estimate uses this machine's caches and sockets, but the timings of a typical server. So it only shortlists the
 // candidates for a timing trial. It decides alone if the job is too short for a trial.
@@ -8,7 +8,7 @@ internal import Kernels
 internal import Measurement
 internal import Platform
 
-/// The time of a run as a function of the layout and the number of workers, from a sample of rows.
+/// Estimates the time of a run for each layout and number of workers, from a sample of rows.
 final class LayoutEstimate {
     /// Runs that take less than this many seconds gain nothing from more workers or from copies.
     static let minRunSeconds = 0.004
@@ -29,11 +29,12 @@ final class LayoutEstimate {
     private static let usualStepShare = 1.0 / 16
     /// `layout=auto` only uses replicas if they fit into this many bytes, or take no more memory than the rows.
     private static let maxReplicaBytes = 256 << 20
-    /// Copies double the memory of a model. If the model exceeds the cache, they are only used if their estimated
-    /// speed-up over a shared model is at least this.
+    /// The minimum estimated speed-up over a shared model that justifies copies of a model larger than the cache.
+    /// Copies double the model's memory.
     private static let minSpeedUpOfLargeCopies = 2.0
-    /// With many replicas, longer rows damp the merges more. So these limits then apply: the mean features per row, and
-    /// the updates that each replica makes to an average parameter in an epoch.
+    /// Limits that apply if there are many replicas. The mean number of features per row has a maximum, because longer
+    /// rows damp the merges more. Each replica must also update an average parameter a minimum number of times per
+    /// epoch.
     private static let (maxFeaturesPerRow, minUpdatesPerParameter) = (16.0, 32.0)
 
     private let problem: any InPlaceProblem
@@ -186,7 +187,8 @@ final class LayoutEstimate {
     /// The seconds per row with one replica per core; nil if replicas would cost too much, or converge worse than one
     /// worker.
     private func replicaSeconds(workers: Int) -> Double? {
-        // Replicas do not share a weight for the direction of the mean row, so they learn rare labels poorly.
+        // If one class dominates, replicas learn the rare labels poorly. The reason is that replicas do not share a
+        // weight for the direction of the mean row.
         guard !hasDominantClass, Self.suitsReplicas(problem, workers: workers) else { return nil }
         let merging = Self.mergingSecondsPerRow(problem, workers: workers, stepShare: stepShare)
         if workers > MergePeriod.fewReplicas {

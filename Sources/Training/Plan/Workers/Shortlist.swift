@@ -24,8 +24,8 @@ struct Shortlist {
     /// Sorted by worker count.
     let candidates: [WorkerCandidate]
     let starts: [WorkerCandidate]
-    /// The promising candidate with the most workers. It is always timed, because the speed can drop just beyond one
-    /// cache and rise again with many more workers.
+    /// Among the promising candidates, the one with the most workers. It is always timed, because the speed can drop
+    /// when the workers no longer share one cache, and rise again with many more workers.
     private var largest: WorkerCandidate?
 
     /// Starts with the best worker count of each layout. `estimated` must be sorted by worker count.
@@ -50,8 +50,8 @@ struct Shortlist {
         starts = [candidates[0]]
     }
 
-    /// Among the candidates within `minSpeedUp` of the best speed, returns the one with the fewest workers. Speed
-    /// breaks ties.
+    /// Returns the candidate with the fewest workers, among those whose speed is within a factor of `minSpeedUp` of the
+    /// best. If several have equally few workers, the fastest wins.
     static func winner(_ speeds: [WorkerCandidate]) -> WorkerCandidate? {
         let best = speeds.map(\.rowsPerSecond).max() ?? 0
         return speeds.filter { minSpeedUp * $0.rowsPerSecond >= best }.min {

@@ -11,8 +11,8 @@ package struct WorkerCountTrial {
     /// Returns the rows per second of N `workers` in a layout, or nil if they cannot run.
     package typealias Timing = @Sendable (_ workers: Int, _ layout: String?) -> Double?
 
-    /// Shorter runs get no trial of layouts. Timing one candidate takes several milliseconds, including the start of
-    /// its threads and the filling of its copies.
+    /// Runs shorter than this get no trial of layouts. Timing one candidate takes several milliseconds, including the
+    /// start of its threads and the filling of its copies.
     private static let minRunSeconds = 0.1
 
     /// The problem and the options as they were given.
@@ -106,8 +106,8 @@ package struct WorkerCountTrial {
         }
     }
 
-    /// The speed of a whole run, from the best of three passes of at most an epoch and about `passSeconds`. Other programs and cold
-    /// caches can only slow a pass down.
+    /// Measures the speed of a whole run with `candidate`. It times three passes and takes the fastest, because other
+    /// programs and cold caches can only slow a pass down. A pass ends after one epoch or after about `passSeconds`.
     private func rowsPerSecond(_ candidate: WorkerCandidate, passSeconds: Double) throws(InputError) -> Double {
         var options = options
         (options.isTrial, options.staleness) = (true, .off)

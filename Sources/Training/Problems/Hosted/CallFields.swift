@@ -28,7 +28,7 @@ package struct CallFields: Sendable {
     package var stepSize = 0.0
     package var factor = 0.0
     package var seconds = 0.0
-    /// Storage for `values` and `bytes`, if these do not point into the run's own memory.
+    /// Storage for `values` and `bytes`, for calls whose data are not in the run's own buffers.
     private var (ownValues, ownBytes) = ([Float](), [UInt8]())
 
     init(_ call: HostCall) {

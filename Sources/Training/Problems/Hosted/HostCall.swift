@@ -16,7 +16,7 @@ package enum HostCall {
         init(bytes: UnsafeRawBufferPointer) { (address, count) = (UInt(bitPattern: bytes.baseAddress), bytes.count) }
     }
 
-    /// Whether each worker's optimizer makes its own steps, all make the same steps, or the workers are federated
+    /// How the workers use their optimizers: each makes its own steps, all make the same steps, or they are federated
     /// clients.
     package enum Steps: Int { case own, same, ofClients }
 

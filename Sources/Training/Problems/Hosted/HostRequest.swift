@@ -13,7 +13,7 @@ package struct MinibatchName: Sendable, Equatable {
 package struct HostRequest: Sendable {
     package enum Kind: Sendable { case gradient, trainingFigures, testFigures, call }
 
-    /// The queue assigns this, and it is unique within the queue.
+    /// The identifier of the request. The queue assigns it, and it is unique within the queue.
     package var id: UInt64 = 0
     package let kind: Kind
     /// The number of runs that have begun on the problem.

@@ -6,8 +6,8 @@ internal import Platform
 /// The evaluator of a host program's problem. It throws once the queue is cancelled, which ends the run without a
 /// record.
 final class HostedEvaluator: ProblemEvaluator {
-    /// The gradient over all rows is summed in double precision from parts of this many rows, unless the
-    /// host has a limit of its own.
+    /// The gradient over all rows is requested in blocks of this many rows, and summed in double precision. If the host
+    /// has its own limit on the rows per request, that limit applies instead.
     private static let blockRows = 1 << 14
 
     private let problem: HostedProblem

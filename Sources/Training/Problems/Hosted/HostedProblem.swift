@@ -152,7 +152,8 @@ final class HostedGradients: MinibatchGradients, @unchecked Sendable {
         part = try PageBuffer(count: batchSize > problem.facts.mostRows ? problem.parameterCount : 0)
     }
 
-    /// Identifies the minibatch of the next gradient. That call must pass whole `Vector`s as x and as the gradient.
+    /// Names the minibatch of the next call of `gradient`. That call must pass whole `Vector`s as x and as the
+    /// gradient.
     func announce(_ minibatch: MinibatchName) { announced = minibatch }
 
     func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool {

@@ -52,7 +52,8 @@ package final class RequestQueue: Sendable {
 
         fileprivate let bell = Doorbell()
         fileprivate var reply: Reply?
-        /// The floats of the latest answer that included any. The host writes them while it is handling the request.
+        /// The floats of the host's most recent answer that carried floats. The host writes them while it is handling
+        /// the request.
         fileprivate var values: Vector?
 
         fileprivate func resume(with reply: Reply?) {
@@ -75,7 +76,8 @@ package final class RequestQueue: Sendable {
     private static let takerSpinNanoseconds: UInt64 = 300_000
 
     private let state = Locked(State())
-    /// The first bell is for `Lane.all`. The workers are spread over the others, so that a request wakes few threads.
+    /// The doorbells that wake the host's threads. The first bell is for `Lane.all`. The workers' lanes are spread over
+    /// the other bells, so that a request wakes few threads.
     private let bells = (0..<130).map { _ in Doorbell() }
 
     package init() {}
@@ -193,8 +195,8 @@ package final class RequestQueue: Sendable {
         throw InputError(at: "request \(id)", "was not taken, or already has its reply")
     }
 
-    /// Fails all waiting and future requests, and those that `thread` has taken. Returns the number of requests that
-    /// the host is still handling.
+    /// Cancels the queue. All waiting and future requests fail, and so do the requests that `thread` has taken. Returns
+    /// the number of requests that the host is still handling.
     @discardableResult
     package func cancel(releasing thread: UInt? = nil) -> Int {
         let (askers, left) = state.withLock { state in
