@@ -7,7 +7,7 @@ import Platform
 package struct ConvertedRows {
     package let hasLabels: Bool
     private let count: Int
-    /// The names of the columns. Like string labels, they are formatted as CSV fields.
+    /// Returns the names of the columns, quoted as CSV fields where necessary.
     private let columns: () -> [String]
     private let label: (_ row: Int) -> (text: String, exact: Label)
     private let nonzeros: (_ row: Int) -> [(index: Int, value: Double)]

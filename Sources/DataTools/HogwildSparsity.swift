@@ -10,7 +10,8 @@ struct HogwildSparsity: Encodable {
     let omega: Int
     /// The share of the rows that have the most frequent feature.
     let delta: Double
-    /// The largest share of the rows that overlap any one row in at least one feature. That row itself is counted.
+    /// The largest share of the rows that any one row overlaps. Two rows overlap if they have a feature in common, and
+    /// a row overlaps itself.
     let rho: Double
     /// The number of rows from which `rho` is estimated.
     let sampledRows: Int
@@ -29,7 +30,7 @@ struct HogwildSparsity: Encodable {
         withExtendedLifetime(dataset) {}
         omega = profile.mostNonzeros
         delta = Double(profile.features.first?.rows ?? 0) / Double(profile.rowCount)
-        // Each of the other rows of the sample stands for several rows of the data.
+        // Scale the number of overlapping rows up from the sample to the whole data set.
         let others = Double(Self.mostNeighbours(in: sample)) * Double(profile.rowCount - 1) / Double(max(1, count - 1))
         // rho is at least delta, because all rows with the most frequent feature overlap each other.
         rho = omega == 0 ? 0 : max(delta, (1 + others) / Double(profile.rowCount))

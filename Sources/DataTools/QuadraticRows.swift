@@ -4,12 +4,15 @@ package import Datasets
 package import Platform
 import Reporting
 
-/// Generates rows whose loss (1/2) (a x_i - y)^2 depends on a single coordinate i. The mean loss is a quadratic with
-/// known constants at x = 0.
+/// Generates a least-squares problem whose constants at x = 0 are known exactly.
 ///
-/// The eigenvalues lambda_i have the mean m. A row of worker n has a = sqrt(d lambda_i) and y = sqrt(2 gap) ± u p_n ±
-/// s, where the p_n of the N workers have mean 0 and mean square 1. Then varsigma^2 = m u^2 and sigma^2 = m (d (2 gap +
-/// u^2 + s^2) - 2 gap).
+/// Each row has one nonzero value a, at a coordinate i, so its loss is (1/2) (a x_i - y)^2. For a row of worker n:
+///
+/// - a = sqrt(d lambda_i), where d is the number of parameters, and the eigenvalues lambda_i have the mean m.
+/// - y = sqrt(2 gap) ± u p_n ± s, where the workers' offsets p_n have mean 0 and mean square 1.
+///
+/// The workers' gradients then have the variance varsigma^2 = m u^2.
+/// The rows' gradients have the variance sigma^2 = m (d (2 gap + u^2 + s^2) - 2 gap).
 package struct QuadraticRows {
     private let eigenvalues: [Double]
     private let workers: Int
@@ -72,8 +75,8 @@ package struct QuadraticRows {
             for _ in 0..<rounds {
                 for (i, eigenvalue) in eigenvalues.enumerated() {
                     for sign in [noise, -noise] {
-                        // The sign alternates between the coordinates. Otherwise one worker would have the largest
-                        // targets in all of them.
+                        // The sign of the shift alternates between coordinates. Otherwise one worker would have the
+                        // largest targets in every coordinate.
                         let target = center + (i.isMultiple(of: 2) ? shift : -shift) * place + sign
                         try file.add("\(Float(target)) \(i + 1):\(Float((Double(d) * eigenvalue).squareRoot()))\n")
                     }

@@ -150,8 +150,8 @@ private struct ScoreBuckets {
         return found.reduce(into: PairCounts()) { $0.append(higher: $1) }
     }
 
-    /// Finds the bucket of each row. For each bound, it also counts the rows in the bucket below it, and the rows of
-    /// each class whose score equals it.
+    /// Finds the bucket of each row. `between` counts, for each bound, the rows in the bucket just below it. `tied`
+    /// counts, for each bound and class, the rows whose score equals the bound.
     private func classify(_ parts: ArraySlice<Range<Int>>, _ key: (Int) -> RankKey)
         -> (buckets: [UInt8], between: [Int], tied: [Int])
     {

@@ -118,7 +118,8 @@ public import Platform
             }
             unsafe gradient.withUnsafeMutableBufferPointer { gradient in
                 for (slice, range) in slices.enumerated() {
-                    // The gradient of a slice is the mean over its rows, with the whole penalty.
+                    // Each slice's gradient is a mean over its rows and includes the whole penalty. So weight it by the
+                    // slice's share of the rows.
                     unsafe addScaled(
                         into: gradient.baseAddress!, partial + slice * count,
                         scale: Double(range.count) / Double(rowCount), count: count)

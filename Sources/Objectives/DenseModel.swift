@@ -74,9 +74,11 @@ extension DenseModel {
 
     /// The content of the model file.
     ///
-    /// - Tensors: `layers.K.weight` (outputs x inputs) and `layers.K.bias`; the standardisation as the 64-bit vectors `standardisation.offset`,
-    ///   `.scale` and `.fill`, and `.logarithm` with a 1 for each column that takes one; for the targets of a regression the same with `targets.…`.
-    /// - Metadata: the format and its version, kind, activation, loss, the label column, and the names of the classes and the columns as JSON arrays.
+    /// - Layers: the tensors `layers.K.weight` (outputs x inputs) and `layers.K.bias`.
+    /// - Standardisation: the 64-bit vectors `standardisation.offset`, `.scale`, `.fill` and `.logarithm`. The last has
+    ///   a 1 for each column whose logarithm is taken. The targets of a regression use the prefix `targets.` instead.
+    /// - Metadata: the format and its version, the kind of model, the activation, the loss and the label column. The
+    ///   names of the classes and of the columns are JSON arrays.
     ///
     /// The penalty is not saved, because predictions do not depend on it.
     public func safeTensors() throws -> SafeTensors {
@@ -254,10 +256,11 @@ extension DenseModel {
         return try rows.narrowed()
     }
 
-    /// Returns `network.outputs` numbers for each of `rows`, which must be standardised. They are scores before the
-    /// softmax or, in a regression, values in the unit of the targets, which may need more than 32 bits.
+    /// Returns `network.outputs` predictions for each of `rows`, which must be standardised.
     ///
-    /// Labels are not read. The result has the same bits with any number of workers.
+    /// For a classifier, they are the scores before the softmax. For a regression, they are values in the unit of the
+    /// targets, which may need double precision. Labels are not read. The result has the same bits with any number of
+    /// workers.
     ///
     /// - Precondition: there are as many columns as inputs.
     public func predictions(for rows: DenseDataset, team: WorkerTeam) throws(InputError) -> [Double] {

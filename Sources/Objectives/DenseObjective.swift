@@ -1,7 +1,8 @@
 public import Datasets
 public import Platform
 
-/// A loss over rows plus a penalty: f(x) = (1/M) sum_m F(x; row m) + penalty(x), equation 1.1 for dense models.
+/// A loss over rows plus a penalty: f(x) = (1/M) sum_m F(x; row m) + penalty(x). This is equation 1.1 of the book, for
+/// dense models.
 ///
 /// x is a flat vector of `parameterCount` floats, which collectives and codecs can exchange.
 @_documentation(visibility: internal)

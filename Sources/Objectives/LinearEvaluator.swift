@@ -15,7 +15,7 @@ public final class LinearEvaluator {
 
     public let data: SparseDataset
     public let objective: LinearObjective
-    /// Number of features of the model. Features of a row beyond it count as 0.
+    /// The model's number of features. If a row has further features, they count as 0.
     public let features: Int
     /// The number of slices of the rows. Each has its own partial gradient.
     private let slices: Int
@@ -269,8 +269,9 @@ extension LinearEvaluator {
 
     /// Returns the squared norm of the gradient of the objective at `model`, penalty included, in double precision.
     ///
-    /// The gradient is summed in at most four windows of features. A window takes 16 MiB, or two bytes per feature for larger models. Every
-    /// coordinate is summed in the order of the rows, so the same model gives the same bits with any number of workers.
+    /// To save memory, the features are processed in at most four ranges, called windows. A window takes 16 MiB, or two
+    /// bytes per feature of the model if that is more. Every coordinate is summed in the order of the rows, so the same
+    /// model gives the same bits with any number of workers.
     public func gradientNormSquared(of model: SharedParameters, team: WorkerTeam) throws(InputError) -> Double {
         precondition(data.featureCount <= features, "\(data.featureCount) features, the model has \(features)")
         let derivatives = try PageBuffer<Double>(count: data.rowCount)

@@ -3,7 +3,8 @@ public import Kernels
 public import Platform
 public import Synchronization
 
-/// The objective of a linear model, equation 1.1: f(w, b) = (1/M) sum_m F(<w, x_m> + b, y_m) + (l2 / 2) norm(w)^2.
+/// The objective of a linear model (equation 1.1 of the book):
+/// f(w, b) = (1/M) sum_m F(<w, x_m> + b, y_m) + (l2 / 2) norm(w)^2.
 ///
 /// The parameters are the d weights, followed by b if there is an intercept. b is not penalised.
 public struct LinearObjective: Sendable, Codable, Equatable {
@@ -30,11 +31,13 @@ public struct LinearObjective: Sendable, Codable, Equatable {
     public func parameterCount(features: Int) -> Int { features + (intercept ? 1 : 0) }
 }
 
-/// The weights with which a sparse step applies the L2 penalty: each row carries a share of the penalty for the features that it has.
+/// Spreads the L2 penalty over the rows, so that an SGD step changes only the weights of the row's own features.
 ///
-/// If n_j rows have feature j, each of them adds (l2 / 2) (M / n_j) w_j^2. The mean of this over all rows is the whole penalty of feature j. The
-/// sparse step therefore changes no other coordinate, and its expectation is the gradient of f (Niu et al., Hogwild, section 2). The penalty's step
-/// is implicit (see `sparseAddDecaying`), so that it is stable for rare features too.
+/// If n_j of the M rows have feature j, each of these rows carries the penalty (l2 / 2) (M / n_j) w_j^2. The mean over
+/// all rows is then the whole penalty of feature j, so the step is unbiased (Niu et al., Hogwild, section 2).
+///
+/// The penalty is applied as an implicit step (see `sparseAddDecaying`). That keeps it stable for rare features, whose
+/// M / n_j is large.
 @_documentation(visibility: internal)
 public final class SparsePenalty: Sendable {
     /// M / n_j for each feature; 0 for features that are in no row.
@@ -135,7 +138,8 @@ public final class SparsePenalty: Sendable {
         if let shares = unsafe penaltyWeights { unsafe Kernels.prefetchWeights(shares, rows.indices + start, count) }
     }
 
-    /// Prefetches the row's coordinates, or those of some of its nonzeros, for writing. Useful if another core wrote them last.
+    /// Prefetches the row's weights for writing, which helps if another core wrote them last. `nonzeros` limits this to
+    /// a part of the row.
     @inlinable @inline(__always) public func claim(_ row: Int, nonzeros: Range<Int>? = nil) {
         let start = unsafe rows.rowOffsets[row]
         let nonzeros = unsafe nonzeros ?? 0..<rows.rowOffsets[row &+ 1] &- start
@@ -176,11 +180,11 @@ public final class SparsePenalty: Sendable {
         return low
     }
 
-    /// Like `apply`, but also detects lost updates at the coordinate of `nonzero`. Returns the change by other workers
-    /// that this step overwrote there; nil if there was none.
+    /// Like `apply`, but also detects a lost update at the weight of one `nonzero`. Returns the change by other workers
+    /// that this step overwrote; nil if there was none.
     ///
-    /// That coordinate is written with an exchange. The replaced value differs from the loaded one exactly if another worker's update came in between
-    /// and is now lost. `meanwhile` runs between load and exchange.
+    /// The weight is loaded, and then written with an atomic exchange. If the exchange returns a different value than
+    /// the load, another worker's update came in between and is now lost. `meanwhile` runs between load and exchange.
     @inlinable public func applyWatching(
         _ row: Int, derivative: Float, stepSize: Float, nonzero: Int, meanwhile: () -> Void = {}
     ) -> Float? {

@@ -5,13 +5,14 @@
 //
 // mu, the mean of the training ratings, is a constant. Each rating penalises the parameters that it uses. So the
 // parameters of a user or item are penalised once for each of its ratings (Koren, Bell and Volinsky 2009; for least
-// squares Zhou et al. 2008). The step of equation 1.11 for rating r_ui, with e = y_ui - r_ui:
+// squares Zhou et al. 2008). With e = y_ui - r_ui, the SGD step (equation 1.11 of the book) for rating r_ui is:
 //
 //   p_u -= gamma (e q_i + l2 p_u)     q_i -= gamma (e p_u + l2 q_i)     b_u -= gamma (e + l2 b_u)     c_i -= gamma (e + l2 c_i)
 //
-// If ratings are s times as large as stars, the factors are sqrt(s) times as large, but the biases s times. No single
-// step size or penalty then suits both. So x can hold the biases in units of sqrt(s): y_ui = mu + sqrt(s) (b_u + c_i) +
-// <p_u, q_i>. With the penalty s l2 and the step size gamma / s, training then goes exactly as it does on stars.
+// Ratings need not be on a five-star scale. If they are s times as large, the factors grow by sqrt(s), but the biases
+// grow by s. No single step size or penalty then suits both. So the parameter vector x can hold the biases in units of
+// sqrt(s): y_ui = mu + sqrt(s) (b_u + c_i) + <p_u, q_i>. With the penalty s l2 and the step size gamma / s, training
+// then behaves exactly as on a five-star scale.
 
 public import Datasets
 public import Kernels

@@ -13,11 +13,12 @@ internal import Platform
     private let memory: PageBuffer<Float>
     private let gathered: UnsafeMutablePointer<Float>
     private let gatheredLabels: UnsafeMutablePointer<Float>
-    /// W a + b of each layer: rows x outputs.
+    /// The pre-activations W a + b of each layer, as a matrix of rows x outputs.
     private let sums: [UnsafeMutablePointer<Float>]
     /// The activations of each hidden layer, computed from `sums`.
     private let activations: [UnsafeMutablePointer<Float>]
-    /// dF/d(sums) of two neighbouring layers.
+    /// Two buffers for backpropagation, which hold the derivatives of the loss with respect to `sums` for two adjacent
+    /// layers.
     private let deltas: [UnsafeMutablePointer<Float>]
 
     init(_ model: MultilayerPerceptron, maximumRows: Int) throws(InputError) {

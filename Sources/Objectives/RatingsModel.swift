@@ -51,8 +51,7 @@ public struct RatingsModel: Sendable {
             .map { (item: $0.offset, rating: $0.element) }
     }
 
-    /// Returns parameters in the layout of `other`. Users and items that this model knows get its values, and the rest
-    /// keep those of `other`.
+    /// Returns the parameters of `other`, with this model's values for each user and item that both models know.
     ///
     /// - Precondition: both models have the same number of factors.
     public func parameters(for other: RatingsModel) -> [Float] {

@@ -29,8 +29,8 @@ public enum SavedModel: Sendable {
             return
         }
         let text = try ModelText(bytes, name: path)
-        // All LIBLINEAR solvers but one train each class against the rest. They write one column of weights per class,
-        // or a single column for 2 classes.
+        // Every LIBLINEAR solver except `MCSVM_CS` trains each class against the rest. These solvers write one column
+        // of weights per class, or a single column for 2 classes.
         let solver = try text.words("solver_type", 1)[0]
         let isOneVersusRest =
             if LinearModel.losses[solver]?.isClassification == true { try text.number("nr_class") > 2 } else { false }
@@ -50,8 +50,8 @@ public enum SavedModel: Sendable {
         }
     }
 
-    /// The equivalent model for scaled rows, and the scales to apply. Nil unless scoring the unscaled rows in single
-    /// precision would be too inaccurate.
+    /// The equivalent model for scaled rows, and the scales to apply. It is needed only if scoring the unscaled rows in
+    /// single precision would be too inaccurate, and is nil otherwise.
     package var onScaledRows: (model: SavedModel, scales: FeatureScales)? {
         guard let remainders = trailer?.details.interceptRemainders,
             let scales = trailer?.details.scales?.withoutTargets
@@ -115,7 +115,8 @@ struct ModelText: ~Copyable {
 
     /// Reads the lines after the header, each with `columns` weights.
     ///
-    /// There is one line for each feature and, if there is an intercept, one more, which is multiplied by the bias.
+    /// There is one line for each feature. If the model has intercepts, one more line follows. The intercepts are its
+    /// numbers times the header's `bias` value.
     mutating func readWeights(columns: Int) throws(InputError) -> (weights: [Float], hasIntercept: Bool) {
         let bias = try number("bias")
         let count = try words("nr_feature", 1)[0]

@@ -14,7 +14,7 @@ public final class SoftmaxEvaluator {
 
     public let data: SparseDataset
     public let objective: SoftmaxObjective
-    /// Number of features of the model. Features of a row beyond it count as 0.
+    /// The model's number of features. If a row has further features, they count as 0.
     public let features: Int
     private let team: WorkerTeam
     /// The derivatives of each row's loss with respect to its scores, used by `gradient`.

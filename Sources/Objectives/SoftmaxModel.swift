@@ -2,11 +2,12 @@ public import Datasets
 internal import Kernels
 public import Platform
 
-/// The objective of softmax regression, equation 1.1 for K classes:
+/// The objective of softmax regression (equation 1.1 of the book, for K classes):
 /// f(W, b) = (1/M) sum_m [log sum_k exp(z_k) - z_(y_m)] + (l2 / 2) norm(W)^2 with z = W x_m + b.
 ///
-/// The parameters are the K weights of the first feature, then those of the second, and so on, followed by the K elements of b if there is an
-/// intercept. With this layout, the step of a sparse row touches few cache lines. b is not penalised.
+/// The parameters are the K weights of the first feature, then those of the second, and so on, followed by the K
+/// elements of b if there is an intercept. With this layout, the step of a sparse row touches few cache lines. b is not
+/// penalised.
 @_documentation(visibility: internal)
 public struct SoftmaxObjective: Sendable, Codable, Equatable {
     /// K, the number of classes; at least 2.
@@ -52,8 +53,8 @@ public struct SoftmaxModel: Sendable, Equatable {
     public var intercept: Bool
     /// The parameter vector, in the layout of `SoftmaxObjective`.
     public var parameters: [Float]
-    /// The loss of the K binary models if each class was trained separately against all others, as LIBLINEAR does; nil if all classes were trained
-    /// together. In both cases the class with the highest score is predicted.
+    /// The loss of the K binary models if the model is one-versus-rest, as LIBLINEAR's usually are. It is nil if all
+    /// classes were trained together. In both cases the class with the highest score is predicted.
     public var oneVersusRest: LossKind?
 
     public init(labels: [Label], features: Int, intercept: Bool, parameters: [Float]) {

@@ -13,7 +13,7 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
     package private(set) var rows: Int
     /// A fingerprint of each file's training rows, the oldest first.
     private var files: [String]
-    /// True if training began from a model without a history, whose rows are therefore not counted; otherwise nil.
+    /// True if `rows` is incomplete, because training began from a model without a history; otherwise nil.
     package private(set) var isPartial: Bool?
 
     /// The history of a new model.

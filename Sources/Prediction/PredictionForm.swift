@@ -38,8 +38,8 @@ extension PredictionForm {
         return lines(rows: rows, classes: names, separator: separator) { values[$0] }
     }
 
-    /// The lines for rows that have a score for each of the classes `names`. The scores of a row are consecutive.
-    /// `score` is called on several threads at once.
+    /// Formats one line per row from the row's class scores. `score(row * names.count + k)` is the score of class k. It
+    /// is called on several threads at once.
     func lines(
         rows: Int, classes names: [String], separator: Unicode.Scalar, score: @escaping (Int) -> Double
     ) -> BlockText {

@@ -18,9 +18,10 @@ package struct SoftmaxScores {
         isJoint = model.oneVersusRest == nil
     }
 
-    /// The logarithm of a probability, up to a constant for each row.
+    /// Converts a score to the logarithm of an unnormalised probability.
     ///
-    /// If the classes were trained one by one, LIBLINEAR's probabilities are 1 / (1 + exp(-score)), divided by their sum.
+    /// For a softmax, that is the score itself. For a one-versus-rest model, LIBLINEAR uses 1 / (1 + exp(-score)) as
+    /// the unnormalised probability.
     private func logarithm(_ place: Int) -> Double {
         isJoint ? Double(scores[place]) : -log1p(exp(-Double(scores[place])))
     }

@@ -11,16 +11,16 @@ internal import Reporting
 /// step size of the last run, a large file would have no effect. So the step size is proportional to the file's share
 /// of all rows so far, like the weight of a new term in a running mean.
 package struct Continuation: Sendable {
-    /// If a model has no history, we assume that it was trained on this many rows, or on as many as the file has if
-    /// that is more.
+    /// The number of rows that a model without a history is assumed to have been trained on. If the new file has more
+    /// rows, its row count is assumed instead.
     private static let assumedRows = 50_000
-    /// The step share for rows that the model was already trained on. It is small, because a second run can only refine
-    /// the fit or overfit.
+    /// The `stepShare` for rows that the model was already trained on. It is small, because a second run can only
+    /// refine the fit or overfit.
     private static let shareForRepeatedFile = 0.25
-    /// Smaller steps would be lost when the weights are rounded to single precision.
+    /// The lower limit of `stepShare`. Smaller steps would be lost when the weights are rounded to single precision.
     private static let leastShare = 1e-4
 
-    /// The step size as a share of the one that a new model would get on these rows, at most 1.
+    /// The factor by which to multiply the step size that a new model would get on these rows. It is at most 1.
     package let stepShare: Double
     /// Whether the model was trained on these rows before.
     package let isRepeated: Bool

@@ -29,7 +29,8 @@ public struct DataPlan: Sendable {
 
     public var positive: [String]?
     public var scaling: ColumnScaling?
-    /// Whether LIBSVM features in very different units are standardised if `scaling` is nil.
+    /// Whether to standardise LIBSVM features that appear to be in very different units. Applies only if `scaling` is
+    /// nil.
     public var scalesAsNeeded = false
 
     public var loss: ModelLoss?
@@ -47,7 +48,7 @@ public struct DataPlan: Sendable {
     /// Whether each process reads its own file. `%d` in the path then stands for the number of the process.
     package var hasOwnFile = false
 
-    /// Whether to use the default scaling of version 0.3, in order to resume a sweep that this version began.
+    /// Whether to use the default scaling of version 0.3, in order to resume a sweep that was begun with version 0.3.
     package var hasVersion03Defaults = false
 
     public init(path: String?) { self.path = path }

@@ -29,8 +29,8 @@ package struct LabelMap: Codable, Sendable {
             if joinsLabels, let positive {
                 let rule = try PositiveRule(parsing: positive.joined(separator: ","))
                 let found = try rows.binaryClasses(rule, needsPositive: false)
-                // A file that has only the model's own two labels is accepted too, because other programs need that
-                // form.
+                // Also accept a file whose labels are already merged into the model's two labels, because other
+                // programs need the file in that form.
                 if !found.positive.isEmpty || found.negative != labels { return .sparse(try rows.binary(found)) }
             }
             return .sparse(try rows.binary(positive: .model(positive: labels[1], negative: labels[0])))
@@ -69,8 +69,8 @@ extension LabelMap {
         }
     }
 
-    /// Returns the map with the `positive` labels that the user has named for this file. Throws if they differ from the
-    /// model's and the model is not binary.
+    /// Returns the map that uses the `positive` labels which the user has named for this file. Only a binary linear
+    /// model can change its positive labels; for other models, a change throws.
     package func naming(_ positive: [String]?, in file: DataReader.File) throws(InputError) -> LabelMap {
         if positive == nil || positive == self.positive { return self }
         if loss == .logistic || loss == .hinge { return try LabelMap(fitting: file, loss: loss, positive: positive) }
@@ -103,8 +103,8 @@ extension LabelMap {
         let labels = rows.labelSummary()
         guard case .distinct(let counts) = labels, !labels.isOneMeasurement else { return .squared }
         guard let table = file.columns.encoding else {
-            // A few whole numbers that rarely repeat could be classes or quantities. Choosing the logistic loss then
-            // leads to an error that lists them, so that the user decides.
+            // A few whole numbers that rarely repeat could be classes or quantities. Choose the logistic loss on
+            // purpose: it fails with an error that lists the labels, so that the user decides.
             let isUnclear = counts.count <= 10 && 2 * counts.count > rows.rowCount && counts.allSatisfy(\.label.isWhole)
             return counts.count <= 2 || isUnclear ? .logistic : rows.hasManyClasses ? .softmax : .squared
         }

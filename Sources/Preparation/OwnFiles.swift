@@ -58,8 +58,9 @@ struct OwnFiles {
         return file
     }
 
-    /// Returns a stand-in file from which the classes can be fitted. It has two empty rows for each label that occurs
-    /// in the sparse file of any process. Returns nil if `file` alone determines the classes.
+    /// Collects the labels of all processes, so that they agree on the classes. Returns a stand-in file with two empty
+    /// rows for each label that occurs in any process's sparse file. Returns nil if `file` alone determines the
+    /// classes.
     func allLabels(of file: DataReader.File) throws -> DataReader.File? {
         guard let group, let own = file.rows.sparse else { return nil }
         var message = ControlMessage()

@@ -66,7 +66,8 @@ struct RatingsTrainingData: TrainingRows {
             factors: plan.factors ?? model?.shape.factors ?? 16, l2: plan.l2 ?? 0.1, train: train,
             test: test)
         if let model { problem = try problem.keepingScale(of: model) }
-        // An explicit `l2` defines the objective, so the problem is rescaled only with the default penalty.
+        // Adapt the problem to the scale of the ratings only if the penalty is the default. Rescaling changes the
+        // penalty, and an explicit `l2` must be kept.
         return plan.l2 == nil && !plan.hasVersion03Defaults ? problem.followingScale(within: range) : problem
     }
 

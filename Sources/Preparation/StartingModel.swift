@@ -139,8 +139,8 @@ package struct StartingModel {
         guard let rows = file.rows.sparse, let count = featureCount, let columns = preparation?.columns else { return }
         if case .features(let fromZero) = columns {
             if !input.isSparseMatrix { try checkNumbering(of: rows, fromZero: fromZero, count: count, reader) }
-            // The feature was far from 0 in the model's data, so zeros would cause a large error in every row. Training
-            // would then erase the feature's weight.
+            // Reject a file that lacks a feature which was always far from 0 in the model's data. Reading it as 0 would
+            // cause a large error in every row, and training would then erase the feature's weight.
             if let absent = try preparation?.scales.features?.neededFeature(absentFrom: rows) {
                 throw InputError(
                     at: rows.name, found: "no row with feature \(Int(absent) + (fromZero ? 0 : 1))",

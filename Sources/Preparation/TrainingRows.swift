@@ -26,8 +26,8 @@ package protocol TrainingRows {
     var notes: [String] { get }
     /// The shape of the neural network, for the run record; nil for other models.
     var networkRecord: RunRecord.Network? { get }
-    /// The groups of `--partition by:COLUMN`, if they were read with the rows. Default: nil, which means that the
-    /// problem provides them.
+    /// The groups of `--partition by:COLUMN`, if they were read with the rows. Default: nil; the groups are then taken
+    /// from `problem`.
     var groups: RowGroups? { get }
     /// How the rows relate to the data of the saved model that is trained further. Default: nil, for a new model.
     var continuation: Continuation? { get }

@@ -61,8 +61,8 @@ extension Blocks {
     /// Removes the gaps between ascending `ranges`, by moving their elements down towards `start`. Returns the new
     /// ranges.
     ///
-    /// Threads move ranges in parallel, and one range may overwrite the tail of the range before it. So these tails are
-    /// saved first, in about `spareBytes` of memory.
+    /// Threads move ranges in parallel, so one thread could overwrite the end of the previous range before it has been
+    /// moved. These ends are therefore saved first, in about `spareBytes` of memory.
     @discardableResult static func closeGaps<Element: BitwiseCopyable>(
         between ranges: [Range<Int>], in start: UnsafeMutablePointer<Element>, spareBytes: Int = 4 << 20
     ) -> [Range<Int>] {

@@ -43,7 +43,7 @@ internal import Platform
         return unsafe block
     }
 
-    /// Skips `count` bytes, which `byteCount` does not include. Returns false if there are fewer.
+    /// Skips `count` bytes without adding them to `byteCount`. Returns false if the input ends first.
     func discard(_ count: Int) throws(InputError) -> Bool {
         var rest = count
         while rest > 0 {

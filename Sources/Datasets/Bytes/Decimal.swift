@@ -21,8 +21,9 @@ package enum Decimal {
         (value.bitPattern & 0x1FFF_FFFF) &- 0x0FFF_FFF8 <= 16
     }
 
-    /// A word whose lowest set bit is the high bit of the first byte that is not a digit; higher bits are arbitrary. `text` is 8 bytes xor
-    /// "00000000".
+    /// Finds the first of 8 bytes that is not a digit. `text` holds the bytes, xored with "00000000".
+    ///
+    /// The lowest set bit of the result is the high bit of that byte. The bits above it are arbitrary.
     @inline(__always) static func nonDigits(_ text: UInt64) -> UInt64 {
         ((text &+ 0x7676_7676_7676_7676) | text) & 0x8080_8080_8080_8080
     }
@@ -137,7 +138,8 @@ package enum Decimal {
         return Double(usual) ?? .nan
     }
 
-    /// The Double nearest to `mantissa`, above 0, times ten to the `exponent`; nil if 64-bit arithmetic cannot determine it.
+    /// Returns the Double nearest to `mantissa` * 10^`exponent`, or nil if 64-bit arithmetic cannot determine it.
+    /// `mantissa` must be positive.
     @inline(__always)
     private static func nearest(_ mantissa: Int64, _ exponent: Int, _ powers: UnsafePointer<Double>) -> Double? {
         if mantissa <= 1 << 53 && abs(exponent) <= 22 {
@@ -146,8 +148,8 @@ package enum Decimal {
             return exponent < 0 ? Double(mantissa) / power : Double(mantissa) * power
         }
         if exponent > 0 || exponent < -27 { return nil }
-        // Divide by a power of five, to at least 63 bits. The last bit is set if there is a remainder, so the conversion to Double is the only
-        // rounding.
+        // 10^-n is 5^-n * 2^-n, so divide by 5^n and adjust the binary exponent. The quotient has at least 63 bits. Its
+        // last bit is set if there is a remainder, so that the conversion to Double rounds correctly.
         var five = UInt64(1)
         var square = UInt64(5)
         var rest = -exponent
@@ -163,9 +165,10 @@ package enum Decimal {
             * Double(quotient | (left == 0 ? 0 : 1))
     }
 
-    /// For an integer beyond 2^53, in any notation, returns its difference from `value`, the nearest Double. Returns 0
-    /// for any other number. Returns nil if the text has only digits, and is so long that the difference exceeds 16
-    /// bits.
+    /// Returns the error of rounding the integer in `text` to `value`, its nearest Double.
+    ///
+    /// Only integers beyond 2^53 have such an error; any other number gives 0. The result is nil if the text is a plain
+    /// run of digits, and so long that the error does not fit into 16 bits.
     static func remainder(of text: UnsafeBufferPointer<UInt8>, from value: Double) -> Int16? {
         if value.magnitude < 0x1p53 { return 0 }
         let limit = Int128(1) << 70
@@ -204,7 +207,7 @@ package enum Decimal {
         return Int16(exactly: (value < 0 ? -number : number) - Int128(value))
     }
 
-    /// `number` with `zeros` zeros appended; nil beyond `limit`.
+    /// Returns `number` * 10^`zeros`, or nil if the result exceeds `limit`.
     private static func raised(_ number: Int128, _ zeros: Int, limit: Int128) -> Int128? {
         var number = number
         for _ in 0..<min(zeros, 40) {

@@ -13,7 +13,8 @@ internal import Platform
     /// The edited text, which is valid as long as `self` exists.
     var text: UnsafeBufferPointer<UInt8> { unsafe UnsafeBufferPointer(start: buffer.pointer, count: count) }
 
-    /// Copies the text. The bytes in `records` become blanks, except for newlines. Parsers skip such lines.
+    /// Copies the text and appends `more`. The bytes in `records` are replaced with spaces, so that parsers skip these
+    /// lines. Newlines are kept.
     init(
         _ text: UnsafeBufferPointer<UInt8>, blanking records: [Range<Int>] = [], appending more: [UInt8] = []
     ) throws(InputError) {

@@ -56,7 +56,8 @@ internal import Platform
         advise(round.upperBound..<min(round.upperBound + roundBytes, byteCount), MADV_WILLNEED)
     }
 
-    /// The end of the last line that ends before `limit`; the end of the first line if that is longer.
+    /// Returns the end of the last whole line in `begin..<limit`. If no line ends in that range, returns the end of the
+    /// line that continues past `limit`.
     private func wholeLines(from begin: Int, to limit: Int) -> Int {
         if limit == byteCount { return limit }
         let text = unsafe UnsafeBufferPointer(start: base, count: byteCount)

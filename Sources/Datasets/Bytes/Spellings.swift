@@ -20,7 +20,8 @@ struct Spellings {
         return texts.filter { seen.insert(key($0)).inserted }.map(spaced)
     }
 
-    /// Whether the string might have other spellings. A result of false is certain.
+    /// A quick test of whether the string might have other spellings. If it returns false, the string certainly has
+    /// none.
     static func mayVary(_ bytes: some Collection<UInt8>) -> Bool {
         zip(bytes, bytes.dropFirst()).contains { $0 == (0xC2, 0xA0) || $0 == (0x80, 0xAF) }
             || bytes.count < 6 && ["true", "false"].contains { $0.utf8.elementsEqual(bytes) { $0 == $1 | 0x20 } }

@@ -10,8 +10,8 @@ internal import Platform
     private let decoder: any Decoder
     private var current: PageBuffer<UInt8>
     private var next: PageBuffer<UInt8>
-    /// The number of bytes in the whole lines of `current`, and the number of all bytes in it. The incomplete line at
-    /// the end begins the next round.
+    /// `currentBytes` counts all bytes in `current`, and `currentLines` counts the bytes of its whole lines. The
+    /// incomplete line at the end is carried over to the next portion of text.
     private var currentLines = 0
     private var currentBytes = 0
     private var nextLines = 0

@@ -4,9 +4,10 @@ internal import Platform
 internal import Synchronization
 
 extension WorkerTeam {
-    /// Runs `body` on all columns, given the number of distinct strings in each. Small columns are spread over the
-    /// workers. Large ones run one after another on the calling thread, so that each can use all cores through
-    /// `Blocks`.
+    /// Runs `body` on all columns. `sizes` has the number of distinct strings in each column.
+    ///
+    /// Small columns are spread over the workers. Large columns run one after another on the calling thread, so that
+    /// each can use all cores through `Blocks`.
     func share<Column>(
         columns: inout [Column], sizes: [Int], _ body: @Sendable (_ number: Int, _ column: inout Column) -> Void
     ) {

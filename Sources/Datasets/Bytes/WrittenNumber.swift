@@ -171,7 +171,7 @@ struct WrittenNumber {
         var groups = 0
         var length = 0
         var digits = 0
-        // Whether groups between the first and the last have two digits each, as in India, or three.
+        // Whether the inner groups of digits have two digits, as in the Indian `1,23,456`, or the usual three.
         var (hasPairs, hasTriples) = (false, false)
         while true {
             length = 0

@@ -56,7 +56,7 @@ internal import Platform
         return names
     }
 
-    /// The only file in the zip file, with its name; nil if there are NumPy arrays.
+    /// Returns the only file in the zip file, with its name. Returns nil if the zip file holds NumPy arrays.
     ///
     /// Throws if there are several files, or if the zip file is a spreadsheet.
     func onlyFile() throws(InputError) -> (name: String, content: ZipArchive)? {

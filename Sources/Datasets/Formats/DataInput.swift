@@ -21,7 +21,8 @@ public final class DataInput {
 
     /// The number of bytes that are examined to recognise the format. They usually hold more than the first line.
     private static let headBytes = 16 << 10
-    /// The most bytes that are examined, if the lines are long or many comments precede them.
+    /// The upper limit on the bytes that are examined. More than `headBytes` are needed if lines are long, or if the
+    /// file begins with many comments.
     private static let mostHeadBytes = 1 << 20
 
     /// Opens `path`, or standard input for `-`. By default, the format is recognised from the first bytes.
@@ -73,7 +74,8 @@ public final class DataInput {
         self.decoder = head
     }
 
-    /// Recognises the format from the bytes after `mark`. Makes `head` longer if it has too few lines for that.
+    /// Recognises the format from the first bytes, skipping a byte order mark of `mark` bytes. Reads more bytes into
+    /// `head` until the format is certain or `mostHeadBytes` is reached.
     private static func format(of head: inout HeadDecoder, after mark: Int, name: String) throws(InputError)
         -> DataFormat
     {

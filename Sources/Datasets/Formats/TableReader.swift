@@ -17,8 +17,8 @@ package struct TableReader {
         case sparse(SparseTable, textBytes: Int, seconds: Double, notes: [String])
     }
 
-    /// The scaling of sparse rows. The default is `logarithmic` for classification, unless the rows are sparse only
-    /// because of `needsSparseRows`. In all other cases it is `byKind`.
+    /// The scaling of sparse rows. Default: `logarithmic` for classification, otherwise `byKind`. If the rows are
+    /// sparse only because of `needsSparseRows`, the default is always `byKind`.
     package var scaling: ColumnScaling?
     /// Whether the labels are classes. By default, this is inferred from their values.
     package var hasClasses: Bool?
@@ -27,8 +27,8 @@ package struct TableReader {
     /// Whether the model cannot use dense rows.
     package var needsSparseRows = false
     package var needsLabels = false
-    /// Whether `1005` and `1005.0` are one category and, with hashing, also `TRUE` and `True`. It is false only to
-    /// resume sweeps of earlier versions.
+    /// Whether `1005` and `1005.0` are one category. With hashing, this also applies to `TRUE` and `True`. It is set to
+    /// false only to resume a sweep that an earlier version began.
     package var joinsSpellings = true
     var dense: DenseReader
     var mostCodes = TableEncoding.mostCodes

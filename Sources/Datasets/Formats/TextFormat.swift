@@ -37,10 +37,10 @@ struct TextFormat {
         return !head.contains(0) && (isUnicode || 2 * letters.count(where: { $0 >= 0x80 }) <= letters.count)
     }
 
-    /// Whether the lines are ratings separated by `::`, which requires that most have `::` in their first field.
+    /// Whether the lines are ratings separated by `::`. At least half of the lines must have `::` in their first field.
     ///
-    /// A table may also have values such as `std::map` there. It is recognised by a header without `::`, and by a
-    /// separator that all lines share.
+    /// An ordinary table may also have `::` in its first column, as in `std::map`. So the result is false if the first
+    /// line has no `::` there and all lines share another separator.
     private static func areRatings(_ lines: [[UInt8]]) -> Bool {
         let separators = Array("\t,;|".utf8)
         func isRating(_ line: [UInt8]) -> Bool { TextSample.hasDoubleColons(line.prefix { !separators.contains($0) }) }
@@ -78,8 +78,8 @@ struct TextFormat {
                 && "-/.".utf8.contains { mark in token.dropFirst().count { $0 == mark } > 1 }
         }
         if tokens.prefix(2).contains(where: { !$0.contains(UInt8(ascii: ":")) && isDate($0) }) { return false }
-        // A time also looks like a pair if it follows a word or precedes other fields: `7,lunch at 12:30` and `7 12:30
-        // 0.5`.
+        // A time of day can also look like INDEX:VALUE, as in `7,lunch at 12:30` or `7 12:30 0.5`. So if all pairs
+        // could be times, the line must consist of a numeric label and pairs only.
         let timed = tokens[first...].filter { $0.contains(UInt8(ascii: ":")) }
         guard timed.allSatisfy({ WrittenDate(Array($0), isDayFirst: false) != nil }) else { return true }
         return isNumber(tokens[0]) && timed.count == tokens.count - first
@@ -87,8 +87,8 @@ struct TextFormat {
 
     /// Whether a token is INDEX:VALUE.
     ///
-    /// If the label is a number, a VALUE with a decimal comma counts, too, so that the LIBSVM reader reports the comma
-    /// as an error. In all other tokens with a comma, the comma ends a field of CSV, for example a time of day.
+    /// A comma usually means that the line is CSV, as in `12:30,lunch`. The exception is a decimal comma in VALUE,
+    /// after a numeric label. That token counts as a pair, so that the LIBSVM reader can report the comma as an error.
     private static func isPair(_ token: Token, behind label: Token) -> Bool {
         let isDigit = { (byte: UInt8) in byte &- 48 < 10 }
         guard token.first.map(isDigit) == true, token.contains(UInt8(ascii: ":")) else { return false }

@@ -34,7 +34,8 @@ public struct BinaryClasses: Sendable, Equatable {
     public let positive: [Label]
     /// The negative labels that occur in the data, ascending.
     public let negative: [Label]
-    /// The two labels that a saved model stores: the pair from the file, or +1 and -1 after `PositiveRule.labels`.
+    /// The two labels that a saved model stores. They are the file's own two labels, or +1 and -1 if the classes were
+    /// formed by `PositiveRule.labels`.
     public let modelLabels: (positive: Label, negative: Label)
 
     public static func == (a: BinaryClasses, b: BinaryClasses) -> Bool {

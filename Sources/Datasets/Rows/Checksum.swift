@@ -8,8 +8,8 @@ internal import Platform
 /// one-to-one in the word and in the lane, so a change in a single word always changes the checksum. It detects damage,
 /// not forgery.
 package enum Checksum {
-    /// The number of bytes in a block. It is so small that a block that was just read is still in the processor's
-    /// cache.
+    /// The number of bytes in a block. A block is small enough to be still in the processor's cache after it has been
+    /// read.
     static let blockBytes = 256 << 10
 
     /// The checksum of an array.

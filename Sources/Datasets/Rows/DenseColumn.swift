@@ -19,8 +19,8 @@ public struct DenseColumn: Codable, Sendable, Equatable {
     private(set) var isDayFirst: Bool?
     /// True if the numbers stand for dates or times.
     private(set) var hasDates: Bool?
-    /// True if the category is a whole number such as `1005`, which may also be written `1005.0`. Models without this
-    /// key tell the two apart.
+    /// True if the category is a whole number such as `1005`, which also matches `1005.0`. If a saved model lacks this
+    /// key, the two spellings are different categories.
     private(set) var joinsWholeNumbers: Bool?
 
     init(name: String, hasDates: Bool, isDayFirst: Bool?) {

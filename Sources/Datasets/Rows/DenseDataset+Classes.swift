@@ -58,9 +58,10 @@ extension DenseDataset {
         throw InputError.oneClass(classNames[Int(first)], in: name)
     }
 
-    /// Whether the labels look like classes, and not like counts or years. Classes are strings, two distinct numbers,
-    /// or a few integers that begin at 0 or 1 and have hardly any gaps. A single number is a class only if it is -1, 0
-    /// or 1. False if there are no labels.
+    /// Whether the labels look like classes, and not like counts or years. False if there are no labels.
+    ///
+    /// They do if they are strings, two distinct numbers, or a few integers that begin at 0 or 1 and have hardly any
+    /// gaps. If all rows have the same number, it counts as a class only if it is -1, 0 or 1.
     public var hasClassLabels: Bool {
         if classNames != nil { return true }
         return labelSummary()?.areClassesOfTable(rowCount: rowCount) ?? false
@@ -88,7 +89,8 @@ extension DenseDataset {
 }
 
 extension [String] {
-    /// The index of each label among these names of classes, in any spelling.
+    /// Returns the index of each label in this array of class names, or nil for a label that is not in it. Differences
+    /// of spelling are ignored.
     package func places(ofLabels labels: [String]) -> [Int?] {
         let places = Spellings(self)
         return labels.map { places[$0] ?? Label(parsing: $0[...]).flatMap { places[$0.text] } }

@@ -155,8 +155,8 @@ public final class DenseDataset: Sendable {
     /// after a `Standardisation` or `narrowed`.
     public var isNarrow: Bool { if case .doubles = values { false } else { true } }
 
-    /// The same rows with each value rounded to the nearest 32-bit float. Where the values of a column hardly differ from one another, this loses
-    /// precision that `Standardisation` keeps.
+    /// The same rows with each value rounded to the nearest 32-bit float. This loses precision in a column whose values
+    /// are large and close together. `Standardisation` avoids that loss by centring before it rounds.
     public func narrowed() throws(InputError) -> DenseDataset {
         isNarrow ? self : with(values: try values.narrowed(), packing: packing)
     }

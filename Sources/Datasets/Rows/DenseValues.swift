@@ -96,8 +96,8 @@ protocol DenseElement: BitwiseCopyable, Comparable, CustomStringConvertible, Sen
     static var highest: Self { get }
     /// The value; NaN if it is missing.
     var number: Double { get }
-    /// Converts `count` numbers of a file to this type. `raw` need not be aligned. This type must hold every number of
-    /// `type`.
+    /// Converts `count` numbers at `raw` from the file's `type` to `Self`, which must be able to hold them all. `raw`
+    /// need not be aligned.
     static func take(
         _ count: Int, _ type: NumberType, at raw: UnsafeRawPointer, into target: UnsafeMutablePointer<Self>)
 }

@@ -21,7 +21,7 @@ public enum LabelSummary: Sendable, Equatable {
     /// More than `limit` distinct labels.
     case real(minimum: Label, maximum: Label, mean: Double)
 
-    /// With more distinct labels than this, labels are real numbers rather than classes.
+    /// The largest number of distinct labels that can be classes. With more, the labels count as real numbers.
     public static let limit = 1_000
 }
 
@@ -89,16 +89,19 @@ extension LabelSummary {
         return ![-1, 0, 1].contains(counts[0].label.value)
     }
 
-    /// Whether these numbers in a table or an array are classes.
+    /// Whether the labels are classes, by the rule for tables and arrays.
     package func areClassesOfTable(rowCount: Int) -> Bool {
         !isOneMeasurement && areClasses(few: 2, first: 0...1, rowCount: rowCount)
     }
 
     /// Whether the labels are classes rather than counts, years or measurements.
     ///
-    /// Up to `few` distinct labels are always classes. More labels are classes if they are at most 100 integers, the
-    /// smallest is in `first`, they cover at least 90% of their range, and there are at least two rows per label on
-    /// average.
+    /// With up to `few` distinct labels, they always are. With more, all of these must hold:
+    ///
+    /// - The labels are integers, and at most 100 are distinct.
+    /// - The smallest label is in `first`.
+    /// - At least 90% of the integers between the smallest and the largest label occur.
+    /// - There are at least two rows per label on average.
     func areClasses(few: Int, first: ClosedRange<Double>, rowCount: Int) -> Bool {
         guard case .distinct(let counts) = self, let least = counts.first?.label, let greatest = counts.last?.label
         else {

@@ -46,8 +46,8 @@ struct NumberType: Equatable {
         }
     }
 
-    /// The remainders of the labels that Double cannot represent. `raw` holds `count` labels, starting with row
-    /// `first`, and need not be aligned.
+    /// Returns the rounding errors (`Label.remainder`) of the integer labels that a Double cannot hold exactly. `raw`
+    /// holds `count` labels, starting with row `first`, and need not be aligned.
     func remainders(_ count: Int, at raw: UnsafeRawPointer, firstRow first: Int) -> [LabelRemainder] {
         if byteCount < 8 || kind == .real { return [] }
         return (0..<count).compactMap { k in

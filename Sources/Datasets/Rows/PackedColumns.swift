@@ -63,7 +63,8 @@ internal import Platform
             missing: { scaled(.nan, $0) })
     }
 
-    /// The value of a category's indicator in a row that stores `value`.
+    /// Returns the value of the one-hot indicator for `category`, which is in `column` of the matrix. `value` is the
+    /// category number that the row stores, or NaN if it is missing.
     func indicator(_ column: Int, _ category: Int, of value: Double) -> Double {
         let kind = value.isNaN ? 2 : Int(value) == category ? 1 : 0
         return unsafe Double(floats.pointer[kind * width + column])

@@ -84,7 +84,8 @@ struct RatingColumns {
         var user = user
         var item = item
         var rating = rating
-        // If one column is missing and one is left over, take that one.
+        // If one of user, item and rating was not found by name, and exactly one column is left over, use that column
+        // for it.
         if others.count == 1 {
             if user == nil && item != nil && (rating != nil || !needsRatings) {
                 user = others[0]

@@ -76,7 +76,8 @@ package struct RowGroups: Sendable {
     /// A checksum of the group of each row.
     package var checksum: UInt64 { unsafe ofRow.withUnsafeBytes { unsafe Checksum.of($0) } }
 
-    /// The groups of `count` rows, of which row k is row `row(k)` of the original. Values without rows are dropped.
+    /// Returns the groups for a selection of `count` rows, whose row k is row `row(k)` of the original. Groups that
+    /// become empty are dropped.
     func copy(_ count: Int, row: (Int) -> Int) -> RowGroups {
         let chosen = (0..<count).map { Int(ofRow[row($0)]) }
         var hasRows = [Bool](repeating: false, count: values.count)

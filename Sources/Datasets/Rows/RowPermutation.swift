@@ -2,13 +2,14 @@
 
 internal import Kernels
 
-/// A random permutation of the rows 0 ..< count. It takes no memory and can be inverted, so workers can share the work of applying it.
+/// A random permutation of the rows 0 ..< count. It takes no memory and can be inverted, so workers can share the work
+/// of applying it.
 ///
-/// With many rows, groups of four neighbours stay together. They move almost as fast as a single row, and a block of 64
-/// rows is still a sample from 16 places. Rows beyond the last whole group keep their place.
+/// In a large data set, groups of four adjacent rows stay together. Copying a group is almost as fast as copying one
+/// row, and a block of 64 rows still comes from 16 places. Rows after the last whole group keep their place.
 ///
-/// A Feistel network (Luby and Rackoff 1988) permutes the cells of a nearly square table with at least `count` cells. A result of `count` or more,
-/// which is rare, is permuted again until it is a row.
+/// A Feistel network (Luby and Rackoff 1988) permutes the cells of a nearly square table with at least one cell per
+/// group. In the rare case that the result is a spare cell, the network is applied again until the result is a group.
 package struct RowPermutation: Sendable, Equatable {
     package let count: Int
     /// The number of adjacent rows that stay together. It is a power of 2, and `shift` is its logarithm.
@@ -63,13 +64,14 @@ package struct RowPermutation: Sendable, Equatable {
         return Int(cell) &<< shift | row & (groupLength &- 1)
     }
 
-    /// The sum modulo `limit`. Both numbers are at most 2^16; `a` is below `limit`, and `b` may equal it.
+    /// Returns (`a` + `b`) modulo `limit`. It requires `a` < `limit` and `b` <= `limit`, with both at most 2^16.
     @inline(__always) private static func sum(_ a: UInt32, _ b: UInt32, below limit: UInt32) -> UInt32 {
         let sum = a &+ b
         return sum >= limit ? sum &- limit : sum
     }
 
-    /// A hash of `x` below `limit`, from the high bits of a product, which depend on all bits of both factors.
+    /// Hashes `x` to a number below `limit`. It uses the high bits of a product, because they depend on all bits of
+    /// both factors.
     @inline(__always) private static func hash(_ x: UInt32, _ key: UInt64, below limit: UInt32) -> UInt32 {
         let z = (UInt64(x) &+ (key &>> 32)) &* (key | 1)
         let mixed = (z ^ (z &>> 29)) &* 0x9E37_79B9_7F4A_7C15

@@ -5,7 +5,8 @@ package import Platform
 
 /// A distribution over 0 ..< count from which a draw takes constant time: Walker's alias method.
 ///
-/// A draw picks a cell uniformly. It then keeps the cell's own number or takes the cell's alias.
+/// Each number has a cell, which stores a probability and a second number, the alias. A draw picks a cell uniformly. It
+/// returns the cell's own number with the stored probability, and otherwise the alias.
 package final class AliasTable: Sendable {
     private struct Cell: BitwiseCopyable {
         /// The probability of keeping the cell's own number.

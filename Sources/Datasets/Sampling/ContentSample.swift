@@ -43,8 +43,8 @@ extension HashedRows {
         var chosen = choose(share, keys: hashes, groups: groups)
         let expected = share * Double(rowCount)
         let sizes = [Double(chosen.train.count) / (0.75 * expected), Double(chosen.held.count) / (0.25 * expected)]
-        // Sizes this far from the expected ones mean that there are only a few distinct rows. Future data will repeat
-        // them anyway, so sample by row number instead.
+        // If a part is far from its expected size, the data have only a few distinct rows. Future data will repeat
+        // these rows anyway, so identical rows need not stay together: sample by row number instead.
         if !sizes.allSatisfy((0.5...1.5).contains) {
             chosen = choose(share, keys: { $0.map { UInt64($0) } }, groups: nil)
         }

@@ -5,7 +5,8 @@ public import Platform
 /// A `Partitioning`, and whether it may give the workers very different numbers of rows.
 public struct PartitionRule: Sendable, Equatable, CustomStringConvertible {
     public let base: Partitioning
-    /// Whether `dirichlet` keeps the sizes that it has drawn, and whether each value of a `column` gets its own worker.
+    /// Whether the partitions may differ in size. If true, `dirichlet` keeps the sizes that it has drawn, and `column`
+    /// gives each value its own worker.
     public let hasUnequalSizes: Bool
 
     /// `hasUnequalSizes` applies only to `dirichlet` and `column`.
@@ -17,7 +18,8 @@ public struct PartitionRule: Sendable, Equatable, CustomStringConvertible {
         }
     }
 
-    /// Reads the forms of `Partitioning`, `by:COLUMN`, and `dirichlet:ALPHA,sizes=equal` or `unequal`.
+    /// Parses a rule. Besides the forms of `Partitioning`, it accepts `by:COLUMN`, `dirichlet:ALPHA,sizes=equal` and
+    /// `dirichlet:ALPHA,sizes=unequal`.
     public init(parsing text: String) throws(InputError) {
         if text.hasPrefix("by:") && text.count > 3 {
             self.init(.column(String(text.dropFirst(3))), hasUnequalSizes: true)

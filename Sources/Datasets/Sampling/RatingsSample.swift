@@ -5,8 +5,8 @@ package import Platform
 /// A sample of ratings, split into training and held-out ratings. Users and items are renumbered without gaps, so their
 /// names no longer apply.
 ///
-/// It samples whole users or items. Sampling single ratings would leave each user with few, and a model would overfit
-/// them far sooner than the full data.
+/// The sample takes all ratings of the chosen users or items. Sampling single ratings would leave each user with only a
+/// few, and a model would overfit the sample far sooner than the full data.
 package struct RatingsSample {
     private static let ratingsPerBlock = 1 << 12
 

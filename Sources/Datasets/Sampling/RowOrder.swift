@@ -39,8 +39,8 @@ public enum OrderVariant: String, CaseIterable, Sendable {
     public var base: RowOrder { self == .flipFlop ? .shuffled : .withReplacement }
 }
 
-/// The rows of one worker: up to 64 chunks spread evenly over the data. Each worker thus sees all parts of a sorted file, and the chunks are long
-/// enough to lie in the memory of the worker's node.
+/// The rows of one worker: up to 64 chunks spread evenly over the data. Each worker thus sees all parts of a sorted
+/// file. The chunks are still long enough to be placed on the worker's NUMA node.
 ///
 /// The partitions of all workers are disjoint and together contain all rows. Their sizes differ by at most one block.
 @_documentation(visibility: internal)
@@ -90,15 +90,17 @@ public struct Partition: Sendable, Equatable {
     /// rows. The weight is the worker's share of the rows times N, or 1 if all workers draw from all rows.
     public let weight: Double
     public let order: RowOrder
-    /// The number of consecutive rows in a block; the last block may be shorter. 1 for `shuffleOnce`, whose neighbours are not consecutive.
+    /// The number of consecutive rows in a block; the last block may be shorter. It is 1 for `shuffleOnce`, because the
+    /// rows that it visits in turn are not adjacent in memory.
     public let blockLength: Int
     /// The number of rows in the data, below 2^32.
     public let rowCount: Int
     /// The number of blocks in an epoch.
     public let blockCount: Int
-    /// The position in the order at which an epoch begins: a random row of a random block. Each row is then equally
-    /// likely to be the k-th of the epoch, even in a short block. If blocks have a single row, an epoch begins at the
-    /// first.
+    /// The block, and the row in it, at which the epoch begins.
+    ///
+    /// It is chosen at random, so that every row is equally likely to come k-th in the epoch, even if it is in a short
+    /// block. If `blockLength` is 1, no random start is needed, except with `shuffleOnce`.
     public private(set) var beginning = (block: 0, row: 0)
     /// With `shuffled`: whether odd epochs reverse the epoch before them. Set it before the first epoch.
     package var reversesOddEpochs = false
@@ -205,8 +207,8 @@ public struct Partition: Sendable, Equatable {
         }
     }
 
-    /// Prepares a `shuffleOnce` epoch. It visits the same rows as the schedule `blocks` would if the data were stored
-    /// in the order `rows`.
+    /// Prepares a `shuffleOnce` epoch. `blocks` gives the positions to visit, and the permutation `rows` maps each
+    /// position to a row.
     private func prepare(epoch: Int, _ rows: RowPermutation, by blocks: RowSchedule) {
         blocks.prepare(epoch: epoch)
         var next = 0

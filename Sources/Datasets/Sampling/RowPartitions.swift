@@ -71,12 +71,15 @@ public final class RowPartitions: Sendable {
     /// With `by:COLUMN`: the value of each worker.
     package let values: [String?]?
 
-    /// Divides `rowCount` rows among `workers`. `name` is their source, for errors.
+    /// Divides `rowCount` rows among `workers`. `name` is the source of the rows, for errors.
     ///
-    /// `values` has the label of each row, or its value in the column, unless `looksAtValues` is false. The sizes of partitions differ by at most one
-    /// row. However, rows with equal values stay together if that changes the size of a partition by less than half.
+    /// `values` has the label of each row, or its value in the chosen column. It is ignored unless
+    /// `partitioning.looksAtValues`.
     ///
-    /// Throws if a worker would have no rows, and for `dirichlet` if the labels are not classes.
+    /// The partitions normally differ in size by at most one row. However, rows with equal values stay together if that
+    /// changes the size of a partition by less than half.
+    ///
+    /// Throws if a worker would have no rows. For `dirichlet`, it also throws if the labels are not classes.
     public convenience init(
         _ partitioning: Partitioning, rowCount: Int, values: [Float], workers: Int, seed: UInt64, name: String
     ) throws(InputError) {
@@ -178,7 +181,7 @@ public final class RowPartitions: Sendable {
         return 4 * abs(nearest - even) < order.count / workers ? nearest : even
     }
 
-    /// The number of words below `word`.
+    /// Returns the number of elements of the sorted array `order` that are less than `word`.
     private static func place(of word: UInt64, in order: [UInt64]) -> Int {
         var (low, high) = (0, order.count)
         while low < high {
@@ -228,8 +231,8 @@ public final class RowPartitions: Sendable {
         }
     }
 
-    /// Divides `count` rows in proportion to weights, given by their logarithms. No worker gets more than it has room for; the rest goes to the
-    /// others in proportion.
+    /// Divides `count` rows among the workers in proportion to their weights. `weights` holds the logarithms of the
+    /// weights. No worker gets more rows than its `room`; the excess goes to the other workers.
     private static func counts(of count: Int, _ room: [Int], _ weights: [Double]) -> [Int] {
         var counts = [Int](repeating: 0, count: room.count)
         var left = count

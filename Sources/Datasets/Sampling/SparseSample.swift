@@ -12,8 +12,8 @@ package struct SparseSample {
 
     package let train: SparseDataset
     package let held: SparseDataset
-    /// A histogram of the nonzeros of `held`. Entry k counts those whose feature occurs in k training rows, and the
-    /// last entry those with `enoughRows` or more.
+    /// A histogram of the nonzeros of `held`. Entry k counts the nonzeros whose feature occurs in k training rows. The
+    /// last entry covers `enoughRows` or more rows.
     let nonzerosByRows: [Int]
 
     /// Samples about `share` of the rows, as `HashedRows.sample` does. Returns nil if the training or the held-out part
@@ -49,9 +49,11 @@ package struct SparseSample {
         self.held = held.narrowed(to: max(1, used.count))
     }
 
-    /// The factor by which the sample must grow until rare features hardly matter. They may account for at most a tenth
-    /// of the held-out nonzeros, and for at most one nonzero per two rows. The second limit catches a single rare
-    /// column among many frequent ones.
+    /// The factor by which the sample must grow until rare features hardly matter.
+    ///
+    /// Two limits apply to the held-out nonzeros of rare features: at most a tenth of all held-out nonzeros, and at
+    /// most one per two held-out rows. The second limit catches a single column of rare features among many frequent
+    /// ones.
     ///
     /// The factor is 1 if both limits hold already, and infinite if too many features never occur in training.
     package var neededGrowth: Double {

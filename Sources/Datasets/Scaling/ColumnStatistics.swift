@@ -12,7 +12,8 @@ public struct ColumnStatistics: Sendable, Equatable {
     public let mean: Double
     /// The standard deviation, with the number of values as the divisor; exactly 0 if all values are equal.
     public let deviation: Double
-    /// The smallest value, as in the file. If it is a 32-bit float, this is the shortest decimal that stands for it.
+    /// The smallest value, as in the file. A 32-bit float is converted through its shortest decimal form, so that 0.1
+    /// stays 0.1.
     public let minimum: Double
     public let maximum: Double
 }

@@ -30,8 +30,8 @@ struct FeatureMoments {
     /// The moments of all features that have a nonzero value, in ascending order of feature.
     static func all(of data: SparseDataset) throws(InputError) -> [FeatureMoments] {
         let (tiles, features) = (NonzeroTiles(data), data.featureCount)
-        // For each band of rows and each feature, the feature's index in its tile's list of moments, plus 1. 0 means
-        // not seen yet.
+        // `table` has an entry for each band of rows and each feature. The entry is 0 until the feature is seen, and
+        // then 1 + the index of its moments in `own`.
         let table = try PageBuffer<UInt32>(count: tiles.bands * features)
         let found = unsafe tiles.map { tile in
             let places = unsafe table.pointer + tile.band * features

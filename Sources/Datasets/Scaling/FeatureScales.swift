@@ -110,7 +110,8 @@ package struct FeatureScales: Codable, Sendable, Equatable {
     // MARK: Parameters
 
     /// Whether a model for unscaled rows needs double precision. It does if a feature is very far from 0, as Unix times
-    /// are: its term then cancels most digits of the intercept.
+    /// are. Weight times value then nearly cancels the intercept, and single precision would lose most digits of the
+    /// sum.
     package var needsDoubles: Bool { zip(offsets, divisors).contains { abs($0) > 1_000 * $1 } }
 
     /// The features that have an offset, ascending.

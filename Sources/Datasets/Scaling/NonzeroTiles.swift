@@ -2,13 +2,13 @@
 
 package import Platform
 
-/// The nonzeros of a data set, cut into bands of rows and ranges of features.
+/// The nonzeros of a data set, cut into tiles for parallel work. A tile is a band of rows times a range of features.
 ///
-/// The bands depend only on the data. Each band has its own sums, which are then added in order. With many features,
-/// separate sums are too costly and there is only one band. So the threads also divide the features, which does not
-/// change any sum.
+/// Each band has its own per-feature sums, which are then added in order. The bands depend only on the data, so the
+/// sums do not depend on the number of threads. With many features, sums per band are too costly, and there is only one
+/// band. The threads then divide the features instead, which does not change any sum.
 struct NonzeroTiles {
-    /// The nonzeros of some rows in some features.
+    /// The nonzeros in one band of rows and one range of features.
     @unsafe struct Tile {
         fileprivate let data: CSRRows
         let band: Int

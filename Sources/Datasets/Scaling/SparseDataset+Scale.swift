@@ -35,8 +35,9 @@ extension SparseDataset {
 
     /// Whether the features look like measurements in different units, judging by a sample of the rows.
     ///
-    /// Most values must belong to features that nearly every row has. Their sizes, their deviations and the intercept's
-    /// 1 must then span a factor of at least 10.
+    /// Two conditions must hold. First, most values belong to common features, which nearly every row has. Second, the
+    /// magnitudes of the common features span a factor of at least 10. The magnitudes compared are each feature's root
+    /// mean square and standard deviation, and 1 for the intercept.
     package func hasMixedUnits() throws(InputError) -> Bool {
         guard featureCount / 16 <= nonzeroCount else { return false }
         let (all, rows) = FeatureMoments.sample(of: self, every: max(1, rowCount / 256))

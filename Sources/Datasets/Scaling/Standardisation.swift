@@ -2,13 +2,13 @@
 
 public import Platform
 
-/// The scaling of each column, or of the targets of a regression: (value - offset) / scale. Before that, `fill`
-/// replaces missing values.
+/// The scaling of each column, or of the targets of a regression: (value - offset) / scale.
 ///
 /// It is fitted to the training rows alone and saved with the model, so that other rows are scaled in the same way.
-/// With every method, a missing value becomes the mean of the column's training rows, which is 0 after standardisation.
-/// Categories that are missing in training rows are the exception, because that may have a meaning, such as "no
-/// garage". All indicators of the column are then 0, so that the model can learn it.
+///
+/// Before scaling, a missing value is replaced with the column's mean over the training rows. The exception is a
+/// categorical column with missing values in the training rows, where "missing" may have a meaning, such as "no
+/// garage". A missing category then sets all indicators of the column to 0, so that the model can learn that meaning.
 @_documentation(visibility: internal)
 public struct Standardisation: Codable, Sendable, Equatable {
     /// Which columns are scaled to mean 0 and standard deviation 1.
@@ -93,10 +93,10 @@ public struct Standardisation: Codable, Sendable, Equatable {
         self.init(offsets: [statistics.mean], scales: [statistics.scale])
     }
 
-    /// The data set with scaled values, computed as Doubles and then rounded to floats. It shares the labels, and also the pixels if all columns have
-    /// the same divisor.
+    /// Returns the data set with scaled values, which are computed as Doubles and then rounded to floats. The labels
+    /// are not copied. Nor are pixels, if all columns have the same divisor.
     ///
-    /// Throws if the data set has a different number of columns than the rows that this was fitted to.
+    /// Throws if the data set has a different number of columns than the training rows.
     public func applied(to dataset: DenseDataset) throws(InputError) -> DenseDataset {
         let width = scales.count
         guard dataset.columnCount == width else {
@@ -129,7 +129,7 @@ public struct Standardisation: Codable, Sendable, Equatable {
         let (values, fields) = unsafe (dataset.values.numbers, packing.fields)
         let target = try PageBuffer<Float>(count: dataset.values.count, hugePages: true)
         let floats = unsafe target.pointer
-        // Stored category numbers must not be scaled or filled in, so give them the identity.
+        // Stored category numbers must stay unchanged, so they get offset 0, scale 1 and no fill value.
         let kept = Standardisation(
             offsets: fields.map { $0.categories == nil ? offsets[$0.first] : 0 },
             scales: fields.map { $0.categories == nil ? scales[$0.first] : 1 },
@@ -192,7 +192,7 @@ public struct Standardisation: Codable, Sendable, Equatable {
 }
 
 extension ColumnStatistics {
-    /// The statistics of the column if its missing values are 0.
+    /// The statistics that the column would have if its missing values were replaced with 0.
     fileprivate func fillingZeros(rowCount: Int) -> ColumnStatistics {
         let share = 1 - Double(missing) / Double(rowCount)
         let variance = share * (deviation * deviation + (1 - share) * mean * mean)

@@ -8,7 +8,8 @@ struct CSVChunk {
     var text = 0..<0
     /// The number of quote characters in the chunk before its boundaries are aligned to records.
     var quotes = 0
-    /// The number of lines that end in the chunk. It is an upper bound on the rows, and exact if no line is blank and no field has a newline.
+    /// The number of lines that end in the chunk, which is an upper bound on its rows. The bound is exact if no line is
+    /// blank and no field contains a newline.
     var lines = 0
     var rows = 0..<0
     var textColumns: [Bool] = []

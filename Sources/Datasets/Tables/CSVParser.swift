@@ -126,8 +126,8 @@ internal import Glibc
                 if unsafe !syntax.isMissing(field) {
                     let position = unsafe start - base
                     let (number, isNew) = unsafe tables[column].number(of: field)
-                    // Validate each new field. Also validate one that ends in a zero byte, because it has the same key
-                    // as the field without that byte.
+                    // Validate each field the first time it is seen. A field that ends in a zero byte is always
+                    // validated, because its key equals that of the same field without the zero.
                     if unsafe isNew || field.text.last == 0, let found = unsafe field.fault {
                         throw unsafe CSVFault(
                             position: position, found: "\(quoted(Array(field.text))), \(found)",
@@ -182,9 +182,10 @@ internal import Glibc
         }
     }
 
-    /// Parses up to 7 digits, and a point with up to 7 more; nil for longer numbers and other text. 32 bytes must be readable.
+    /// Parses a short number: up to 7 digits, optionally followed by the decimal mark and up to 7 more digits. Returns
+    /// nil for any other text. 32 bytes from `q` on must be readable.
     ///
-    /// The lengths are computed from the bits, since a branch on them would be mispredicted.
+    /// The digits are counted with bit operations, because a loop over them would cause mispredicted branches.
     @inline(__always)
     static func shortNumber(
         _ q: inout UnsafePointer<UInt8>, _ powers: UnsafePointer<Double>, _ point: UInt8
@@ -201,7 +202,7 @@ internal import Glibc
         let fraction = unsafe Decimal.load(q + 1)
         let places = Decimal.nonDigits(fraction).trailingZeroBitCount &>> 3
         if places > 7 { return nil }
-        // Two shifts: if there are no digits, the total is 64 bits, and a single shift by 64 would do nothing.
+        // Shift in two steps. Without digits the total is 64 bits, and a single `&<<` by 64 would not shift at all.
         let digits = Decimal.eightDigits((fraction &<< 8) &<< UInt64(truncatingIfNeeded: 56 &- 8 &* places))
         let power = unsafe powers[places]
         let mantissa = Int64(bitPattern: integer) &* Int64(power) &+ Int64(bitPattern: digits)

@@ -7,7 +7,8 @@ internal import Platform
 /// The separator, the decimal mark and the missing values of a CSV file.
 struct CSVSyntax {
     let separator: UInt8
-    /// The decimal mark of the file; single columns may have another. Nil if neither the options nor the first lines determine it.
+    /// The decimal mark of the file; nil if neither the options nor the first lines determine it. Individual columns
+    /// may use another mark.
     let decimal: DecimalMark?
     /// The decimal mark of plain numbers.
     private let point: UInt8
@@ -33,8 +34,8 @@ struct CSVSyntax {
         unsafe field.isMissing || !missing.isEmpty && missing.contains(Array(field.text))
     }
 
-    /// The decimal mark of unquoted numbers. If the mark is also the separator, unquoted numbers cannot have one, and
-    /// this is a byte that never occurs in text.
+    /// The decimal mark of unquoted numbers. If the mark is also the field separator, unquoted numbers cannot contain
+    /// it. The result is then 0xFF, which never occurs in UTF-8 text.
     var barePoint: UInt8 { point == separator ? Self.never : point }
 
     /// The value of a plain number, infinite beyond the range of Double; nil for any other field.
@@ -131,8 +132,10 @@ struct CSVFault: Error {
         return false
     }
 
-    /// Skips lines that have only blanks and separators, and returns false at the end of the text. It stops at such a
-    /// line if `emptyRows` counts it as a row. The caller must then call `skipEmptyRow`.
+    /// Moves to the start of the next record. Returns false at the end of the text.
+    ///
+    /// Lines with only blanks and separators are skipped, unless `emptyRows` counts them as rows. If the cursor stops
+    /// at an empty row, the caller must call `skipEmptyRow`.
     mutating func startRecord(keeping emptyRows: EmptyRows = .skipped) -> Bool {
         while unsafe p < end {
             let byte = unsafe p[0]
@@ -168,7 +171,7 @@ struct CSVFault: Error {
         return unsafe UnsafeBufferPointer(start: p, count: q - p + (q < end ? 1 : 0))
     }
 
-    /// Moves to the next field or record; returns true if the field before was the last of its record.
+    /// Moves past the separator or newline that ends a field. Returns true if that field was the last of its record.
     mutating func endRecord() -> Bool {
         if unsafe p >= end { return true }
         let isLast = unsafe p[0] == UInt8(ascii: "\n")

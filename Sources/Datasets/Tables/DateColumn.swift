@@ -5,8 +5,8 @@ internal import Platform
 
 /// A column whose strings are all dates or all times of day. Placeholders such as `NaT` are missing values.
 struct DateColumn {
-    /// Each string as days, read with the month first and with the day first. An element is nil for a placeholder. A
-    /// whole array is nil if some string is invalid in that order.
+    /// The strings converted to days, once with the month read first and once with the day read first. Placeholders
+    /// such as `NaT` give nil elements. A whole array is nil if any string is invalid in that order.
     private let monthFirst, dayFirst: [Double?]?
     private let hasDate: Bool
     /// Whether the strings may be categories instead: there are only a few, and all have a short form such as `2003-04`
@@ -94,7 +94,8 @@ extension CategoryTable {
     /// Returns an error for the first string that is not a date, if the column consists mostly of dates. `base` is the
     /// start of the file's text.
     ///
-    /// With `isNumeric`, the column had numbers or dates in training. A single date before that string is then enough.
+    /// `isNumeric` means that the column had numbers or dates in training. In that case, one date above the offending
+    /// string is enough for the error.
     func faultAmongDates(column: String, isNumeric: Bool, base: UnsafePointer<UInt8>) -> CSVFault? {
         let readings = [false, true].compactMap { DateReading(self, isDayFirst: $0, allowsOthers: true) }
         guard let best = readings.min(by: { $0.others.count < $1.others.count }), let odd = best.others.first else {

@@ -20,7 +20,7 @@ struct FieldTally {
         var numbers = 0
         /// The first field that is not a number.
         var odd: Sample?
-        /// The first number that is not plain (digits, a sign, a decimal mark and an exponent), and its value.
+        /// The first number in a special notation, such as `1,036` or `$5`, and its value.
         var written: (sample: Sample, value: Double)?
         /// How many fields are percentages, and how many are other nonzero numbers.
         var (percents, others) = (0, 0)
@@ -56,7 +56,8 @@ struct FieldTally {
             return first.count > 1 ? (first[0], first[1]) : nil
         }
 
-        /// The number of fields that are numbers of the same unit, and the first field that is not.
+        /// The number of fields that are numbers of the same unit. `odd` is an example of a field that has another unit
+        /// or is not a number.
         var agreement: (numbers: Int, odd: Sample?) {
             if percents > 0 && others > 0 {
                 return (numbers - min(percents, others), percents < others ? firstPercent : firstOther)

@@ -73,7 +73,7 @@ internal import Platform
         }
     }
 
-    /// Cuts the rows into chunks of about `bytes`. Each chunk gets room for a row in each of its lines.
+    /// Cuts the rows into chunks of about `bytes` bytes. Each chunk reserves one row per line, and `room` is the total.
     func chunks(ofBytes bytes: Int, team: WorkerTeam) throws(InputError) -> (chunks: [CSVChunk], room: Int) {
         var chunks = unsafe CSVChunk.cut(text, from: min(head.dataStart, text.count), chunkBytes: bytes, team: team)
         var room = 0

@@ -100,8 +100,8 @@ internal import Platform
         return names.map { counts[$0.withoutMargins] == 1 ? $0.withoutMargins : $0 }
     }
 
-    /// Whether line `k` is a comment with no space after its `#` or `%`. Such a line could also be a header such as
-    /// `#id,weight`, or a row such as `#ff0000,1`.
+    /// Whether line `k` is a comment, although no space follows its `#` or `%`. The other lines must decide this,
+    /// because the line could also be a header such as `#id,weight`, or a row such as `#ff0000,1`.
     private func isTightComment(_ k: Int, _ fields: [String]) -> Bool {
         guard lines[k].isComment else { return false }
         guard fields.count == fieldCount || fields.count == fieldCount - 1 else { return true }
@@ -272,8 +272,9 @@ internal import Platform
         return false
     }
 
-    /// Whether the fields below the column names are units, such as `[kg]`. Each must be empty, a dash, or a string
-    /// above a number. The strings must be short, unless several fields are empty.
+    /// Whether the line below the column names holds units, such as `[kg]`. Each of its fields must be empty, a dash,
+    /// or a non-numeric string with a number below it in `row`. The strings must be short, unless several fields are
+    /// empty.
     private func areUnits(_ units: [String], above row: [String]) -> Bool {
         let fits = units.count == row.count || options.allowsExtraFields && units.count < row.count
         guard fits, units.contains(where: { !$0.isEmpty }) else { return false }

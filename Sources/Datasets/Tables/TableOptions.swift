@@ -30,6 +30,6 @@ struct TableOptions {
     var allowsExtraFields = false
     /// Whether colons separate fields only as `::`, as in MovieLens.
     var pairsColons = false
-    /// Whether the fields of a line are column names, if the format can tell from them alone.
+    /// Decides from the fields of a line whether they are column names. Returns nil if the fields alone do not tell.
     var areNames: ([String]) -> Bool? = { _ in nil }
 }

@@ -85,7 +85,8 @@ struct TextSample {
         return line
     }
 
-    /// Removes the last line if it reaches `end`, where the text was cut off, unless it is the only row.
+    /// Removes the last line if it may be incomplete, because it reaches `end`, where the text was cut off. The line is
+    /// kept if it is the only row.
     mutating func removeLine(endingAt end: Int) {
         guard lines.last?.range.upperBound == end, lines.dropLast().contains(where: { !$0.isBare && !$0.isComment })
         else { return }
@@ -100,11 +101,11 @@ struct TextSample {
         return rows.isEmpty ? lines : rows
     }
 
-    /// The separator that splits all lines into equally many fields (at least two), and the field count.
+    /// Returns the separator that splits all lines into equally many fields (at least two), and that number of fields.
     ///
-    /// Lines above the table, such as a title, may have other numbers of fields; the separator with the fewest such
-    /// lines wins. If no separator splits the rest equally, the result is the separator on which most lines agree. Nil
-    /// if there is none.
+    /// Lines above the table, such as a title, may have other numbers of fields. If several separators fit, the one
+    /// that needs the fewest such exceptions wins. If none fits, the result is the separator on which most lines agree,
+    /// or nil.
     func separator(in text: UnsafeBufferPointer<UInt8>) -> (separator: FieldSeparator, fields: Int)? {
         let rows = rows
         guard let last = rows.last else { return nil }

@@ -57,7 +57,8 @@ struct WrittenDate {
             let second = take(digits: 1...2), take(mark)
         else { return nil }
         if let year { return take(digits: 1...2).flatMap { Self.day(year, second, $0) } }
-        // Allow a two-digit year only in these forms. Otherwise version numbers such as 1.2.10 would be read as dates.
+        // Allow a two-digit year only as in `2/29/24` or `29.02.24`. Otherwise version numbers such as 1.2.10 would be
+        // read as dates.
         let mayBeShort = mark == "/" || mark == "." && whole.count - rest.count == "29.02.".utf8.count
         guard let written = take(digits: 4...4) ?? (mayBeShort ? take(digits: 2...2) : nil) else { return nil }
         let last = Self.year(written)

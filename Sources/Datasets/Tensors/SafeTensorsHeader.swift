@@ -140,8 +140,9 @@ private struct Content: Codable {
     }
 }
 
-// The metadata of a ratings model holds the names of all users and items, which Foundation converts slowly. So it gets
-// only an outline, in which each long string is replaced by a marker.
+// The metadata of a ratings model holds the names of all users and items in very long strings, which Foundation
+// converts slowly. So Foundation handles only an outline of the JSON, in which each long string is replaced by a
+// marker. The long strings are converted separately, on all cores.
 extension Content {
     private static let longBytes = 1 << 16
 
@@ -175,8 +176,8 @@ extension Content {
         return JSONStrings.replacing(found.map(\.0), in: json, with: found.map { JSONStrings.escaped($0.1) })
     }
 
-    /// Decodes a JSON text on all cores, and also returns its outline. Returns nil if it has no long string, or has one
-    /// outside the values of the metadata.
+    /// Decodes a JSON text on all cores. Also returns its outline: the text with a marker in place of each long string.
+    /// Returns nil if there is no long string, or if one is not a value of the metadata.
     static func decodingOnAllCores(_ json: [UInt8]) -> (Content, [UInt8])? {
         let long = JSONStrings.contents(in: json).filter { $0.count > longBytes }
         if long.isEmpty { return nil }

@@ -49,8 +49,8 @@ package final class TensorFile {
         let head = unsafe Array(file.buffer.prefix(512))
         let ends = unsafe head + file.buffer.dropFirst(512).suffix(1)
         let format = path.lowercased().hasSuffix(".f32") ? nil : BinaryFormat.name(of: ends[...])
-        // Trust the file extension only if the bytes match no known format. The error then says why the file is not
-        // valid in that format.
+        // Trust the file extension only if the bytes match no known format. The reader for that extension then reports
+        // why the file is invalid.
         func isNamed(_ suffix: String) -> Bool { format == nil && path.hasSuffix(suffix) }
         if head.starts(with: NPYHeader.magic) || isNamed(".npy") {
             try listArray(named: stem)
@@ -159,7 +159,8 @@ package final class TensorFile {
         if let fault = try convert(tensor, into: &values) { throw fault }
     }
 
-    /// Like `read`, but returns the error for an element that is not finite. `values` are then undefined.
+    /// Like `read`, but if an element is not finite, returns the error instead of throwing it. `values` are then
+    /// undefined.
     package func convert(_ tensor: StoredTensor, into values: inout MutableSpan<Float>) throws -> InputError? {
         precondition(values.count == tensor.count, "\(values.count) floats for a tensor of \(tensor.count)")
         guard tensor.count > 0 else { return nil }

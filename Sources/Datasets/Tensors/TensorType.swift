@@ -46,7 +46,7 @@ package struct TensorType: Hashable, Sendable, CustomStringConvertible {
     package var isFloat: Bool { ["F16", "BF16", "F32", "F64"].contains(description) || byteFloat != nil }
     /// The format of floats of 8 bits; nil for other types.
     package var byteFloat: ByteFloat? { description == "F8_E4M3" ? .e4m3 : description == "F8_E5M2" ? .e5m2 : nil }
-    /// The type as an NPY header names it; nil if it cannot.
+    /// The type's code in an NPY header; nil if NumPy has no such type.
     var numPyName: String? { Self.known[description]?.numPy }
 
     /// Converts `count` little-endian floats of this type, at any address, to float32. Returns whether all results

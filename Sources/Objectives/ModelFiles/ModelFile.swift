@@ -7,8 +7,8 @@ package import Platform
 /// The header and the weights of a model's file. After the line `w`, each line has the weights of one feature, and the
 /// last line has the intercepts.
 package struct ModelFile {
-    /// The error of rounding each intercept in the file to a Float; nil if the intercepts are floats already. The
-    /// trailer stores these remainders, so that reading the weights as floats loses nothing.
+    /// The error that rounding each intercept to a Float causes; nil if the intercepts are floats already. These errors
+    /// are saved after the weights (`ModelTrailer`), so that a reader can restore the exact intercepts.
     package private(set) var interceptRemainders: [Double]?
     private let header: String
     private let columns: Int
@@ -59,8 +59,8 @@ package struct ModelFile {
             weights = Self.balanced(scales?.folded(parameters, outputs: columns) ?? parameters, columns: columns)
             return
         }
-        // Balance the weights first. The intercepts will compensate for their rounding, so they must not be rounded
-        // again.
+        // Balance the weights before folding in the scales. The folded intercepts compensate for the rounding of the
+        // weights, so the weights must not be rounded again afterwards.
         let scaled = Self.balanced(parameters, columns: columns)
         weights = scales.folded(scaled, outputs: columns)
         interceptRemainders = scales.interceptRemainders(of: weights, foldedFrom: scaled, outputs: columns)

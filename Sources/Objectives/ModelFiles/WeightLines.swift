@@ -7,9 +7,11 @@ internal import Platform
 enum WeightLines {
     private static let chunkBytes = 256 << 10
 
-    /// Reads lines of `columns` finite numbers from `start` on. Stops at the first line of another kind, or before it
-    /// would exceed `most` numbers. Returns the numbers, and the offset of the first unread line. `bytes` must end with
-    /// a zero byte.
+    /// Reads lines of `columns` finite numbers from `start` on. Returns the numbers, and the offset of the first unread
+    /// line.
+    ///
+    /// Reading stops at the first line of another kind, or before the total would exceed `most` numbers. `bytes` must
+    /// end with a zero byte.
     static func read(_ bytes: [UInt8], from start: Int, columns: Int, most: Int) -> (weights: [Float], end: Int) {
         unsafe bytes.withUnsafeBufferPointer { bytes in
             let text = unsafe UnsafeBufferPointer(rebasing: bytes[start..<bytes.count - 1])

@@ -2,7 +2,8 @@
 
 internal import Platform
 
-/// The contents of the header, a Python dictionary that follows the magic bytes, the version and its length.
+/// The contents of an NPY header. In the file, the header is a Python dictionary that comes after the magic bytes, the
+/// version and the header's length.
 struct NPYHeader {
     let shape: [Int]
     let type: NumberType

@@ -132,7 +132,8 @@ private struct Content {
         return read
     }
 
-    /// The row-major position of column `k` of a column-major array, which may have several dimensions.
+    /// Converts a column index from column-major to row-major order. The two differ only if the array has more than two
+    /// dimensions.
     private func place(_ k: Int) -> Int {
         var rest = k
         var place = 0
@@ -211,7 +212,8 @@ private struct Content {
         return done
     }
 
-    /// Reads and converts numbers of a plain file. Returns how many it has read before the first block that failed.
+    /// Reads and converts numbers of an uncompressed file in parallel blocks. Returns how many numbers were read. If a
+    /// block fails, only the blocks before it count.
     private func numbersOnAllCores<Value: DenseElement>(
         _ wanted: Int, _ type: NumberType, into target: UnsafeMutablePointer<Value>
     ) -> Int {

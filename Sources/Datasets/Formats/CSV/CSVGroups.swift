@@ -54,8 +54,8 @@ struct CSVGroups {
                 _ = unsafe cursor.endRecord()
                 if k != column { continue }
                 let key = unsafe NameTable.key(field.text.baseAddress ?? base, field.text.count)
-                // Validate each new field. Also validate one that ends in a zero byte, because it has the same key as
-                // the field without that byte.
+                // Validate each field the first time it is seen. A field that ends in a zero byte is always validated,
+                // because its key equals that of the same field without the zero.
                 let (number, isNew) = unsafe table.number(key, field.text)
                 if unsafe isNew || field.text.last == 0, let found = unsafe field.fault {
                     throw unsafe CSVFault(

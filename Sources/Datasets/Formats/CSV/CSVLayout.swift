@@ -90,7 +90,7 @@ struct CSVLayout {
         let categoryColumns = try options.categories.map { wanted throws(InputError) in
             try index(of: wanted, by: "\(Setting.category)")
         }
-        // With `like`, the kind of each feature is already known.
+        // If `options.like` is set, the training data already say which features are categorical.
         self.named = Set(options.like == nil ? categoryColumns : categoryColumns.filter { $0 == label })
         if let like = options.like {
             let groups = Self.groups(like)
@@ -171,10 +171,10 @@ struct CSVLayout {
         categories.remove(at: k)
     }
 
-    /// The names for the `count` columns of a file without a header, taken from the training data.
+    /// Takes the names for the `count` columns of a file without a header from the training data.
     ///
-    /// Returns nil if the training data have no column names, if their number of columns differs from `count` both with
-    /// and without the label, or if the position of the label is unknown.
+    /// The file must have the columns of the training data, with or without the label. Returns nil if it does not, if
+    /// the training data have no column names, or if the position of the label is unknown.
     private static func names(like: [DenseColumn], in all: [String]?, count: Int, label: String?, usualLabel: String?)
         -> [String]?
     {

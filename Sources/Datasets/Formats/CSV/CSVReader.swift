@@ -45,7 +45,8 @@ struct CSVReader {
         var target = unsafe CSVTarget(slots: layout.slots, width: width, values: values.pointer, labels: labels.pointer)
 
         unsafe try parse(table.text, &chunks, layout, target)
-        // A repeated header line would make every named column look non-numeric. Search for one only in that case.
+        // A repeated header line would make every named column look non-numeric. So search for repeated headers only if
+        // all named columns do look non-numeric.
         let named = layout.features.filter { Double(layout.names[$0]) == nil }
         if named.allSatisfy({ column in chunks.contains { $0.textColumns[column] } }),
             case let again = table.repeatedHeaders(in: chunks), !again.isEmpty
@@ -89,7 +90,8 @@ struct CSVReader {
             texts = TextColumn.merging(chunks, columns: slots.indices.filter { textColumns[$0] }, team: team)
             let marks = unsafe try decimalMarks(of: &chunks, in: text, layout, texts, &notes)
             if !table.form.isDecimalKnown && marks.contains(.comma) {
-                // With decimal commas, 1.234 in another column means 1234, so the text is parsed again.
+                // The file turns out to use decimal commas. So `1.234` in another column means 1234, and the text must
+                // be parsed again.
                 return unsafe try read(file, decimal: .comma, make)
             }
             if marks.contains(where: { $0 != nil }) { unsafe try convert(text, &chunks, layout, target, marks) }
@@ -109,8 +111,9 @@ struct CSVReader {
         return (try make(fields), notes + fields.notes)
     }
 
-    /// Handles records without a label. Returns the text without them, or nil if no record is dropped. If every row is
-    /// needed, it removes the label column from `layout` instead.
+    /// Drops the records without a label, and returns the remaining text; nil if nothing is dropped.
+    ///
+    /// With `options.needsEveryRow`, the records are kept, and the label column is removed from `layout` instead.
     private func handle(
         _ unlabelled: [Range<Int>], in text: UnsafeBufferPointer<UInt8>, rowCount: Int, _ layout: inout CSVLayout,
         _ notes: inout [String]

@@ -12,9 +12,10 @@ extension TableFields {
 
     /// Adds a note on the integer columns that may really be categories.
     ///
-    /// In a log (`isLog`), which already has many categories, every integer column is suspect unless it looks like a
-    /// count. Other tables often have integer quantities, such as years. There, a column is reported only if it is
-    /// named like an ID, or if the whole table consists of integers and categories.
+    /// `isLog` means that the table looks like a click log: it becomes sparse rows, or has hexadecimal IDs. Every
+    /// integer column is then reported, unless it looks like a count. Other tables often have integer quantities, such
+    /// as years. In these tables, a column is reported only if it is named like an ID, or if the whole table consists
+    /// of integers and categories.
     func noteIntegerCodes(isLog: Bool, profiles: [NumberProfile]? = nil) {
         guard isLog || rowCount >= Self.leastRowsForCodes else { return }
         let numeric = (0..<width).filter { texts(ofFeature: $0) == nil && !hasDates(feature: $0) }

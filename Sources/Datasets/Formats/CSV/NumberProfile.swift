@@ -22,7 +22,8 @@ struct NumberProfile {
     /// Whether the numbers may be category codes: integers that look neither like flags nor like counts.
     var mayBeCodes: Bool { hasSeveralWholeNumbers && !(greatest > 10 && hasSmallCount) }
 
-    /// Whether the numbers are whole, too large for grades or ages, and mostly not 0.
+    /// Whether the numbers may be IDs: they are integers, none is negative, most are nonzero, and the largest exceeds
+    /// 100. The last condition excludes grades and ages.
     var mayBeIdentifiers: Bool { hasSeveralWholeNumbers && least >= 0 && greatest > 100 && isCentred }
 
     var isEmpty: Bool { count == 0 }

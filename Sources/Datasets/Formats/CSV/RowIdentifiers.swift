@@ -6,8 +6,8 @@ extension TableFields {
     /// The minimum number of rows for detecting a row-number column. Fewer values may be consecutive by chance.
     private static let leastRowsToCount = 10
 
-    /// Drops a feature that is just the row number. In a file sorted by class, it would reveal the class. `leftOut`
-    /// rows were dropped earlier, so that many numbers may be missing.
+    /// Drops a feature that is just the row number, because it would reveal the class in a file sorted by class.
+    /// `leftOut` is the number of rows that were dropped earlier and have left gaps in the numbering.
     func removeRowNumbers(leftOut: Int) throws(InputError) {
         for k in possibleRowNumbers where try numbersRows(k, most: Double(rowCount + leftOut)) {
             let verb = column(k).range.greatest >= 0x1p53 ? "identifies" : "counts"
@@ -60,8 +60,8 @@ extension TableFields {
             return isCounting ? true : try numbers.hasDistinctIntegers()
         }
         guard isCalledID(k) else { return isCounting && least >= 0 && least == least.rounded() && greatest <= most }
-        // An `id` column may start at any number. It may also have keys too long for a Double, so that some only appear
-        // to repeat.
+        // An `id` column may start at any number. IDs beyond 2^53 may round to the same Double, so allow some repeats
+        // among them.
         if greatest >= 0x1p53 { return try 2 * numbers.repeats() < rowCount }
         if isCounting { return true }
         return greatest - least < most ? try numbers.hasDistinctIntegers() : false

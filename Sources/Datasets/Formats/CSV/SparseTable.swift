@@ -56,8 +56,8 @@ extension TableFields {
             positive: joined == nil ? nil : positive)
     }
 
-    /// Throws if nearly all distinct strings of a feature are numbers. `FieldTally` misses this if an unrecognised word
-    /// for missing values is frequent.
+    /// Throws if nearly all distinct strings of a feature are numbers. The column is then probably numeric, with an
+    /// unrecognised word for missing values. `FieldTally` misses this case if the word fills many rows.
     private func checkCodes(ofFeature k: Int) throws(InputError) {
         guard let column = texts(ofFeature: k), !column.areHexCodes else { return }
         let table = column.table
@@ -124,8 +124,8 @@ extension TableFields {
         return indices
     }
 
-    /// For each categorical column, the feature of each of its strings; NaN for unknown ones. `firsts` has each
-    /// column's first feature.
+    /// Maps each string of each categorical column to its feature index, or to NaN if the string is unknown. `firsts`
+    /// has the index of each column's first feature.
     private func featuresOfCodes(_ encoding: TableEncoding, _ firsts: [Int]) -> [[Double]?] {
         var columns = (0..<width).map { (table: texts(ofFeature: $0)?.table, features: [Double]?.none) }
         team.share(columns: &columns, sizes: columns.map { $0.table?.count ?? 0 }) { k, column in

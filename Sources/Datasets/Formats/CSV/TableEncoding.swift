@@ -10,7 +10,7 @@ package import Platform
 /// Each column has consecutive features: one if it is numeric, or one for each of its categories ("codes"). Hashed
 /// codes instead share `hashedFeatures` features, which follow the numeric ones.
 package struct TableEncoding: Codable, Sendable, Equatable {
-    /// A number x becomes (x - offset) / divisor, or the same with sign(x) ln(1 + |x|) in place of x.
+    /// Scales a number x to (x - offset) / divisor. If `isLogarithmic`, x is first replaced with sign(x) ln(1 + |x|).
     struct Scale: Codable, Equatable {
         let isLogarithmic: Bool
         var offset = 0.0
@@ -41,7 +41,8 @@ package struct TableEncoding: Codable, Sendable, Equatable {
         let isDayFirst: Bool?
         /// True if the numbers stand for dates or times.
         var hasDates: Bool?
-        /// True if `1005.0` and `1005` are the same category. Models without this key tell the two apart.
+        /// True if `1005.0` and `1005` are the same category. If a saved model lacks this key, they are different
+        /// categories.
         var joinsWholeNumbers: Bool?
 
         var featureCount: Int { scale != nil ? 1 : codes?.table.count ?? 0 }
@@ -53,7 +54,8 @@ package struct TableEncoding: Codable, Sendable, Equatable {
 
     fileprivate(set) var columns: [Column]
     package let hashedFeatures: Int?
-    /// True if all spellings of a category get the same hash. Models without this key hash the raw bytes of the file.
+    /// True if all spellings of a category get the same hash. If a saved model lacks this key, the raw bytes of each
+    /// field are hashed.
     let joinsSpellings: Bool?
     /// The names of all columns of the training file, used to read other files that have no header.
     let fileColumns: [String]

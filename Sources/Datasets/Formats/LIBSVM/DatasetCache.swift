@@ -162,7 +162,8 @@ private struct CacheHeader {
     static let versions: [UInt64] = [3, 4]
     static let wordCount = 18
     static let byteCount = wordCount * 8
-    /// A limit for counts that no real data set reaches, and that is far from overflow.
+    /// An upper limit for the counts in a header. No real data set reaches it, and sizes computed from it cannot
+    /// overflow.
     private static let greatestCount: UInt64 = 1 << 48
 
     let countsFromZero: Bool

@@ -6,7 +6,7 @@ public import Platform
 /// A file of LIBSVM text, plain or compressed, or standard input, with an optional cache.
 @_documentation(visibility: internal)
 public struct DatasetFile: Sendable {
-    /// Whether to use a binary cache, and which.
+    /// Whether to use a binary cache, and where it is stored.
     public enum Cache: Sendable, Equatable {
         case none
         /// `FILE.csr` next to the source.

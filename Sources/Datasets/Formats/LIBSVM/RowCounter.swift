@@ -2,8 +2,8 @@
 
 internal import Glibc
 
-/// The counts of a chunk of text that can be found without parsing numbers. With them, pass 2 can parse straight into
-/// the arrays.
+/// The counts of rows and nonzeros in a chunk of text, found without parsing numbers. They let pass 2 parse straight
+/// into the arrays.
 struct RowCounts: Equatable {
     /// Lines that are neither blank nor only a comment.
     var rows = 0
@@ -20,11 +20,11 @@ struct RowCounts: Equatable {
     private typealias Lanes = SIMD32<UInt8>
     private typealias Mask = SIMDMask<SIMD32<Int8>>
 
-    /// The fast path, which counts only newlines and colons. Returns nil if that would be wrong, because the text has a
-    /// comment or a line that does not begin like a number.
+    /// The fast path, which counts only newlines and colons. Returns nil if the text has a comment or a line that does
+    /// not begin like a number, because the counts would then be wrong.
     ///
-    /// Uses only masks and comparisons for equality: Swift 6.3 compiles `<=`, `replace` and `&` of 32 bytes to a loop
-    /// over them.
+    /// It uses only bit masks and tests for equality, because Swift 6.3 compiles `<=`, `replace` and `&` on 32-byte
+    /// vectors to scalar loops.
     private static func countPlain(_ begin: UnsafePointer<UInt8>, _ end: UnsafePointer<UInt8>) -> RowCounts? {
         if unsafe !beginsNumber(begin[0]) { return nil }
         var counts = RowCounts()

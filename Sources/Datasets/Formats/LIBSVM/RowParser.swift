@@ -30,8 +30,8 @@ private let greatestIndex: UInt64 = 4_294_967_294
 /// cases (signs, exponents, long numbers, bad input) are left to `Decimal.parse` and the cold part.
 @unsafe struct RowParser {
     let begin: UnsafePointer<UInt8>
-    /// The position after a newline, or the end of the text. 32 bytes from here must be readable, and no digit may
-    /// follow the end of the text.
+    /// The end of the chunk: the position after a newline, or the end of the text. The parser reads ahead, so 32 bytes
+    /// from here must be readable, and no digit may follow the end of the text.
     let end: UnsafePointer<UInt8>
     /// Whether the rows have libffm's `FIELD:INDEX:VALUE`. The field is skipped, and the indices may have any order.
     var hasFields = false
@@ -152,7 +152,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
             let rest = unsafe Decimal.load(q + 10)
             let restLength = Decimal.nonDigits(rest).trailingZeroBitCount &>> 3
             if restLength == 8 { return nil }
-            // Two shifts: if there are no digits, the total is 64 bits, and a single shift by 64 would do nothing.
+            // Shift in two steps. Without digits the total is 64 bits, and a single `&<<` by 64 would not shift at all.
             let fraction = Decimal.eightDigits((rest &<< 8) &<< UInt64(truncatingIfNeeded: 56 &- 8 &* restLength))
             mantissa = UInt64(integer) &* 100_000_000 &+ Decimal.eightDigits(text)
             mantissa = unsafe mantissa &* UInt64(truncatingIfNeeded: Int(powers[restLength])) &+ fraction

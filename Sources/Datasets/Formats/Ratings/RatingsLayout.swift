@@ -95,8 +95,8 @@ struct RatingsLayout {
     ) throws(InputError) -> [Int] {
         if let wanted = options.columns {
             return try wanted.map { wanted throws(InputError) in
-                // Tries the numbers of columns before their names: in a file without a header, a field may be the same
-                // number.
+                // Try `wanted` as a column number first. In a file without a header, `fields` are data and may contain
+                // the same number by chance.
                 if let number = Int(wanted), (1...fields.count).contains(number) { return number - 1 }
                 if let place = Table.column(wanted, among: fields) { return place }
                 throw InputError(

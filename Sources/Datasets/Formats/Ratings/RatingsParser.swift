@@ -90,7 +90,8 @@ import Platform
             unsafe UInt64(littleEndian: UnsafeRawPointer(p).loadUnaligned(as: UInt64.self))
         }
 
-        /// A word whose lowest set bit is the high bit of the first zero byte; higher bits are arbitrary.
+        /// Finds the first zero byte in `word`. The lowest set bit of the result is the high bit of that byte. The bits
+        /// above it are arbitrary.
         @inline(__always) static func zeros(_ word: UInt64) -> UInt64 {
             (word &- 0x0101_0101_0101_0101) & ~word & 0x8080_8080_8080_8080
         }
@@ -124,8 +125,8 @@ import Platform
         return nil
     }
 
-    /// A number of up to 7 digits, and up to 7 after the decimal mark; nil for any other field. Moves `q` to the next field or to the end of the
-    /// line.
+    /// Parses a short rating, with up to 7 digits on each side of the decimal mark. Returns nil for any other field.
+    /// Moves `q` to the next field or to the end of the line.
     @inline(__always)
     private static func shortRating(
         _ q: inout UnsafePointer<UInt8>, _ powers: UnsafePointer<Double>, _ separator: UInt8, _ point: UInt8

@@ -19,7 +19,7 @@ public struct RatingsReader: Sendable {
         /// The decimal mark of the ratings. Default: detected.
         public var decimal: DecimalMark?
         /// Whether the file must have a column of ratings. If true, lines with a missing rating are left out. If false,
-        /// every line becomes a row, so a missing rating is an error if the file has that column.
+        /// the column is optional and no line is left out; if the column exists, a missing rating is then an error.
         public var needsRatings = true
         /// Whether each line with separators must become a row, as for predictions. A missing user or item then counts
         /// as unknown. If any rating is missing, all ratings are ignored.

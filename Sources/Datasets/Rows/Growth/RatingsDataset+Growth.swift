@@ -31,8 +31,8 @@ extension RatingsDataset {
         let names = (known.users.adding(rest.users), known.items.adding(rest.items))
         let train = try rest.renumbered(0..<rest.rowCount, as: names, name: name)
         guard let held else { return (train, nil) }
-        // Rebuild the held-out rows from the original. `held` marks names as unknown if `rest` lacks them, but the
-        // model may know them.
+        // Rebuild the held-out rows from the original ratings. `held` cannot be used: it marks a user or item as
+        // unknown if the training rows lack it, even if the saved model knows it.
         return (train, try renumbered(heldRows, as: names, name: held.name))
     }
 
@@ -88,11 +88,12 @@ extension RatingsDataset {
     /// The users and items that training ratings add to a saved model. The model's own users and items have the lowest
     /// numbers.
     package struct Growth: Sendable {
-        /// The share of the ratings' users and items that are new. Each counts once for each of its ratings.
+        /// The share of all occurrences of users and items in the ratings that belong to new users and items.
         package let newShare: Double
         /// The model's users and items that have no rating here.
         package let absent: (users: Int, items: Int)
-        /// The numbers of the new users that rate an old item, and of the new items that an old user rates.
+        /// The indices of the new users that rate an item of the model, and of the new items that a user of the model
+        /// rates.
         package let linked: (users: [Int], items: [Int])
     }
 

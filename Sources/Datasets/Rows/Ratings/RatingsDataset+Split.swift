@@ -4,7 +4,7 @@ public import Platform
 internal import Synchronization
 
 extension RatingsDataset {
-    /// Holds out every `k`th rating. Users and items without other ratings are unknown in the held-out data.
+    /// Holds out every `k`th rating. A user or item that occurs only in held-out ratings is marked as unknown.
     ///
     /// Throws if the remaining or the held-out data would be empty.
     public func split(holdingOutEvery k: Int) throws(InputError) -> (rest: RatingsDataset, held: RatingsDataset) {

@@ -137,7 +137,7 @@ public final class RatingsDataset: Sendable {
     public var counts: (users: [Int], items: [Int]) { counts(users: users.count, items: items.count) }
 
     /// The number of ratings for each of the first `users` users and the first `items` items. A `RatingsSample` needs
-    /// this, because its model has fewer users and items than its tables have names.
+    /// these limits, because it uses fewer users and items than its name tables list.
     package func counts(users: Int, items: Int) -> (users: [Int], items: [Int]) {
         (occurrences(below: users) { $0.user }, occurrences(below: items) { $0.item })
     }
