@@ -41,7 +41,8 @@ final class CurvatureMeter {
         (assumed, penalty) = (Double(meanClassCurvature(classes: max(2, rows.outputs))), Float(rows.l2))
     }
 
-    /// The curvature of the `rows` rows since the last call, for the class in which it is largest.
+    /// Returns the mean curvature over the `rows` rows since the last call, and resets the sums. With several classes,
+    /// it returns the largest of their curvatures.
     func take(rows: Int) -> MeasuredCurvature {
         var largest = 0.0
         for k in 0..<sums.classes {

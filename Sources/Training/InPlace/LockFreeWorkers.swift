@@ -28,7 +28,8 @@ final class LockFreeWorkers: Sendable {
     /// The number of updates that have a label. Acquiring: pairs with `label`, and keeps a later read behind this load.
     var updates: UInt64 { labels.value.load(ordering: .acquiring) }
 
-    /// Takes the next label. Pairs with itself on other workers: the read stays before the label, and the write after it.
+    /// Takes the next label. The ordering pairs with the same call on other workers. It keeps this worker's read of the
+    /// model before the label, and its write after the label.
     @inline(__always) func label() -> UInt64 { labels.value.wrappingAdd(1, ordering: .acquiringAndReleasing).oldValue }
 
     @inline(__always) func record(staleness tau: UInt64, rank: Int) { if records { recorders[rank].record(tau) } }

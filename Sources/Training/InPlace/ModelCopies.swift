@@ -1,4 +1,5 @@
-// Defines the interfaces of hogwild's layouts in which workers change copies of parameters, and merge them.
+// Defines the interfaces for the layouts of hogwild in which workers train on copies of the parameters, and merge these
+// copies into the model.
 
 internal import Kernels
 internal import Measurement
@@ -6,8 +7,8 @@ internal import Platform
 
 /// All copies of a run. The coordinator uses them between segments.
 protocol ModelCopies: Sendable {
-    /// Fills the copies from the model, and gives each of `workers` its `copy` and its `step`. `usual` makes a step on
-    /// a whole model. Returns the seconds that count as training.
+    /// Fills the copies from the model, and sets `copy` and `step` of each worker. `usual` creates the ordinary step,
+    /// for copies of the whole model. Returns the seconds that count as training time.
     func join(_ workers: [SharedWorker], team: WorkerTeam, usual: StepMaker) -> Double
     /// Adds all changes that were not merged yet to the model. Returns the seconds that this took.
     func settle(team: WorkerTeam) -> Double
@@ -30,8 +31,8 @@ protocol WorkerCopy: AnyObject {
     func begin(stepSize: Double)
     /// Counts `updates` new updates.
     func count(_ updates: Int)
-    /// Merges the parameters that are due for it. `updates` is the worker's total count, and `stepSize` is the step
-    /// size per row of its next updates.
+    /// Merges those parameters of the copy whose merge is due. `updates` is the worker's total number of updates, and
+    /// `stepSize` is the step size per row of its next updates.
     func merge(updates: UInt64, stepSize: Double)
     /// Ends a segment.
     func finish(updates: UInt64)

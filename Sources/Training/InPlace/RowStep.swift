@@ -34,7 +34,7 @@ protocol RowStep {
     ) -> Float?
     /// Marks the cache lines that `apply` changes.
     func mark(_ row: Int, in marks: LineMarks)
-    /// Multiplies the parameters that have a penalty by 1 - `share`. Only for a model with one writer.
+    /// Multiplies the penalised parameters by 1 - `share`. Call it only if a single thread writes to the model.
     func shrink(by share: Float)
 
     /// Prefetches the position of a row, which `prefetch` reads.

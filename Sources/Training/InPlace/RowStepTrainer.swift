@@ -1,4 +1,5 @@
-// Runs the workers that update a model in place: gives them their rows, and collects what they measure. The coordinator calls it.
+// Runs the workers that update a model in place: gives them their rows, and collects what they measure. Runs on the
+// coordinator's thread.
 
 internal import Datasets
 internal import Kernels
@@ -88,10 +89,11 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
             })
     }
 
-    /// Updates by all workers so far; while they run, as of each worker's last check of the clock.
+    /// The number of updates by all workers so far. During training it lags, because each worker publishes its count
+    /// only when it checks the clock.
     var updates: UInt64 { updateCounts.total() }
 
-    /// Rows visited by all workers so far; while they run, as of each worker's last check of the clock.
+    /// The number of rows that all workers have visited so far. During training it lags, like `updates`.
     var rowsDone: UInt64 { rowsVisited.total() }
 
     /// The largest number of segments per epoch: each segment must have rows for some worker, and at least one update.
@@ -238,8 +240,8 @@ extension RowStepTrainer {
             if copies != nil {
                 let delayedBy = workers.compactMap { $0.copy?.delayedBy }
                 summary.delayedBy = delayedBy.isEmpty ? nil : delayedBy
-                // The number of gradients in flight does not apply to merge delay, which counts updates that were made
-                // but not merged yet.
+                // Omit the number of gradients in flight. It cannot be derived from the merge delay, which counts
+                // updates that are complete but not merged yet.
                 summary.concurrencyMean = nil
             }
             return summary

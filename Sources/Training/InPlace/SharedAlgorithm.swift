@@ -17,7 +17,8 @@ protocol SharedAlgorithm: TrainingAlgorithm {
     var sharesMemory: Bool? { get }
     /// Whether a trial may choose the number of workers, because more of them can be slower. Default: false.
     var triesWorkerCounts: Bool { get }
-    /// Whether that trial also chooses its layout, among those that `LayoutEstimate` shortlists. Default: false.
+    /// Whether the speed trial also chooses the algorithm's layout, from the candidates of `LayoutEstimate`. Default:
+    /// false.
     var choosesLayout: Bool { get }
     /// Creates the trainer for the model of `run`.
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer
@@ -80,8 +81,9 @@ extension InPlaceAlgorithm {
 
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try RowStepTrainer(self, run) }
 
-    // The compiler specialises a loop only where the types of both the algorithm and the step are known. Inlining makes this function such a place
-    // in each algorithm. Without specialisation, a loop takes 20 to 40 times as long.
+    // Dispatches on the type of the step. The compiler specialises a loop only where it knows the types of both the
+    // algorithm and the step. This function is inlined into each algorithm, so both are known here. An unspecialised
+    // loop takes 20 to 40 times as long.
     @inline(__always)
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, on step: ProblemStep) {
         switch step {

@@ -19,8 +19,8 @@ final class SharedWorker: @unchecked Sendable {
     let batchSize: Int
     /// Floats that a step stores per row: `RowStep.outputCount`.
     let outputs: Int
-    /// The divisor that turns a sum of gradients into a mean: the batch size B, or the rows per worker M/N if that is
-    /// smaller. A short last batch uses the same divisor, so all rows have the same weight.
+    /// The divisor that turns a sum of gradients into a mean. It is the batch size B, but at most M/N, the number of
+    /// rows per worker. A short last batch uses the same divisor, so all rows have the same weight.
     let fullBatch: Float
     /// The share by which the penalty still has to shrink the weights.
     var pendingShrinkage = 0.0
@@ -46,7 +46,8 @@ final class SharedWorker: @unchecked Sendable {
     var slowdown: Slowdown?
     /// This worker's SGD step on the model or on its copy. `RowStepTrainer` sets it.
     var step: ProblemStep!
-    /// Coordinate updates that were checked for lost updates, how many of them overwrote another worker's, and the sum of the overwritten values.
+    /// The results of checking for lost updates: the number of coordinate writes that were checked, the number that
+    /// overwrote another worker's update, and the sum of the overwritten values.
     var checkedCoordinates: UInt64 = 0
     var lostCoordinates: UInt64 = 0
     var overwritten = 0.0
@@ -96,8 +97,8 @@ final class SharedWorker: @unchecked Sendable {
     /// Whether no other thread touches the parameters that this worker updates.
     var isAlone: Bool { workers == 1 || copy?.isAlone == true }
 
-    /// Whether this worker does not apply each row right after reading it: with minibatches, or when it compares
-    /// gradients.
+    /// Whether a step is applied later than right after its row is read. That is so with minibatches, and when the run
+    /// measures the gradient error.
     var defersSteps: Bool { batchSize > 1 || makeLossStep != nil }
 
     /// Chooses how this worker's steps prefetch weights, for a model with `outputs` floats for each of `features`.
@@ -106,8 +107,9 @@ final class SharedWorker: @unchecked Sendable {
         guard schedule.blockLength > 1 || schedule.order == .sequential else { return .byRow }
         let nonzeros = unsafe rows.rowOffsets[rows.rowCount]
         if outputs > 1 { return .inStorageOrder(nonzeros: nonzeros, distance: 16) }
-        // A linear step makes half of its prefetches when it applies a row. So it must apply each row before it reads
-        // the next, and the distance must exceed the length of most rows.
+        // Prefetching in storage order has two requirements, because a linear step issues half of its prefetches while
+        // it applies a row. Each row must be applied before the next is read, and the prefetch distance must exceed the
+        // length of most rows.
         guard batchSize == 1 else { return .byRow }
         return unsafe .inStorageOrder(nonzeros: nonzeros, distance: max(64, 2 * nonzeros / max(1, rows.rowCount)))
     }

@@ -44,7 +44,7 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
 
     deinit { unsafe paused.deallocate() }
 
-    /// Call this when the workers have got their copies.
+    /// Makes the workers log their merges. Call this after they have been given their copies.
     func logMerges(of workers: [SharedWorker]) {
         for (worker, log) in zip(workers, logs) { worker.copy = worker.copy.map { LoggedCopy($0, log) } }
     }

@@ -12,7 +12,7 @@ internal import SwitchModel
 struct IterationStages {
     /// The rank's communicator; nil if there is no timeline to record and no time to charge.
     private let communicator: Communicator?
-    /// The modelled seconds to fetch a minibatch with the model, and to update all parameters.
+    /// The modelled seconds of two stages: fetching a minibatch and the model, and updating all parameters.
     private let times: (fetch: Double, update: Double)
     private let isServer: Bool
 

@@ -14,7 +14,7 @@ package struct LossyCopy {
 
     var isUnbiased: Bool { codec.isUnbiased }
 
-    /// v - Q(v); all elements are infinite if v is too large for the codec.
+    /// The compression error v - Q(v) of a vector v. All elements are infinite if v is too large for the codec.
     package func loss(of vector: [Float], seed: UInt64, step: Int) -> [Float] {
         var bytes = [UInt8](repeating: 0, count: codec.maximumEncodedBytes)
         var rest = vector
@@ -30,7 +30,8 @@ package struct LossyCopy {
         return rest
     }
 
-    /// |v - Q(v)|^2 / |v|^2 for vectors of normal elements. It is the same for every run of this codec and length.
+    /// The relative squared error |v - Q(v)|^2 / |v|^2, measured on vectors of standard normal elements. The seed is
+    /// fixed, so the result depends only on the codec and the length.
     func typicalRelativeError() -> Double {
         var stream = RandomStream(seed: 0, for: .theory)
         var (lost, whole) = (0.0, 0.0)

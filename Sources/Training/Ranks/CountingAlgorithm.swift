@@ -30,6 +30,6 @@ final class WorkCount: @unchecked Sendable {
     var evaluated = 0
     /// The bytes sent in messages whose size does not depend on the size of the model.
     var fixedBytes = 0
-    /// Whether the times at which messages arrived could change what a rank received.
+    /// Whether the arrival times of messages could have changed what a rank received.
     var hasRaced = false
 }

@@ -13,7 +13,8 @@ public protocol FederatedAlgorithm: MessageAlgorithm {
     var federation: Federation { get }
 }
 
-/// An algorithm whose server may lead rounds without a `Federation`. Its clients then have vectors of their own.
+/// An algorithm whose server may drive the run in rounds, but without a `Federation`. Its clients then have their own x
+/// and gradient.
 protocol RoundLeader: MessageAlgorithm {
     /// The number of minibatches that all clients together compute in a round; nil if no server leads the run.
     var minibatchesPerRound: Int? { get }

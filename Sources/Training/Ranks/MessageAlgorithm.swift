@@ -83,19 +83,23 @@ public protocol MessageAlgorithm: TrainingAlgorithm {
     /// The number of gradients, of B rows each, in one update of the parameters' window. Default: 1.
     var gradientsPerUpdate: Int { get }
 
-    /// tau of Assumption 5: the largest staleness that the algorithm allows. Nil (the default) if it sets no bound.
+    /// The largest staleness that the algorithm allows, tau in Assumption 5 of the book. Nil (the default) if it sets
+    /// no bound.
     var largestStaleness: Int? { get }
 
-    /// The mixing matrix W of Assumption 7. Nil (the default) if the algorithm does not average models with one.
+    /// The mixing matrix W of Assumption 7 of the book. Nil (the default) if the algorithm does not average models with
+    /// one.
     var mixing: Mixing? { get }
 
-    /// The number of steps until all models contain what a worker has learnt, for algorithms without a mixing matrix. Default: nil.
+    /// The number of steps until one worker's update has reached all models. Only algorithms without a mixing matrix
+    /// need to give it. Default: nil.
     var stepsUntilMixed: Int? { get }
 
     /// The number of gradients that a step averages, if these are not the gradients of all workers. Default: nil.
     var gradientsTaken: Int? { get }
 
-    /// A warning for the user about the models with which the workers ended, in the order of their ranks. Default: nil.
+    /// Returns a warning for the user about the workers' final models, which are in the order of their ranks. Default:
+    /// nil.
     func warning(about models: [[Float]]) -> String?
 
     /// Named values that the algorithm adds to the run record and to tables. The coordinator calls this after the run.
@@ -203,14 +207,14 @@ public struct ExchangeShape: Sendable {
     /// `worker` supplies the sizes of variable-length messages from an actual run. It is nil if no run has taken place.
     public var programs: (@Sendable (_ worker: RankWorker?, _ coding: CodingPrice) -> [any RankPrograms])?
 
-    /// The most messages in flight at the same time, if these are fewer than `pairs`.
+    /// The largest number of messages in flight at the same time. Only set if that is less than `pairs`.
     var mostUnderWay: Int?
     /// For each of `programs`, the share of the gradient computation that must be done before it can start: see
     /// `LayerSizes.shares(overlaps:)`.
     var computeShares = [1.0]
     /// Whether the exchange averages models by `RankWorker.modelWeights`.
     var weighsModels = false
-    /// The seconds of a step for fetching and updating, in addition to those of the gradient.
+    /// The seconds that a step spends on fetching and updating, in addition to computing the gradient.
     var stageSeconds = 0.0
 
     public init(name: String? = nil, pattern: Pattern? = nil, bytes: Int = 0) {

@@ -12,7 +12,7 @@ final class RankSchedule: Sendable {
     /// The steps of the whole run, whose last epoch may be incomplete.
     let stepCount: UInt64
     let segmentCount: Int
-    /// Parts of an epoch. The run can be evaluated at the end of each segment.
+    /// The number of segments per epoch. The run can be evaluated at the end of each segment.
     let segments: Int
     private let run: RunPlan
     private let steps: StepCounts
@@ -21,7 +21,7 @@ final class RankSchedule: Sendable {
     let countsOwnSteps: Bool
     /// The initial `WorkerPace`; nil unless the step size schedule counts each worker's own steps.
     let pace: WorkerPace?
-    /// The number of steps per epoch that the step size follows.
+    /// The number of steps per epoch, as the step size schedule counts them.
     private let scheduledSteps: Int
     /// The number of warm-up steps, during which the step size grows to its scheduled value.
     private let warmUp: Double
@@ -96,7 +96,8 @@ final class RankSchedule: Sendable {
         return segment < replay.ends.count ? replay.ends[segment] : min(end, replay.updateCount)
     }
 
-    /// Whether all other ranks only wait for the server's messages. The run is then over when its program has ended.
+    /// Whether the server drives the run, and all other ranks only wait for its messages. The run then ends when the
+    /// server's program ends.
     var isLedByServer: Bool { pauses.pauser == .server }
 
     // Records that the server's loop has ended. Relaxed: the pause that follows publishes it to the coordinator.
@@ -172,7 +173,7 @@ final class RankSchedule: Sendable {
     private var current: EpochStepSize?
     /// The steps for which `current` is known to hold.
     private var steps: Range<UInt64> = 0..<0
-    /// The size of all these steps, if it is constant.
+    /// The step size of all `steps`; nil if it is not constant.
     private var constant: Float?
 
     init() {}

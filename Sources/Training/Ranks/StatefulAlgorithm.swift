@@ -1,5 +1,5 @@
-// The protocol of algorithms whose ranks keep something from step to step. The coordinator's thread makes and reads the
-// state, and the thread of its rank uses it during the run.
+// Defines the protocol of algorithms whose ranks keep state from step to step. The coordinator's thread creates and
+// reads the state, and each rank's thread uses its own during the run.
 
 public import Measurement
 public import Messaging
@@ -22,7 +22,7 @@ public protocol StatefulAlgorithm: MessageAlgorithm {
     /// The program of one rank. Servers run it too, unless the parameters are in a window: then servers are passive.
     func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws
 
-    /// What a rank reports after the run; nil for nothing.
+    /// The report of a rank after the run; nil if the rank has nothing to report.
     func report(of state: State) -> Report?
 
     /// Named values that the algorithm adds to the run record and to tables. `reports` are in the order of the ranks.
@@ -56,7 +56,7 @@ extension StatefulAlgorithm where Report == Never {
     public func figures(from reports: [Never]) -> [AlgorithmFigure] { [] }
 }
 
-/// The state of a rank, whatever its algorithm is.
+/// The type-erased state of a rank.
 protocol AnyKeptState: AnyObject {
     /// The bytes of the algorithm's report; empty without one.
     var report: [UInt8] { get }

@@ -12,7 +12,8 @@ struct StepHorizon: ~Copyable, Sendable {
     /// same order.
     private let word = PaddedCounter()
 
-    /// Returns the horizon for a rank that is about to begin `step`. It is above `step`, unless the run ends there.
+    /// Returns the horizon for a rank that is about to begin `step`. The result is greater than `step`, unless the run
+    /// ends before that step.
     func extend(beyond step: UInt64, isStopping: Bool) -> UInt64 {
         var found = word.value.load(ordering: .relaxed)
         while found & 1 == 0 && (isStopping || found / 2 <= step) {

@@ -30,7 +30,8 @@ extension RecordedOrder {
             }, evaluations: evaluations)
     }
 
-    /// Everything that determines the model, and how often it was evaluated.
+    /// The facts that a replay is checked against: everything that determines the model, and how often the model was
+    /// evaluated.
     private static func facts(
         of plan: RunPlan, _ algorithm: any GradientServerAlgorithm, _ stepSize: StepSize
     ) throws(InputError) -> [Fact] {

@@ -10,11 +10,12 @@ internal import Messaging
 final class ReplayLink: ServerLink {
     private let communicator: Communicator
     private let updates: [RecordedOrder.Update]
-    /// The places of this worker's gradients in the order.
+    /// The positions of this worker's gradients in the recorded order.
     private let places: [Int]
     private let pipelined: Int
     private let gradients: OutgoingGradients
-    /// The numbers of minibatches that this worker has chosen, and of gradients that it has computed and applied.
+    /// Three counts for this worker: the minibatches that it has chosen, the gradients that it has computed, and the
+    /// gradients that it has applied.
     private var chosen = UInt64(0)
     private var computed = 0
     private var applied = 0

@@ -4,7 +4,8 @@
 final class ReplayTimetable: Sendable {
     let updates: [RecordedOrder.Update]
     let updateCount: UInt64
-    /// The ends of the segments that the recorded run shares with the replay.
+    /// The update counts at which the recorded run was evaluated, which end the replay's segments. Empty unless the
+    /// replay is evaluated equally often.
     let ends: [UInt64]
     /// The places of each worker's gradients in `updates`.
     let places: [[Int]]

@@ -1,5 +1,5 @@
-// coordinate-descent: asynchronous stochastic coordinate descent (section 6.3; Liu et al. 2014). All workers run it on
-// one shared model, without a lock.
+// coordinate-descent: asynchronous stochastic coordinate descent (section 6.3 of the book; Liu et al. 2014). All
+// workers run it on one shared model, without a lock.
 
 internal import Datasets
 internal import Kernels
@@ -39,8 +39,9 @@ public struct CoordinateDescent: SharedAlgorithm, AdjustsAutomaticStep {
 
     func stepFacts(workers: Int) throws(InputError) -> StepFacts { StepFacts(ownSize: try automaticStepSize()) }
 
-    /// The step size `auto`: min(1, d / (kappa tau)), where kappa is the largest eigenvalue of the normalised columns
-    /// (Bradley et al. 2011).
+    /// The automatic step size, min(1, d / (kappa tau)) (Bradley et al. 2011). The data has d columns, and tau other
+    /// workers step at the same time. kappa is the largest eigenvalue of the mean of a a^T over the rows a, after each
+    /// column is scaled to a mean square of 1.
     private func automaticStepSize() throws(InputError) -> Double {
         let tau = min(workers, rows.columns) - 1
         // kappa is at most d, so d / (kappa tau) is at least 1.
@@ -53,7 +54,8 @@ public struct CoordinateDescent: SharedAlgorithm, AdjustsAutomaticStep {
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try ColumnTrainer(run, rows) }
 }
 
-/// The data by columns, and the scores of all rows. A step reads and changes only the scores of its column's rows.
+/// Trains by coordinate descent. It stores the data by columns, and caches the score (the linear prediction) of every
+/// row. A step on a column reads and changes only the scores of the rows that have a nonzero in it.
 private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
     // Sendable: atomics, one reader per worker, and buffers that only the coordinator writes, between segments.
 
@@ -115,7 +117,8 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
 
     var mostSegments: Int { rows.columns }
     var updates: UInt64 { workers.updates }
-    /// The progress in rows. One step for every column visits each value once, so it counts as one pass over the rows.
+    /// The progress, converted to rows. Stepping once on every column visits all of the data, so it counts as one pass
+    /// over the rows.
     var rowsDone: UInt64 { UInt64(Double(updates) / Double(rows.columns) * Double(rows.count)) }
 
     func train(_ segment: Segment, whileWaiting: () -> Void) -> (seconds: Double, isFinite: Bool) {
@@ -146,7 +149,8 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
         let own = starts[column]..<starts[column + 1]
         let l2 = column < rows.features ? rows.l2 : 0
         let seen = workers.updates
-        // These slopes and this curvature are sums over the M rows, so they are M times those of the mean loss f.
+        // The derivatives and the curvature below are sums over all M rows, so they are M times those of the mean loss
+        // f.
         var curvature = Double(rows.count) * l2
         for k in 0..<outputs { reader.scratch[k] = curvature * x[column * outputs + k] }
         let bound = rows.curvature

@@ -79,7 +79,8 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
         if optimizer.hasNoOptimizer {
             return descend(x, along: g, from: read, meanSquare: serverState, size, limit: limit)
         }
-        // Compute the corrected gradient with the same kernel: a step of size -1 from the zero vector yields it.
+        // Reuse the update kernel to compute the corrected gradient: a step of size -1 from the zero vector yields that
+        // gradient.
         lag.copy(from: read)
         lag.add(-1, times: x)
         corrected.fill(with: 0)

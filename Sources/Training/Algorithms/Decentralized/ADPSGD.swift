@@ -33,14 +33,16 @@ public struct ADPSGD: MessageAlgorithm {
 
     public var stopLatency: UInt64? { nil }
     public var countsOwnSteps: Bool { true }
-    /// Two models are sent, one each way, to a random neighbour. There is no closed form for the time that this takes.
+    /// In each step, a worker and a random neighbour send each other their models. The time that this takes has no
+    /// closed form.
     public var exchange: ExchangeShape {
         var shape = ExchangeShape(name: "pairwise average", bytes: 4 * plan.problem.parameterCount)
         shape.isAsynchronous = true
         return shape
     }
 
-    /// The neighbour that worker `rank` averages with after its gradient number `step`. There must be at least one in `neighbours`.
+    /// The neighbour with which worker `rank` averages after computing its gradient number `step`. `neighbours` must
+    /// not be empty.
     static func partner(of rank: Int, step: UInt64, among neighbours: [Int], seed: UInt64) -> Int {
         var stream = RandomStream(seed: seed, for: .gossipPartner, rank: UInt32(truncatingIfNeeded: rank), step: step)
         return neighbours[Int(stream.next(upperBound: UInt64(neighbours.count)))]

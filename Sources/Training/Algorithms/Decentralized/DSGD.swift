@@ -5,13 +5,12 @@ public import Messaging
 public import Platform
 
 /// Every worker makes its own step and then averages its model with its neighbours' models: X_(t+1) = (X_t - gamma
-/// G(X_t)) W (equation 5.2).
+/// G(X_t)) W (equation 5.2 of the book).
 ///
 /// With `order=mix-step`, a worker averages first and then steps along the gradient at its own old model: X_(t+1) = X_t
 /// W - gamma G(X_t) (Lian et al. 2017). On the ring, every worker sends its model to its right and left neighbours, and
-/// W has 1/3 for the worker itself and for each of them. With N = 2 there is one neighbour, and
-/// both weights are 1/2. A step on the ring costs 2 t_latency + 2 t_transfer; with k neighbours it costs
-/// k times as much as with one.
+/// W has 1/3 for the worker itself and for each of them. With N = 2 there is one neighbour, and both weights are 1/2. A
+/// step on the ring costs 2 t_latency + 2 t_transfer; with k neighbours it costs k times as much as with one.
 ///
 /// With `period=H`, only every H-th step ends with an average (Wang and Joshi 2021). With `exchange=gradients`, workers
 /// average gradients instead: X_(t+1) = X_t - gamma G(X_t) W. Nothing then pulls the models together (section 2.1.2).
@@ -57,7 +56,7 @@ public struct DSGD: StatefulAlgorithm {
         _ = try run.startSpread()
     }
 
-    /// A stop request needs as many rounds to reach a rank as there are links on the way.
+    /// A stop request travels one link of the graph per exchange, and there is an exchange every `period` steps.
     public var stopLatency: UInt64? { UInt64(graph.diameter * period) }
     public var mixing: Mixing? { sent == .models ? graph.mixing : nil }
 

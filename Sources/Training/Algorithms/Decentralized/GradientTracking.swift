@@ -40,7 +40,8 @@ public struct GradientTracking: StatefulAlgorithm {
     public struct State {
         /// The message: x - gamma y, followed by y.
         let sent: Vector
-        /// x, followed by sum_j W_nj y_j of the previous step, which is 0 before the first step.
+        /// The result of mixing the messages: the new x, followed by sum_j W_nj y_j. The second half is 0 before the
+        /// first step.
         let mixed: Vector
         /// The previous gradient.
         let last: Vector
@@ -60,7 +61,7 @@ public struct GradientTracking: StatefulAlgorithm {
         let last = state.last
         while let step = try worker.nextStep() {
             try worker.computeGradient()
-            // y = W y + g - (previous g). y takes the place of g in `gradient`, and g becomes the previous gradient.
+            // Compute y = W y + g - (previous g). Afterwards `gradient` holds y instead of g, and `last` holds g.
             last.scale(by: -1)
             last.add(times: worker.gradient)
             last.add(1, times: mixed, from: d)

@@ -57,7 +57,8 @@ public struct Moniqua: StatefulAlgorithm, AdjustsAutomaticStep {
         return try State(phases: worker.makeVector(), heard: worker.makeVector(), change: worker.makeVector())
     }
 
-    /// Compares the models of neighbours. During the run, a worker cannot tell whether another model is farther away than theta.
+    /// Warns if the final models of two neighbours differ by more than theta. Workers cannot detect this during the
+    /// run, because they only receive models modulo B.
     public func warning(about models: [[Float]]) -> String? {
         var largest: Float = 0
         for (rank, model) in models.enumerated() {

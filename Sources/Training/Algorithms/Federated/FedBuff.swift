@@ -30,8 +30,9 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let buffer = try settings.integer("buffer", default: min(10, run.workers), in: 1...1 << 24)
-        // The server makes about N / K steps before a client sees the first of them, each with a weight near sqrt(K /
-        // N). Damp them so that together they add at most one mean change. Otherwise the model oscillates and grows.
+        // The server makes about N / K steps before their effect shows in the clients' uploads, and staleness gives
+        // each step a weight near sqrt(K / N). Damp the steps so that together they move the model by at most one mean
+        // change. Otherwise the model oscillates and grows.
         let damping = min(1, (Float(buffer) / Float(run.workers)).squareRoot())
         federation = try Federation(&settings, for: run, clientsPerRound: buffer, seats: run.workers, damping: damping)
     }
@@ -91,8 +92,8 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
         let y = state.y
         let seat = worker.rank
         let buffered = server.serverState
-        // In shared memory, a client downloads the next model while it holds the lock for an upload. This is the
-        // version of that model.
+        // The version of the model that the client downloaded during its last upload. In shared memory, a client does
+        // both under one lock.
         var downloaded: UInt64?
         let readsAhead = plan.hasLockedWindows
         while try worker.nextStep() != nil {

@@ -43,9 +43,9 @@ public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticS
         let control: Vector
         /// For error feedback: the compression error that the client adds to its next upload of y.
         let residual: Vector?
-        /// On a server with a robust aggregation rule or with Byzantine clients: every client's c_n, and the rule that
-        /// computes c from them. If the rule were applied to the changes of c_n instead, its error would stay in c
-        /// permanently.
+        /// Every client's c_n, and the rule that computes c from them. Only a server with a robust aggregation rule or
+        /// with Byzantine clients keeps these. If the rule were applied to the changes of c_n instead, its errors would
+        /// accumulate in c permanently.
         let inspected: (controls: [Vector], mean: any ClientMean)?
     }
 
@@ -70,7 +70,7 @@ public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticS
                 sum.add(times: g)
                 g.add(1, times: c, minus: own)
             }
-            // c becomes the change of c_n.
+            // Overwrite c with the change of c_n, which the client uploads.
             c.copy(from: sum)
             c.scale(by: 1 / Float(federation.local.steps(of: worker.rowCount)))
             c.add(-1, times: own)

@@ -1,4 +1,5 @@
-// gd: gradient descent, x_(t+1) = x_t - gamma f'(x_t) (section 1.1, equation 1.2). The coordinator runs it; all workers compute the gradient.
+// gd: gradient descent, x_(t+1) = x_t - gamma f'(x_t) (section 1.1 of the book, equation 1.2). The coordinator runs it;
+// all workers compute the gradient.
 
 internal import Datasets
 internal import Kernels
@@ -90,8 +91,8 @@ private final class Descent: SharedTrainer {
                 model[j] = Float(exact)
                 lost[j] = Float(exact - Double(model[j]))
             }
-            // The line search ends at the latest when gamma is at most 1 / L, because the loss then decreases enough
-            // (the lemma of theorem 1.1.1).
+            // The line search always ends: once gamma is at most 1 / L, the loss decreases enough (see the lemma for
+            // theorem 1.1.1 of the book).
             if !searches { return true }
             let fall = value - (try objective)
             if fall >= gamma / 2 * normSquared - Self.rounding * abs(value) { return true }

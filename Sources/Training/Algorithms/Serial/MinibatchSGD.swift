@@ -1,4 +1,5 @@
-// minibatch-sgd: x_(t+1) = x_t - gamma (1/B) sum of F'_m(x_t) over B rows (section 1.2.3). One worker runs it.
+// minibatch-sgd: x_(t+1) = x_t - gamma (1/B) sum of F'_m(x_t) over B rows (section 1.2.3 of the book). Runs on a single
+// worker's thread.
 
 internal import Datasets
 public import Messaging
@@ -64,8 +65,8 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, AdjustsAutomatic
     }
 }
 
-/// Reads the model for the next B rows, or for the rest of an epoch, and stores the derivatives. Returns the number of rows; 0 if the minibatch is
-/// not complete yet.
+/// Reads the model for the next B rows, and stores their derivatives. The last minibatch of an epoch may have fewer
+/// rows. Returns the number of rows, or 0 if the minibatch is not complete yet.
 @inline(__always) func readBatch(_ worker: SharedWorker, _ step: some RowStep, _ cursor: inout RowCursor) -> Int {
     let rows = unsafe worker.batchRows.pointer
     let size = worker.batchSize

@@ -1,4 +1,5 @@
-// sgd: x_(t+1) = x_t - gamma F'_m(x_t), one row at a time (section 1.2, equation 1.10). One worker runs it.
+// sgd: x_(t+1) = x_t - gamma F'_m(x_t), one row at a time (section 1.2 of the book, equation 1.10). Runs on a single
+// worker's thread.
 
 internal import Datasets
 public import Platform

@@ -8,8 +8,8 @@ public import Platform
 
 /// x_(t+1) = x_t - gamma v_t on every worker, where v_t is the mean gradient after compression.
 ///
-/// Through servers, v_t = Q((1/N) sum_n Q(g_n)) (equation 3.2). On the ring, v_t = Q(... Q(Q(g_1) + g_2) ... + g_N) / N
-/// (equation 3.3). Some codecs also have their own way to aggregate: see `CompressedCollective`.
+/// Through servers, v_t = Q((1/N) sum_n Q(g_n)) (equation 3.2 of the book). On the ring, v_t = Q(... Q(Q(g_1) + g_2)
+/// ... + g_N) / N (equation 3.3). Some codecs also have their own way to aggregate: see `CompressedCollective`.
 @_documentation(visibility: internal)
 public struct CSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(

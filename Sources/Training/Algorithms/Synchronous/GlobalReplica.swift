@@ -40,8 +40,8 @@ public struct GlobalReplica: StatefulAlgorithm {
             chunks: VectorChunks(elements: plan.problem.parameterCount, count: hasOneServer ? 1 : plan.workers)
         ).pull
         var shape = IterationStages.addTimes(of: plan, to: reducer.exchange(toServersThen: pull), share: serverShare)
-        // The predicted time assumes that the workers make the update. That is wrong if they are slower than their
-        // server, so give no prediction then.
+        // The predicted time assumes that the workers make the update. With one server and slow workers, that
+        // overestimates the update's time, so give no prediction.
         if hasOneServer && shape.stageSeconds > 0 && plan.hasStragglers { shape.programs = nil }
         return shape
     }

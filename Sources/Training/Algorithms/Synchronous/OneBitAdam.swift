@@ -20,8 +20,9 @@ public struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
         options: Set<AlgorithmOption>.steps.subtracting([.momentum, .nesterov]).union([.collective, .codec, .clock])
     ).with(rule: "after the warm-up: m = Q((1/N) sum_n Q(beta1 m + (1 - beta1) g_n(x))); x -= gamma m / sqrt(frozen v)")
 
-    /// The frozen roots of v are at least this share of their mean. Signs give momentum even to parameters that had no
-    /// gradient during the warm-up, and dividing it by epsilon alone would make them diverge.
+    /// A lower limit for the frozen values of sqrt(v), as a share of their mean. Sign compression gives momentum even
+    /// to parameters that had no gradient during the warm-up. Without the limit, that momentum would be divided by
+    /// epsilon alone, and these parameters would diverge.
     private static let floor = 0.1
 
     private let warmUpShare: Double
@@ -90,7 +91,8 @@ public struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
         }
     }
 
-    /// Replaces v by the divisors of all later steps.
+    /// Ends the warm-up. Replaces v by sqrt(v) + epsilon, with bias correction and a lower limit. All later steps
+    /// divide by these values.
     private func freeze(_ v: Vector, after steps: Int) {
         let reached = AdamMoments.reached(settings.beta2, steps: steps)
         var sum = 0.0

@@ -1,4 +1,5 @@
-// Reduces the damping of merges of frequent features if the step size is large. Any thread may use these plain values.
+// Reduces the damping of merges of frequent features if the step size is large. The types in this file are plain
+// values, so any thread may use them.
 
 /// A divisor for the curvatures by which merges are damped. These curvatures are upper bounds, and damping by their
 /// full values would cancel the gain of a step size above `auto`.
@@ -8,7 +9,8 @@
 struct DampingDiscount {
     /// How loose the bounds are: their sum, divided by the sum of the true curvatures along single features.
     let looseness: Double
-    /// How many features usually occur together. Along their sum, the curvature is that many times as high.
+    /// The typical number of features that occur together in a row. Along the sum of such features, the curvature is
+    /// `groupSize` times that of a single one.
     let groupSize: Double
     /// The step size `auto` per row. Up to this step size, the divisor is 1.
     var automaticStep: Double = .infinity

@@ -1,4 +1,4 @@
-// Finds the features that many rows have, from a sample of rows. The coordinator uses it before a run.
+// Finds the features that many rows have, from a sample of rows. Runs on the coordinator's thread before a run.
 
 internal import Kernels
 
@@ -18,7 +18,7 @@ struct FrequentFeatures {
     /// bound the curvature in any direction within the frequent features.
     func curvatures(in table: Int) -> [Float] { weights.map(curvature(in: table)) }
 
-    /// Turns a weight into a curvature.
+    /// Returns a function that converts an element of `weights` to the curvature along a parameter in `table`.
     func curvature(in table: Int) -> (_ weight: Float) -> Float {
         let (scale, penalty) = (source.curvatures[table], source.penaltyCurvature)
         return { scale * $0 + penalty }
@@ -62,7 +62,8 @@ struct FeatureSample {
         histogram = Self.histogram(of: sorted, rows: seen)
     }
 
-    /// Sorts the features of `entries` by a radix sort. Counters for all features would be as large as the model.
+    /// Sorts `entries` by feature. It uses a radix sort, because a counting sort would need one counter per feature, as
+    /// much memory as the model.
     private static func ascending(_ entries: [FeatureEntry], below end: Int) -> [Occurrence] {
         var sorted = entries.indices.map { Occurrence(entries[$0].feature, UInt32(truncatingIfNeeded: $0)) }
         var next = sorted
@@ -95,8 +96,8 @@ struct FeatureSample {
         }
     }
 
-    /// Divides the features into groups of `width` neighbours, and calls `body` with the positions in `range` of each
-    /// group that occurs.
+    /// Divides the features into groups of `width` consecutive numbers. For each group that occurs in `range` of
+    /// `sorted`, calls `body` with the positions of the group's entries.
     @inline(__always)
     private static func forEachGroup(
         of sorted: [Occurrence], in range: Range<Int>, width: UInt32,
@@ -163,10 +164,13 @@ struct FeatureSample {
 
     /// The features that are frequent if copies are merged every `period` rows, and those on crowded cache lines.
     ///
-    /// The curvature along feature j is c E(|x_j| sum_k |x_k| u_k) / u_j, with the sum over the frequent features. By Gershgorin's theorem these
-    /// bound the second derivative, for any weights u > 0. Its diagonal does not: features that occur together would overshoot together.
+    /// Merges are damped by a curvature for each feature j, which is c E(|x_j| sum_k |x_k| u_k) / u_j. Here c is the
+    /// curvature of a row's loss, and the sum is over the frequent features. By Gershgorin's theorem, these values
+    /// bound the Hessian for any weights u > 0. The Hessian's diagonal is no such bound: with it, features that occur
+    /// together would overshoot together.
     ///
-    /// u_j = E(x_j^2)^(-1/4) moves the damping towards the most frequent features, which converge early anyway.
+    /// The weights u_j = E(x_j^2)^(-1/4) shift the damping towards the most frequent features, which converge early
+    /// anyway.
     func frequent(period: Int, workers: Int = 1) -> FrequentFeatures {
         let copied = copied(least: leastCount(period: period), workers: workers)
         // The place of each entry's feature among the copied ones; -1 for a rare one.

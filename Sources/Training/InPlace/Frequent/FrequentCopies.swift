@@ -44,7 +44,7 @@ internal import Platform
     let common: SharedParameters
     /// The curvature along each parameter of a copy, in the format of `MergeShares`.
     let curvatures: PageBuffer<UInt16>
-    /// For each parameter of a copy, its feature's entry in the direction of the mean row.
+    /// The direction of the mean row. Each parameter of a copy has the entry that belongs to its feature.
     let direction: PageBuffer<Float>
     /// Scratch memory for `RacingMerge`, divided equally among the workers.
     let scratch: PageBuffer<Float>

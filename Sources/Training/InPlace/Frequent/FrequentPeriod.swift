@@ -1,4 +1,5 @@
-// Decides how often workers merge their copies of the frequent features. Any thread may use these plain values.
+// Decides how often workers merge their copies of the frequent features. The types in this file are plain values, so
+// any thread may use them.
 
 /// The merge period: the number of rows that a worker trains on between two merges.
 ///
@@ -17,7 +18,7 @@ struct FrequentPeriod: Equatable {
 
     /// The period at the first step size.
     let firstRows: Int
-    /// The period that decides which features are frequent.
+    /// The merge period that is assumed when deciding which features count as frequent.
     let typicalRows: Int
     private let isFixed: Bool
     private let startsShort: Bool
@@ -34,8 +35,8 @@ struct FrequentPeriod: Equatable {
         let unqueued = min(workers / 2, rows / (Self.fewestRounds * workers))
         let usual = max(MergePeriod.fewestRows, unqueued, min(Self.mostRows, rows / (Self.wantedRounds * workers)))
         firstRows = given ?? usual
-        // A shorter period would leave more features shared, and workers would queue for their cache lines. A longer
-        // one would copy more features, whose merges are damped.
+        // Assuming a shorter period would leave more features shared, and workers would queue for their cache lines.
+        // Assuming a longer one would copy more features, and damping would slow these down.
         typicalRows = max(64, 3 * workers / 4, usual)
         isFixed = given != nil
     }

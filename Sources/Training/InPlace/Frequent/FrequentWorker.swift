@@ -1,5 +1,5 @@
-// Merges one worker's copy of the frequent features. The worker's thread uses it, and the coordinator reads it between
-// segments.
+// Merges one worker's copy of the frequent features. Runs on the worker's thread. The coordinator reads the state
+// between segments.
 
 internal import Kernels
 internal import Measurement

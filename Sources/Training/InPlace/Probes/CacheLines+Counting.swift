@@ -1,4 +1,5 @@
-// Counts the cache lines of a model that the steps along different rows have in common. The coordinator uses it.
+// Counts the cache lines of a model that the steps along different rows have in common. Runs on the coordinator's
+// thread.
 
 internal import Kernels
 internal import Measurement
@@ -39,7 +40,7 @@ extension RunRecord.CacheLines {
 
         // Count pairs of different rows. This gives an unbiased estimate, however small the sample is.
         let pairs = lines.values.reduce(0) { $0 + $1.rows * ($1.rows - 1) }
-        // Among equally hot lines, the intercept's comes first.
+        // If several cache lines are written equally often, rank the line of the intercept first.
         let ranked = lines.filter { $0.value.rows > 1 }.sorted {
             ($1.value.rows, $1.value.hasIntercept ? 1 : 0, $0.key) < (
                 $0.value.rows, $0.value.hasIntercept ? 1 : 0, $1.key

@@ -1,5 +1,5 @@
 // Measures the staleness of updates in shared memory: chooses which updates to stamp, and evaluates the workers' logs.
-// The coordinator's thread runs it between stretches of training.
+// Runs on the coordinator's thread between stretches of training.
 
 internal import Datasets
 internal import Measurement
@@ -11,8 +11,9 @@ internal import Synchronization
 final class StalenessSampler {
     /// The memory limit for all workers' logs together, in bytes.
     static let maxLogBytes = 64 << 20
-    /// By default, every update gets time stamps if updates are slower than the first limit, or if a worker makes fewer
-    /// updates than the second. Stamping slow updates costs little, and a sample of few updates would be too small.
+    /// Two limits for sampling. By default, every update gets time stamps if an update takes longer than
+    /// `maxSampledUpdateSeconds`, or if a worker makes fewer than `minSampledUpdates`. Stamping slow updates costs
+    /// little, and a sample of few updates would be too small.
     private static let maxSampledUpdateSeconds = 1e-6
     private static let minSampledUpdates = 100_000
     /// The length of a window in which updates are stamped, in seconds.
@@ -39,7 +40,7 @@ final class StalenessSampler {
     private let rowsPerUpdate: Int
     private let capacity: Int
     private let ticksPerSecond: Double
-    /// The ticks of one update; an estimate until some have been timed.
+    /// The duration of one update in clock ticks. It is an estimate until some updates have been timed.
     private var updateTicks: Double
     private var stretchesBegun = 0
 

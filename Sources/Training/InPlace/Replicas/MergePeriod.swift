@@ -15,9 +15,9 @@ struct SpreadPenalty {
     /// An approximate step size.
     let stepSize: Float
 
-    /// The curvature along feature j with weight M / n_j, where n_j of the M rows have this feature. If many rows have
-    /// it, the curvature is l2. If few have it, a single step goes all the way to the optimum, and only one replica
-    /// takes such a step.
+    /// The effective curvature of the penalty along feature j. `weight` is M / n_j, where n_j of the M rows have this
+    /// feature. For a frequent feature, the result is about l2. For a rare one it is smaller, because a single step
+    /// goes all the way to the penalty's optimum, and only one replica takes that step.
     func curvature(weight: Float) -> Float { l2 / (1 + stepSize * l2 * weight) }
 }
 
@@ -35,7 +35,8 @@ struct SpreadPenalty {
 /// With more than eight replicas, such periods would be too short. On sparse rows, merges are then damped by curvatures
 /// that bound all directions: see `isStableAtAnyPeriod`.
 final class MergePeriod: Sendable {
-    /// The fewest rows between merges, unless drift requires fewer. With fewer rows, a merge always costs more than the training before it.
+    /// The minimum number of rows between two merges, unless limiting the drift requires fewer. With fewer rows, a
+    /// merge always costs more than the training before it.
     static let fewestRows = 8
     /// The number of merges per epoch if merging is cheap. Frequent merges let the replicas learn from each other.
     private static let mergesPerEpoch = 16
@@ -47,7 +48,8 @@ final class MergePeriod: Sendable {
     private static let sparseDrift = 2_500.0
     /// Up to this many replicas on sparse rows, drift is controlled by a short period instead of by stronger damping.
     static let fewReplicas = 8
-    /// The approximate number of nonzeros in the sample of rows: a sixteenth of all, within these limits.
+    /// The range for the number of nonzeros in the sample of rows. Within this range, the sample has about a sixteenth
+    /// of all nonzeros.
     private static let nonzerosSeen = (1 << 18)...(1 << 21)
 
     /// The curvature along each coordinate, in the format of `MergeShares`.
@@ -90,9 +92,13 @@ final class MergePeriod: Sendable {
         mostCostlyRows = max(1, rows / Self.fewestMergesPerEpoch)
     }
 
-    /// The period for a model whose `outputs` predictions are linear in sparse rows. The curvature of the loss is at
-    /// most `curvature`, and `perOutput` on average along a single prediction. Each feature has `outputs` adjacent
-    /// parameters; those of the intercept come last. `penalty` is given if each row's step includes a share of it.
+    /// Computes the merge period for a linear model on sparse rows.
+    ///
+    /// - `outputs`: the number of predictions per row. Each feature has this many adjacent parameters, and the
+    ///   intercept's come last.
+    /// - `curvature`: an upper bound on the curvature of the loss.
+    /// - `perOutput`: the mean curvature of the loss along a single prediction.
+    /// - `penalty`: given if each row's step includes a share of the penalty.
     convenience init(
         _ data: SparseDataset, outputs: Int = 1, intercept: Bool, curvature: Float, perOutput: Float? = nil,
         penalty: SpreadPenalty? = nil, replicas: Int, rows: Int
@@ -179,8 +185,9 @@ final class MergePeriod: Sendable {
         return max(Double(fewestRows), min(Double(rows / mergesPerEpoch), drift))
     }
 
-    /// The weight with which a row's other coordinates add to a coordinate's curvature: 0 with 2 replicas, 0.1 with 8, and 1
-    /// with more. At weight 1, the sum bounds the curvature in any direction.
+    /// The weight with which the other coordinates of a row add to a coordinate's curvature. It grows from 0 for 2
+    /// replicas to 0.1 for 8, and is 1 for more than 8. With weight 1, the resulting curvatures bound the curvature in
+    /// any direction.
     private static func together(replicas: Int) -> Float { replicas > fewReplicas ? 1 : Float(replicas - 2) / 60 }
 
     /// The longest period in rows, for a step size of `stepSize` per row. `costlyRows` is the period below which
@@ -204,7 +211,8 @@ final class MergePeriod: Sendable {
 }
 
 extension SparseDataset {
-    /// Features that at least 90 percent of the rows have, in a sample spread over the data. At most the first 32, ascending.
+    /// The features that occur in at least 90 percent of a sample of rows, in ascending order. At most 32 features are
+    /// returned.
     var commonFeatures: [Int] {
         let count = min(rowCount, 512)
         var found: [UInt32: Int] = [:]

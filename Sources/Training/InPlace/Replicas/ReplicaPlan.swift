@@ -1,5 +1,5 @@
-// Decides which workers of hogwild share a replica of the model, and how replicas are merged. Any thread may use these
-// plain values.
+// Decides which workers of hogwild share a replica of the model, and how replicas are merged. The types in this file
+// are plain values, so any thread may use them.
 
 internal import Platform
 
@@ -26,11 +26,12 @@ struct ReplicaPlan: Equatable, Sendable {
     struct Copy: Equatable, Sendable {
         /// The index of the copy into which this one is merged. A parent comes before its children.
         let parent: Int
-        /// The workers that update it, ascending; empty if other copies are merged into it.
+        /// The ranks of the workers that update this copy, in ascending order. Empty for a copy that only receives
+        /// merges from other copies.
         let members: [Int]
-        /// The first worker that uses it; the copy is in this worker's memory.
+        /// The first worker that uses this copy. The copy is allocated on that worker's memory node.
         let owner: Int
-        /// The number of copies that are merged into it.
+        /// The number of copies that are merged into this one.
         fileprivate(set) var children: Int
     }
 
@@ -60,7 +61,8 @@ struct ReplicaPlan: Equatable, Sendable {
         }
         var copyOfRank = workers.map { _ in 0 }
         var copies = [Copy(parent: 0, members: [], owner: 0, children: 0)]
-        /// Adds `replicas` below the copy `parent`, grouped by `keys`, the widest first. A replica belongs to the node and the cache of its first worker.
+        /// Adds `replicas` to the tree below the copy `parent`. They are grouped by each of `keys` in turn, from the
+        /// coarsest grouping to the finest. A replica belongs to the node and the cache of its first worker.
         func add(_ replicas: [[Int]], below parent: Int, by keys: ArraySlice<[Int]>) {
             let parts =
                 keys.first.map { key in Self.groups(replicas.map { key[$0[0]] }) } ?? replicas.indices.map { [$0] }

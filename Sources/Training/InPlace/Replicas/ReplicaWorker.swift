@@ -1,5 +1,5 @@
-// Decides when a worker merges its replica, from the time that merging takes. The worker's thread uses it, and the
-// coordinator reads it between segments.
+// Decides when a worker merges its replica, from the time that merging takes. Runs on the worker's thread. The
+// coordinator reads the state between segments.
 
 internal import Kernels
 internal import Measurement
@@ -25,13 +25,13 @@ final class ReplicaWorker: WorkerCopy {
     private let rowsPerUpdate: Int
     /// The requested number of rows between two merges; nil to choose it from the time of a merge and the drift of the replicas.
     private let fixedRows: Int?
-    /// The updates after which this worker merges even if it has to wait.
+    /// After this many updates without a merge, the worker merges even if it has to wait for the parent copy.
     private let latestUpdates: Int
     private let period: MergePeriod
     /// The chunk with which a merge begins, different for each replica.
     private let firstChunk: Int
-    /// The shortest period, as a multiple of the time of one merge, at which all workers of a parent copy get their
-    /// turn. 0 if merges must not be postponed.
+    /// A lower limit for the merge period, as a multiple of the duration of one merge. It leaves all workers of a
+    /// parent copy enough time to merge. 0 if merges must not be postponed.
     private let mergesPerTurn: Double
     private let clock = StampClock.best
     /// Updates until the next merge of the whole replica or of the common coordinates.
@@ -42,7 +42,7 @@ final class ReplicaWorker: WorkerCopy {
     /// Updates since the last merge of the whole replica.
     private var updatesUnmerged = 0
     private let meter: CurvatureMeter?
-    /// The mean curvature over the updates since that merge.
+    /// The mean curvature over the updates since the last merge of the whole replica.
     private var unmerged = MeasuredCurvature()
     private let common: [(chunk: Int, places: [Int])]
     /// When the current measurement of `rowTicks` began, and the updates since then.

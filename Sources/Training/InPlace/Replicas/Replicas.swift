@@ -40,9 +40,9 @@ final class ReplicaCopy: @unchecked Sendable {
     /// For each rank, how many of its updates this copy contains.
     fileprivate let counts: PageBuffer<UInt64>
     fileprivate let claims: Claims
-    /// One recorder per member, in their order.
+    /// One staleness recorder for each worker that updates this copy, in the order of `plan.members`.
     let staleness: [StalenessRecorder]
-    /// For each member and rank, how many of the rank's updates the member's updates have missed.
+    /// Entry [i][r] counts the updates of rank r that were missed by the updates of this copy's i-th worker.
     fileprivate(set) var delayedBy: [[UInt64]]
     /// The number of workers that are merging into this copy.
     fileprivate let mergers = PaddedCounter()
@@ -139,7 +139,7 @@ final class ReplicaCopy: @unchecked Sendable {
     /// The largest number of workers that may merge into one copy at a time. It is small compared to the number of
     /// chunks, so that workers rarely wait for a lock.
     let mostMergers: Int
-    /// The rows after which a worker merges even if it has to wait.
+    /// After this many rows without a merge, a worker merges even if it has to wait for the parent copy.
     let latestRows: Int
     /// The requested number of rows between two merges; nil if `period` decides.
     private let fixedRows: Int?

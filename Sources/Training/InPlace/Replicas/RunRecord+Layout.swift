@@ -1,4 +1,5 @@
-// Defines how the record of a `hogwild` run describes the copies of the model. Any thread may use these plain values.
+// Defines how the record of a `hogwild` run describes the copies of the model. The types in this file are plain values,
+// so any thread may use them.
 
 public import Measurement
 
@@ -24,11 +25,11 @@ extension RunRecord {
         public var frequentFeatures: Int?
         /// Why this layout was chosen. Nil if the layout was given and could be used.
         public var reason: String?
-        /// What the staleness in the record counts.
+        /// A text that says which updates the record's staleness counts. That depends on the number of replicas.
         public private(set) var tauCounts = Self.tauCounts(replicas: 1)
         /// The median speed of each layout in a trial. Only records of earlier versions have one.
         public var trial: [Trial]?
-        /// How long that trial took. No other time in the record includes it.
+        /// The duration of the trial of layouts. No other time in the record includes it.
         public var trialSeconds: Double?
         /// The number of rows that a worker trained on between two merges at the end of the run; the median over the
         /// workers.

@@ -1,4 +1,4 @@
-// Draws the clients of a round. Any thread may use these plain values.
+// Draws the clients of a round. The types in this file are plain values, so any thread may use them.
 
 internal import Kernels
 internal import Platform
@@ -18,7 +18,7 @@ struct ClientDraw: Sendable {
         (workers, seed) = (run.workers, run.options.seed)
     }
 
-    /// The ascending ranks of a round's workers (Floyd's algorithm).
+    /// The ranks of a round's clients, in ascending order. They are drawn with Floyd's algorithm.
     func clients(inRound round: UInt64) -> [Int] {
         var stream = RandomStream(seed: seed, for: .gossipPartner, step: round)
         var chosen: Set<Int> = []

@@ -6,7 +6,7 @@ internal import Platform
 
 /// Aggregates the clients' vectors, by their mean or by a robust rule.
 protocol ClientMean: AnyObject, Sendable {
-    /// Adds `factor` times the vector of a client, which counts `weight` times.
+    /// Adds a client's vector, multiplied by `factor`. `weight` is its weight in the mean.
     func add(_ vector: Span<Float>, of client: Int, weight: Float, factor: Float)
 
     /// Combines the vectors that were added since the last call. The result is valid until the next `add`. If a robust
@@ -14,7 +14,7 @@ protocol ClientMean: AnyObject, Sendable {
     func finish(round: UInt64, by worker: RankWorker) -> Vector
 }
 
-/// Adds the vectors as they arrive.
+/// The weighted mean. It keeps only a running sum of the vectors.
 final class WeightedMean: ClientMean, @unchecked Sendable {
     // Sendable: only one thread at a time uses it, ordered by messages or by a lock.
 

@@ -1,4 +1,4 @@
-// Holds the parts that all federated algorithms have. The threads of the clients and of the server use them.
+// Holds the parts that all federated algorithms share. Runs on the threads of the clients and of the server.
 
 internal import Datasets
 internal import Messaging
@@ -32,7 +32,7 @@ public final class Federation: @unchecked Sendable {
     let uplink: Uplink
     let outer: OuterStep
     private let optimizer: any OuterOptimizer
-    /// The number of changes in a step of the server.
+    /// The number of client updates that the server combines in one step.
     let clientsPerRound: Int
     let plan: RunPlan
     private let mean: any ClientMean
@@ -61,7 +61,8 @@ public final class Federation: @unchecked Sendable {
         return shape
     }
 
-    /// Takes the change of a client that has `rows` rows, for the next step.
+    /// Adds a client's model change `delta` to the server's next step. `rows` is the number of rows that the client
+    /// has.
     func add(_ delta: Span<Float>, of client: Int, rows: Int, weight: Float, factor: Float = 1) {
         mean.add(delta, of: client, weight: weight, factor: factor)
         waitingRows.value.add(UInt64(local.visited(of: Double(rows))), ordering: .relaxed)
@@ -73,7 +74,7 @@ public final class Federation: @unchecked Sendable {
         usedRows.value.add(waitingRows.value.exchange(0, ordering: .relaxed), ordering: .relaxed)
     }
 
-    /// The minibatches that the clients of a round compute, on average.
+    /// The average number of minibatches that all clients of a round compute together.
     var minibatchesPerRound: Double {
         Double(clientsPerRound) * Double(local.steps(of: max(1, plan.rowCount / plan.workers)))
     }
@@ -83,7 +84,7 @@ public final class Federation: @unchecked Sendable {
         Double(clientsPerRound) * local.visited(of: Double(plan.rowCount) / Double(plan.workers))
     }
 
-    /// The rows that went into the rounds so far. Any thread may ask at any time.
+    /// The number of rows that were visited in all completed rounds. Any thread may read it at any time.
     var visitedRows: UInt64 { usedRows.value.load(ordering: .relaxed) }
 }
 

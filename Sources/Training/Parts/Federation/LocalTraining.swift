@@ -1,10 +1,11 @@
-// Makes the local steps of clients. The thread of each client runs them.
+// Makes the local steps of clients. Runs on the thread of each client.
 
 internal import Datasets
 internal import Messaging
 internal import Platform
 
-/// What a client does between its download and its upload: `period` steps, or `local-epochs` passes over its rows.
+/// The training that a client does between its download and its upload: `period` steps, or `local-epochs` passes over
+/// its rows.
 ///
 /// A client keeps no optimizer state: momentum and Adam's averages start from 0 in each round.
 struct LocalTraining: Sendable {
@@ -16,9 +17,10 @@ struct LocalTraining: Sendable {
         "prox", default: "0", "mu: clients add (mu / 2) norm(y - x)^2 to their loss (FedProx)")
 
     private enum Length {
-        /// Minibatches of exactly B rows, which continue where the client's last round ended.
+        /// A fixed number of minibatches of exactly B rows. The client continues in its rows where its last round
+        /// ended.
         case steps(Int)
-        /// Each row once in each pass. The last minibatch of a pass may be shorter.
+        /// A fixed number of passes over all of the client's rows. The last minibatch of a pass may be shorter.
         case passes(Int)
     }
 
@@ -99,10 +101,11 @@ struct LocalTraining: Sendable {
         return min(full, rows - step % stepsPerPass(rows) * full)
     }
 
-    /// Trains from the model in `y`, and replaces it by the change of the model. `correct` may change each gradient.
+    /// Trains from the model in `y`, and then overwrites `y` with the change of the model. `correct` may modify each
+    /// gradient before its step.
     ///
-    /// A modelled clock charges each minibatch by its rows. If a gradient is not finite, the change is 0, and the run
-    /// ends as diverged. After a stop request the change is incomplete, and must not be used.
+    /// A modelled clock charges each minibatch in proportion to its rows. If a gradient is not finite, the change is 0,
+    /// and the run ends as diverged. After a stop request the change is incomplete, and must not be used.
     func train(
         _ y: Vector, of client: RankWorker, seat: Int, stepSize: Float, correct: (_ gradient: Vector) -> Void = { _ in }
     ) throws {

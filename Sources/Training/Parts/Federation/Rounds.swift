@@ -27,7 +27,7 @@ public final class Rounds: @unchecked Sendable {
     public struct Turn {
         public let step: RankWorker.Step
         let seat: Int
-        /// The server's vectors. The client replaces them by its answer, and encodes them.
+        /// The vectors that the server has sent. The client overwrites them with its answer, and then encodes them.
         public let vectors: [Vector]
     }
 
@@ -40,7 +40,7 @@ public final class Rounds: @unchecked Sendable {
     private var lent: Vector?
     private var step = RankWorker.Step(t: 0, size: 0)
 
-    /// Rounds in which `parts` vectors travel each way.
+    /// Prepares rounds in which the server and each client send each other `parts` vectors.
     public init(_ settings: inout NamedSettings, for run: RunPlan, parts: Int = 1, takesProx: Bool = false)
         throws(InputError)
     {

@@ -68,7 +68,8 @@ final class Uplink: @unchecked Sendable {
         return hasFeedback && !worker.isServer ? try Vector(count: elements) : nil
     }
 
-    /// Makes the message for `vector`, and returns its size. `round` must differ between the rounds of a seat.
+    /// Encodes `vector` into the seat's message, and returns the message's size in bytes. Pass a different `round` each
+    /// time that a seat is reused.
     @discardableResult
     func encode(
         _ vector: Vector, residual: Vector?, seat: Int, part: Int = 0, round: UInt64, over communicator: Communicator
@@ -84,7 +85,8 @@ final class Uplink: @unchecked Sendable {
         if codec != nil { try seatEnds[seat].decode(part, into: vector, over: communicator) }
     }
 
-    /// Posts the message that was made for `vector`. Neither may change until the server has read it.
+    /// Posts the message that `encode` made for `vector`. Neither the message nor the vector may change until the
+    /// server has read it.
     func post(_ vector: Vector, seat: Int, part: Int, to server: Int, over communicator: Communicator) throws {
         if codec != nil { return try seatEnds[seat].post(part, to: server, over: communicator) }
         try communicator.post(vector, to: server, isReadInPlace: readsInPlace)
@@ -104,7 +106,7 @@ final class Uplink: @unchecked Sendable {
         communicator.unpriced { received.withSpan(body) }
     }
 
-    /// The message that was made for `vector`.
+    /// The bytes of the message that `encode` made for `vector`.
     func message(for vector: Vector, seat: Int) -> UnsafeRawBufferPointer {
         unsafe codec == nil ? UnsafeRawBufferPointer(vector.floats) : seatEnds[seat].message(of: 0)
     }

@@ -8,7 +8,7 @@ internal import Messaging
 public import Platform
 internal import SwitchModel
 
-/// A graph that stays the same, and the codec of the messages between neighbours.
+/// A fixed graph, and the codec for the messages between neighbours.
 @_documentation(visibility: internal)
 public struct CompressedNeighbours: Sendable {
     public let graph: GraphSettings
@@ -39,7 +39,7 @@ public struct CompressedNeighbours: Sendable {
         }
     }
 
-    /// A stop request needs as many steps to reach a rank as there are links on the way.
+    /// A stop request travels one link of the graph per step.
     public var stopLatency: UInt64? { UInt64(graph.diameter) }
 
     /// The number of parameters, d.

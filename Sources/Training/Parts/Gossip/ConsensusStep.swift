@@ -28,7 +28,8 @@ struct ConsensusStep: Sendable {
     /// The share omega that the codec keeps; nil if the user gave the step size.
     private let kept: Double?
 
-    /// With `canScale`, the algorithm applies `scale`. Otherwise this throws for a codec whose error exceeds the vector.
+    /// Reads the setting `step`. `canScale` says that the algorithm applies `scale` to its vectors. If it does not,
+    /// this throws for an unbiased codec whose error clearly exceeds the vector.
     init(_ settings: inout NamedSettings, for compressed: CompressedNeighbours, canScale: Bool) throws(InputError) {
         let short = try? LossyCopy(compressed.codec, count: min(compressed.elements, Self.mostProbedElements))
         let probe = if let short { short } else { try LossyCopy(compressed.codec, count: compressed.elements) }

@@ -1,4 +1,5 @@
-// Reads the graph and its weights from an algorithm's settings. Any thread may use these plain values.
+// Reads the graph and its weights from an algorithm's settings. The types in this file are plain values, so any thread
+// may use them.
 
 public import Graphs
 internal import Messaging
@@ -68,8 +69,9 @@ public struct GraphSettings: Sendable {
         return (graph, choice)
     }
 
-    /// The graph that `topology` names and its diameter, at least 1, for algorithms with weights of their own. Throws
-    /// if not all workers are connected.
+    /// Returns the graph that the setting `topology` names, and its diameter. The diameter is raised to 1 if it is 0.
+    /// Algorithms that choose their own mixing weights use this instead of `init`. Throws unless all workers are
+    /// connected.
     static func connectedGraph(
         _ settings: inout NamedSettings, for run: RunPlan
     ) throws(InputError) -> (graph: any Graph, diameter: Int) {
@@ -104,14 +106,14 @@ public struct GraphSettings: Sendable {
 }
 
 extension Graph {
-    /// Whether one rank ever sends to another.
+    /// Whether rank `from` sends to rank `to` in any round.
     fileprivate func links(_ from: Int, _ to: Int) -> Bool {
         (0..<period).contains { targets(of: from, round: $0).contains(to) }
     }
 }
 
 extension NeighbourPrograms {
-    /// One round of a graph.
+    /// The sends and receives of all ranks in one round of `graph`, with messages of `megabytes` each.
     public init(_ graph: any Graph, round: Int, megabytes: Double) {
         let ranks = 0..<graph.workers
         self.init(

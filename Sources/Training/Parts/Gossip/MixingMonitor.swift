@@ -33,7 +33,8 @@ struct MixingMonitor {
         ]
     }
 
-    /// Runs `body` and adds the distance by which it moves `x` in step `t`. Overwrites `scratch`.
+    /// Runs `body`, the gradient step number `t`. If this step is measured, adds the distance by which `x` moved to
+    /// `bySteps`. Overwrites `scratch`.
     mutating func step(_ t: UInt64, _ x: Vector, scratch: Vector, _ body: () throws -> Void) rethrows {
         bySteps += try Self.distance(t, x, scratch, body)
     }

@@ -1,5 +1,5 @@
-// Defines the neighbours of each worker and their weights, for all algorithms on a graph. Any thread may use these
-// plain values.
+// Defines the neighbours of each worker and their weights, for all algorithms on a graph. The types in this file are
+// plain values, so any thread may use them.
 
 public import Collectives
 public import Compression
@@ -94,7 +94,7 @@ public struct Neighbourhood: Sendable {
         }
     }
 
-    /// The weight of each source, on a graph that stays the same.
+    /// The weight of each neighbour that sends to this rank. Only valid if the graph is the same in every round.
     var weights: [Float] { rounds[0].weights }
 
     /// One gossip step: sends x to this worker's neighbours, receives their x_j, and writes the weighted average sum_j

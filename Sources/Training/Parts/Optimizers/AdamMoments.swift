@@ -55,7 +55,7 @@ final class AdamMoments: Optimizer {
     let meanSquare: Vector
     private let settings: Settings
     private let decay: Float
-    /// The number of steps of each range of parameters, by its first index.
+    /// The number of steps made so far on each range of parameters. The key is the range's first index.
     private var steps: [Int: Int] = [:]
 
     init(_ settings: Settings, count: Int, weightDecay: Double) throws(InputError) {

@@ -26,8 +26,8 @@ final class MomentumSGD: Optimizer {
     private let isNesterov: Bool
     /// The velocity; empty without momentum.
     private let velocity: Vector
-    /// With a penalty or weight decay: the rounding errors of x, which the next step adds back. Otherwise changes that
-    /// are too small for the precision of x would never have an effect. Nil if x needs none.
+    /// The rounding errors of x, which the next step adds back. Otherwise the tiny changes that a penalty or weight
+    /// decay makes would be rounded away every time. Nil if the run does not need this compensation.
     private let lost: Vector?
 
     private init(momentum: Float, isNesterov: Bool, _ setup: OptimizerSetup) throws(InputError) {
@@ -57,8 +57,8 @@ final class MomentumSGD: Optimizer {
     }
 }
 
-// These steps are linear, so they can be written as corrections of the mean model. With eta = 1 and mu = 0, an outer
-// step is then the plain average, bit for bit.
+// Momentum steps are linear, so an outer step can be written as a correction to the workers' mean model. With eta = 1
+// and mu = 0, the result is then exactly that mean, bit for bit.
 extension MomentumSGD: OuterOptimizer {
     func move(_ x: Vector, by change: Vector, _ eta: Float) {
         guard momentum != 0 else { return x.add(eta, times: change) }
@@ -84,7 +84,7 @@ extension MomentumSGD: OuterOptimizer {
 }
 
 extension NamedSettings {
-    /// Takes a number between -1 and 1; nil if the setting is absent.
+    /// Reads the setting `key`, which must be above -1 and below 1. Returns nil if the setting is absent.
     mutating func momentum(_ key: String) throws(InputError) -> Float? {
         guard let text = take(key) else { return nil }
         if let value = Float(text), abs(value) < 1 { return value }

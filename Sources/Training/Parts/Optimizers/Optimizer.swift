@@ -1,4 +1,5 @@
-// Defines the interface of optimizers. One thread at a time uses an optimizer: a rank's, or the holder of a server's lock.
+// Defines the interface of optimizers. Only one thread at a time uses an optimizer: the thread of its rank, or the
+// thread that holds a server's lock.
 
 public import Messaging
 public import Platform
@@ -8,9 +9,10 @@ public import Platform
 /// An optimizer can make a worker's steps, a server's steps, or the outer step after a round of local steps. In an
 /// outer step, the gradient is the negative of the workers' mean change.
 public protocol Optimizer: AnyObject {
-    /// Moves the elements of x in `range` by one step along `share` times `gradient`, which has the length of x.
+    /// Makes one step on the elements of x in `range`. The step uses `gradient` multiplied by `share`. `gradient` has
+    /// the same length as x.
     ///
-    /// The ranges of different calls are equal or disjoint.
+    /// The ranges of any two calls are either equal or disjoint.
     func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, share: Float, in range: Range<Int>)
 
     /// Forgets all earlier steps. Federated clients do this in each round.
@@ -23,7 +25,7 @@ public struct OptimizerSetup: Sendable {
     public let parameters: Range<Int>
     /// The weight decay, at least 0. The optimizer has to apply it.
     public internal(set) var weightDecay: Float = 0
-    /// Whether `sgd` with momentum follows Nesterov.
+    /// Whether `sgd` with momentum uses Nesterov's variant.
     var isNesterov = false
     /// Whether `sgd` keeps the rounding errors of x.
     var keepsRoundingErrors = false
@@ -58,7 +60,7 @@ public struct OptimizerFacts: Sendable {
         (self.stepSize, self.decouplesWeightDecay) = (stepSize, decouplesWeightDecay)
     }
 
-    /// Whether its steps do not grow with the gradient, as with Adam.
+    /// Whether the length of a step is independent of the gradient's scale, as with Adam.
     package var isAdaptive: Bool { stepSize != nil }
 
     package func hasSetting(_ key: String) -> Bool { settings.contains { $0.key == key } }

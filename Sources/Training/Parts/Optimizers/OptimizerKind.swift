@@ -1,4 +1,5 @@
-// Lists the built-in optimizers, and makes each from its settings. Any thread may use these plain values.
+// Lists the built-in optimizers, and makes each from its settings. The types in this file are plain values, so any
+// thread may use them.
 
 public import Platform
 

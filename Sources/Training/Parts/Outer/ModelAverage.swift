@@ -1,4 +1,4 @@
-// Averages the workers' models after a round of local steps. The thread of each rank uses its own.
+// Averages the workers' models after a round of local steps. Each rank uses its own instance, on its own thread.
 
 internal import Messaging
 internal import Platform

@@ -1,4 +1,4 @@
-// Follows each average of the workers' models by an outer step. The thread of each rank uses its own.
+// Makes an outer step after each average of the workers' models. Each rank uses its own instance, on its own thread.
 
 internal import Messaging
 internal import Platform

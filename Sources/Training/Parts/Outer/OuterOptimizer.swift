@@ -7,8 +7,8 @@ protocol OuterOptimizer {
     /// Moves x by one step along the gradient -`change`.
     func move(_ x: Vector, by change: Vector, _ eta: Float)
 
-    /// Makes a step of size eta `unit` from `start`, along the gradient (`start` - `mean`) / `unit`. `mean`
-    /// becomes its result, and `start` is overwritten.
+    /// Makes a step from `start`, with step size eta * `unit` and gradient (`start` - `mean`) / `unit`. The new model
+    /// is written to `mean`, and `start` is used as scratch space.
     func move(from start: Vector, towards mean: Vector, _ eta: Float, unit: Float)
 }
 

@@ -1,4 +1,5 @@
-// Reads the settings of the step that follows a round of local steps. Any thread may use these plain values.
+// Reads the settings of the step that follows a round of local steps. The types in this file are plain values, so any
+// thread may use them.
 
 internal import Measurement
 public import Platform
@@ -38,7 +39,7 @@ public struct OuterStep: Sendable {
     /// The outer step size eta.
     let size: Float
     private let optimizer: OptimizerConfiguration
-    /// The name of the setting that has made eta larger than its default; nil if none has.
+    /// The name of the setting by which the user raised eta above its default; nil if eta was not raised.
     private let enlargedBy: String?
 
     /// Reads `settings`. Default: the plain average, which is `sgd` with eta = 1.
@@ -113,7 +114,8 @@ public struct OuterStep: Sendable {
 }
 
 extension NamedSettings {
-    /// The name under which a setting is given; `key` if it is absent. Throws if both names are given.
+    /// Returns the name under which the user gave a setting: `key` or its alias `other`. Returns `key` if the setting
+    /// is absent. Throws if both names are given.
     fileprivate mutating func name(of key: String, or other: String?) throws(InputError) -> String {
         var copy = self
         guard let other, copy.take(other) != nil else { return key }

@@ -39,14 +39,15 @@ public struct PeriodicAverage: Sendable {
     /// One rank's buffers for the loop.
     public struct State { let mean: any ModelAverage }
 
-    /// Allocates a rank's state. With `outer`, each average is followed by this step along the change of the round.
+    /// Allocates a rank's state. If `outer` is given, that outer step follows each average.
     public func makeState(for worker: RankWorker, outer: OuterStep? = nil) throws(InputError) -> State {
         let mean = try reducer.makeModelAverage(for: worker)
         guard let outer else { return State(mean: mean) }
         return State(mean: try OuterAverage(mean, outer, dividesByStepSize: false, for: worker))
     }
 
-    /// Runs the loop. After each average, `change` may change x, in the same way on all ranks. gamma is the size of the last step.
+    /// Runs the loop. `change` is called after each average, with the size gamma of the last step. It may modify x, but
+    /// must do so in the same way on all ranks.
     public func run(
         _ worker: RankWorker, _ state: State, over communicator: Communicator,
         changing change: (_ gamma: Float) -> Void = { _ in }

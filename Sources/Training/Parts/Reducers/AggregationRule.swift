@@ -1,4 +1,5 @@
-// Lists the rules by which a server combines vectors of which some may be wrong. Any thread may use these plain values.
+// Lists the rules by which a server combines the workers' vectors, if some workers may be Byzantine. The types in this
+// file are plain values, so any thread may use them.
 
 public import Platform
 
@@ -29,8 +30,8 @@ public struct AggregationRule: Sendable, Equatable, CustomStringConvertible {
     public static func trimmedMean(dropping f: Int? = nil) -> Self { Self(TrimmedMean.self, f) }
     /// The vector that is closest to its N - f - 2 nearest others. Default: f is the number of Byzantine workers.
     public static func krum(tolerating f: Int? = nil) -> Self { Self(Krum.self, f) }
-    /// The previous result plus the mean difference from it, with each difference clipped to `radius`. Default: the
-    /// median length of the differences.
+    /// Centred clipping: adds the mean of the vectors' differences from the previous result to that result. Each
+    /// difference is first clipped to the length `radius`. Default radius: the median length of the differences.
     public static func centredClipping(radius: Double? = nil) -> Self { Self(CentredClipping.self, radius) }
 
     private init(_ rule: any RobustRule.Type, _ number: (any CustomStringConvertible)? = nil) {

@@ -15,7 +15,7 @@ struct CompressedMean: Reducer {
     /// Whether the collective is `all-gather`.
     private let gathers: Bool
     private let hasFeedback: Bool
-    /// Whether the codec uses the shapes of the model's tensors, if it gets whole models.
+    /// Whether the codec compresses a whole model layer by layer, using the shapes of its tensors.
     private let usesLayers: Bool
     private let plan: RunPlan
     private var elements: Int

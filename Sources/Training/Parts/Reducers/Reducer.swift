@@ -21,10 +21,12 @@ protocol Reducer: Sendable {
     /// The number of ranks for N workers, a server included.
     func ranks(workers: Int) -> Int
 
-    /// What the ranks send if they call `Reduction.reduceToServers`, and the servers answer by `pull`. Default: `exchange`.
+    /// Describes the messages of a step in which the ranks call `Reduction.reduceToServers`, and the servers then
+    /// answer as in `pull`. Default: `exchange`.
     func exchange(toServersThen pull: any RankPrograms) -> ExchangeShape
 
-    /// The same reducer for vectors of `elements` floats, for `Reduction.reduce` only. Default: itself.
+    /// Returns this reducer for vectors of `elements` floats. The result supports only `Reduction.reduce`. Default: the
+    /// reducer itself.
     func resized(to elements: Int) -> any Reducer
 
     /// Creates one rank's `Reduction`. It must not write to its buffers before the run.
@@ -46,20 +48,22 @@ protocol Reduction {
         _ vector: Vector, of worker: RankWorker, step t: UInt64, stepSize: Float, over communicator: Communicator)
         throws
 
-    /// Replaces the worker's gradient by the result, but only on the servers: each gets its chunk.
+    /// Combines the workers' gradients, but delivers the result only to the servers. Each server gets its own chunk, in
+    /// its `gradient`.
     func reduceToServers(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws
 
-    /// Computes the worker's gradient, and replaces it by the result. Default: one after the other.
+    /// Computes the worker's gradient, and replaces it by the combined gradient of all workers. By default the two
+    /// stages do not overlap.
     func computeAndReduce(
         _ worker: RankWorker, _ step: RankWorker.Step, _ stages: IterationStages, over communicator: Communicator)
         throws
 
-    /// Replaces x by the mean of the workers' x, which have all made `step` from the same model.
+    /// Replaces x by the mean of the workers' models. All workers must have made `step` from the same model.
     func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws
 }
 
 extension Reduction {
-    /// Replaces the worker's gradient by the result.
+    /// Replaces the worker's gradient by the combined gradient of all workers.
     func reduceGradient(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
         try reduce(worker.gradient, of: worker, step: step.t, stepSize: step.size, over: communicator)
     }

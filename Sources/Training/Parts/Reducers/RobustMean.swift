@@ -5,17 +5,17 @@ internal import Collectives
 internal import Messaging
 internal import Platform
 
-/// The workers send whole vectors to a dedicated server, which combines them by an `AggregationRule`. Other
-/// collectives add vectors on the way, so that no rank could tell a wrong one from the others.
+/// A reducer in which workers send whole vectors to a dedicated server, which combines them by an `AggregationRule`.
+/// Other collectives would not work: they add vectors on the way, so no rank could single out a wrong vector.
 ///
-/// The rule itself takes no modelled time.
+/// Applying the rule takes no modelled time.
 struct RobustMean: Reducer {
     private let attack: ByzantineAttack?
     private let note: String
     private let rule: any RobustRule
     private let poisoned: (any MinibatchProblem)?
     private let plan: RunPlan
-    /// The length of the vectors; nil for that of the model.
+    /// The length of the vectors; nil if they are as long as the model.
     private var elements: Int?
 
     /// Throws if the attack is not possible, or if the rule gives no guarantee against it.

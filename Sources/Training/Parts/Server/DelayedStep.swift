@@ -58,7 +58,8 @@ public struct DelayedStep: Sendable {
         }
     }
 
-    /// The checksum of a table's factors, which the setting's text does not contain; nil without a table.
+    /// A checksum of the table's factors; nil without a table. It identifies the table, because the setting's text has
+    /// only the file name.
     var tableChecksum: UInt64? {
         guard case .table(let factors) = law else { return nil }
         return unsafe factors.withUnsafeBytes { unsafe Checksum.of($0) }

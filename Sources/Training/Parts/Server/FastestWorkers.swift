@@ -38,7 +38,8 @@ struct FastestWorkers {
         return []
     }
 
-    /// Runs the loop. `accept` gets each gradient at x_t and returns whether no more are needed. Then `step` makes the step.
+    /// Runs the loop. On the server, `accept` receives each gradient that was computed at the current model, and
+    /// returns true once it has enough. Then `step` updates the model.
     func run(
         _ worker: RankWorker, models: [Vector], over communicator: Communicator,
         accept: (_ worker: Int, _ gradient: Span<Float>) -> Bool, step: (RankWorker.Step) -> Void

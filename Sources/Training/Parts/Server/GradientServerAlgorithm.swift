@@ -6,9 +6,9 @@ internal import Platform
 /// An algorithm whose workers push gradients to a server, which applies them. With one server, the updates have a single
 /// order, which can be recorded and replayed.
 protocol GradientServerAlgorithm: ServerAlgorithm, AdjustsAutomaticStep, GradientComparing {
-    /// How the step size depends on the staleness. Default: not at all.
+    /// How the step size depends on the staleness. By default it does not.
     var delayed: DelayedStep { get }
-    /// How the model is split over servers. Default: not at all.
+    /// How the model is split over servers. Default: one server has the whole model.
     var layout: ModelServers { get }
     /// The form in which gradients are stored until the server applies them. `apply` is only called for dense vectors.
     var store: GradientStore { get }
@@ -44,7 +44,7 @@ extension GradientServerAlgorithm {
         optimizer.descend(x, along: g, delayed.size(stepSize, tau: tau))
     }
 
-    /// Allocates what the worker's link needs.
+    /// Allocates the gradient buffers for the worker's link to the server.
     func makeGradients(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
         if worker.isServer { return OutgoingGradients() }
         switch store {

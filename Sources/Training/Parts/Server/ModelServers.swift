@@ -5,7 +5,8 @@ internal import Datasets
 internal import Platform
 internal import SwitchModel
 
-/// The settings with which asgd goes beyond section 4.1: several servers, pipelined pushes, and updates that are not atomic.
+/// The settings with which asgd goes beyond section 4.1 of the book: several servers, pipelined pushes, and updates
+/// that are not atomic.
 struct ModelServers: Sendable {
     static let settings = [
         SettingFacts(
@@ -71,7 +72,7 @@ struct ModelServers: Sendable {
         hasFairLock = try settings.choice("lock", Lock.self) == .fifo
     }
 
-    /// Whether this is the asgd of section 4.1: one server, atomic updates, and no pipelining.
+    /// Whether this is the asgd of section 4.1 of the book: one server, atomic updates, and no pipelining.
     var isSingleWindow: Bool { servers == 1 && pipelined == 1 && pieces == 1 }
 
     /// The number of windows: one for each piece.

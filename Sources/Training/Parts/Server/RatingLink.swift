@@ -12,7 +12,8 @@ internal import Objectives
     private let ratings: UnsafePointer<Rating>
     private let sampler: RowSampler
     private let (weight, penalty): (Float, Float)
-    /// The user's factors, the item's factors and both biases, as they were read. It is the start of the worker's x.
+    /// The user's factors, the item's factors and both biases, as they were read from the server. They are stored at
+    /// the start of the worker's x.
     private let copy: UnsafeMutablePointer<Float>
     /// The rating whose gradient is pushed next, and the rating whose parameters that push reads.
     private var (current, next): (Rating, Rating)

@@ -79,7 +79,7 @@ class ServerLink {
         readsFollowUpdates = false
     }
 
-    /// Whether the push that holds the lock may read the model.
+    /// Whether a push may also read the model now, while it holds the lock.
     @inline(__always) final var pushMayRead: Bool {
         guard let readCondition else { return readsAhead }
         return readsAhead && server.allowsRead(when: readCondition)

@@ -1,4 +1,4 @@
-// Applies gradients to the model of servers. The worker that holds the lock of a window calls it.
+// Applies gradients to the model on the servers. Runs on the thread of the worker that holds the window's lock.
 
 internal import Messaging
 internal import Platform
@@ -10,7 +10,7 @@ final class ServerOptimizer: @unchecked Sendable {
     private let chunks: [Range<Int>]
     /// One optimizer for each chunk; empty for plain SGD.
     private let optimizers: [any Optimizer]
-    /// For each chunk: room for its part of a longer gradient.
+    /// For each chunk, a buffer for the chunk's part of a gradient that is longer than the chunk.
     private let buffers: [Vector]
 
     /// `cutsGradients` says whether gradients can be longer than the model.
@@ -23,7 +23,7 @@ final class ServerOptimizer: @unchecked Sendable {
         buffers = try optimized.map { chunk throws(InputError) in try Vector(count: cuts ? chunk.count : 0) }
     }
 
-    /// Whether a step is x -= gamma g.
+    /// Whether steps are plain SGD, x -= gamma g, which needs no optimizer.
     var hasNoOptimizer: Bool { optimizers.isEmpty }
 
     /// Moves x, the window of `chunk`, along `share` times the gradient. The gradient may cover just this chunk or the

@@ -21,7 +21,8 @@ internal import Synchronization
     /// `slots` entries.
     private let rows: PageBuffer<Int>
     private let derivatives: PageBuffer<Float>
-    /// Where the nonzeros of each row in `rows` pass from one chunk to the next. Empty with a single chunk.
+    /// For each row in `rows`, the positions at which its nonzeros are split among the model's chunks. Empty if there
+    /// is only one chunk.
     private let cuts: PageBuffer<Int>
     private let slots: Int
     /// The slot of the next minibatch. When the pipeline is full, the following slot holds the oldest one in flight.
@@ -86,7 +87,8 @@ internal import Synchronization
             model: atomics(model), penaltyWeights: penalty?.weights.pointer, dither: dither)
     }
 
-    /// Sets the vector that the lock of a chunk protects. It must outlive the run's steps.
+    /// Makes the steps on `chunk` read and write `x`, the vector that the chunk's lock protects. `x` must outlive the
+    /// run's steps.
     func bind(to x: Vector, chunk: Int) {
         // An empty chunk has no address and is never read. For other chunks, shift the pointer so that parameter j has
         // index j.
@@ -162,7 +164,8 @@ internal import Synchronization
         }
     }
 
-    /// The nonzeros of row `i` in a slot that belong to a chunk; nil for all.
+    /// The range of the nonzeros that fall into `chunk`, for row `i` of the minibatch in `slot`. Nil means all
+    /// nonzeros, because there is only one chunk.
     @inline(__always) private func nonzeros(_ i: Int, _ slot: Int, _ chunk: Int) -> Range<Int>? {
         if chunks.count == 1 { return nil }
         let places = unsafe cuts.pointer + (slot &* count &+ i) &* (chunks.count &+ 1)
@@ -233,14 +236,15 @@ internal import Synchronization
         unsafe probe.compare(rows, derivatives: derivatives.pointer + first, of: problem, write: x.floats.baseAddress!)
     }
 
-    /// In one chunk: x -= stepSize times the mean gradient of the oldest minibatch in flight, row by row, each with its
-    /// share of the penalty. If the pipeline is not full, `minibatch` says how many minibatches were applied before.
+    /// Applies the oldest minibatch in flight to one chunk: x -= stepSize times its mean gradient. The rows are applied
+    /// one by one, each with its share of the penalty. If the pipeline may not be full, pass the number of minibatches
+    /// applied so far as `minibatch`.
     func descend(_ stepSize: Float, _ chunk: Int, minibatch: Int? = nil) {
         let oldest = minibatch.map { $0 % slots } ?? (next &+ 1 == slots ? 0 : next &+ 1)
         let step = unsafe targets[chunk]
         let (rows, next) = unsafe (rows.pointer + oldest &* count, rows.pointer + next &* count)
         let derivatives = unsafe derivatives.pointer + oldest &* count
-        // Other workers wait for the lock meanwhile, so this avoids a division if it can.
+        // Avoid the division if possible, because other workers are waiting for the lock.
         let share = divisor == 1 ? stepSize : stepSize / divisor
         for i in 0..<count {
             let row = unsafe rows[i]

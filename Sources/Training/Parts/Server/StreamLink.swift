@@ -102,6 +102,7 @@ final class StreamLink: ServerLink {
         try communicator.awaitPosted(atMost: (pipelined - 1) * readVersions.count)
     }
 
-    /// If a limit or a signal ends the run, an update that has reached one server still has to reach all.
+    /// Waits until all pushes have arrived. Even if a limit or a signal ends the run, an update that has reached one
+    /// server must reach all.
     override func finish() throws { try communicator.awaitPosted(atMost: 0) }
 }

@@ -9,10 +9,10 @@ protocol EvaluatedModelSource: AnyObject, SendableMetatype {
     /// The rank that pauses the run for an evaluation, if one rank pauses all.
     static var pauser: PauseRule.Pauser { get }
 
-    /// Opens the windows that the model needs, without touching them.
+    /// Opens the windows that the model needs, without writing to their memory.
     init(_ ranks: LocalRanks) throws(InputError)
 
-    /// Sets these windows to x_0. Default: does nothing.
+    /// Sets the model's windows to x_0. Default: does nothing.
     func fill(with start: [Float])
 
     /// The number of steps of the model.
@@ -45,6 +45,6 @@ struct OwnModels {
         mean = ModelMean(of: present, weights: weights.map { weights in ranks.map { weights.values[$0] } }, team: team)
     }
 
-    /// Frees all but the mean.
+    /// Frees the workers' models, and keeps only their mean.
     mutating func dropModels() { (all, present) = ([], []) }
 }

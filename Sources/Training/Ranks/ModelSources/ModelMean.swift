@@ -1,10 +1,11 @@
-// Averages the workers' own models for an evaluation. The coordinator's thread uses it, with the team of evaluators.
+// Averages the workers' own models for an evaluation. Runs on the coordinator's thread, with the team of evaluators.
 
 internal import Platform
 
 /// The mean of N models. The result is bit-identical for any number of threads.
 struct ModelMean {
-    /// With fewer floats in all models together, waking the team takes longer than it saves.
+    /// The thread team is only used if all models together have at least this many floats. For fewer, waking the team
+    /// takes longer than it saves.
     private static let fewestForTeam = 1 << 19
     /// The number of parameters that are averaged at a time, which limits the memory for sums in double precision.
     private static let blockLength = 1 << 17
@@ -57,7 +58,7 @@ struct ModelMean {
         return stride(from: 0, to: count, by: blockLength).map { $0..<min(count, $0 + blockLength) }
     }
 
-    /// Divides `whole` among the team, and joins what `body` returns for the shares.
+    /// Splits the range `whole` among the team's threads, calls `body` for each part, and concatenates the results.
     private static func inShares(
         of whole: Range<Int>, for models: [[Float]], _ team: WorkerTeam, _ body: @Sendable (Range<Int>) -> [Double]
     ) -> [Double] {

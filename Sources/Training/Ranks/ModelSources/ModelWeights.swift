@@ -1,4 +1,5 @@
-// Weights the workers' models by their numbers of rows. Any thread may use these plain values.
+// Weights the workers' models by their numbers of rows. The types in this file are plain values, so any thread may use
+// them.
 
 internal import Datasets
 

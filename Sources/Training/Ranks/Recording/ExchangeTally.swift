@@ -9,7 +9,7 @@ struct ExchangeTally {
     private var plan: RankPlan { group.local.plan }
     private var workers: [RankWorker] { group.local.workers }
 
-    /// `models` are the workers' own models, if they have any.
+    /// Creates the record of the run's exchanges. `models` are the workers' own models, if they have any.
     func record(of state: TrainingState, models: [[Float]]) -> RunRecord.Exchange {
         let coded = workers.compactMap(group.coding)
         var figures = plan.exchangeRecord(
@@ -44,7 +44,7 @@ struct ExchangeTally {
         return figures
     }
 
-    /// What the injected faults did; nil if there were none to inject.
+    /// The effects of the injected faults; nil if the run injects none.
     private var faultFigures: RunRecord.Faults? {
         let options = plan.run.options
         if options.faults.isNone { return nil }
@@ -56,7 +56,7 @@ struct ExchangeTally {
             stoppedSteps: workers.reduce(0) { $0 + $1.stoppedSteps }, effect: options.algorithm.facts.underFaults)
     }
 
-    /// What all ranks have sent.
+    /// The total bytes and messages that all ranks have sent.
     var traffic: (bytes: Int, messages: Int) {
         (0..<plan.rankCount).reduce((0, 0)) { sum, rank in
             guard let own = group.traffic(of: rank) else { return sum }

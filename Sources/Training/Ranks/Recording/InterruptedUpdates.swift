@@ -14,7 +14,7 @@ struct InterruptedUpdates {
     private(set) var count: UInt64 = 0
     /// The sum of the staleness of the interrupted updates.
     private(set) var sum: UInt64 = 0
-    /// Whether interruptions are noticed.
+    /// Whether this rank checks for interruptions, so that `count` and `sum` are meaningful.
     private(set) var isKnown = false
 
     /// The usual tau of N workers that update in turn: N - 1.
@@ -44,8 +44,8 @@ struct InterruptedUpdates {
         switchesSeen = switches()
     }
 
-    /// Call this when the update has been applied with staleness `tau`. If the model is in several windows, call it for
-    /// each of them, with `isLastPart` for the last.
+    /// Call this after an update has been applied with staleness `tau`. If the model is in several windows, call it
+    /// once per window, and set `isLastPart` only for the last window.
     @inline(__always) mutating func record(_ tau: UInt64, isLastPart: Bool = true) {
         if tau >= usualTau &+ excess || isInterrupted { recordSuspect(tau, isLastPart) }
     }

@@ -15,7 +15,7 @@ struct PartitionSpread {
     private var sources: [any MinibatchGradients] = []
     private let run: RunPlan
 
-    /// Nil if `--partition` does not assign the rows.
+    /// Returns nil unless `--partition` assigns the rows.
     init?(_ ranks: LocalRanks) throws(InputError) {
         let run = ranks.plan.run
         guard let partitions = ranks.partitions, let name = run.options.partition?.description else { return nil }
@@ -53,7 +53,8 @@ struct PartitionSpread {
                 text: "varsigma^2 is an estimate from a sample of \(count) rows", isRemark: true))
     }
 
-    /// (1/N) sum_n norm(f_n'(x) - f'(x))^2. This takes a pass over all rows for the f_n' and another one for f'.
+    /// Computes varsigma^2 = (1/N) sum_n norm(f_n'(x) - f'(x))^2. This takes two passes over all rows: one for the
+    /// workers' gradients f_n', and one for the full gradient f'.
     private func varsigmaSquared(at x: [Float], _ group: any RankGroup) throws(InputError) -> Double {
         let (mean, counts) = (try group.evaluate(x, .gradient).gradient, partitions.counts)
         let distances = Locked([Double](repeating: 0, count: counts.count))

@@ -73,7 +73,8 @@ final class RankRecorder {
         let (most, figures) = group.local.plan.ownModelEvaluations
         let count = min(models.count, most)
         let losses = try (0..<count).map { k throws(InputError) in
-            // Includes the first and the last worker, which differ most if the rows are sorted.
+            // Pick evenly spaced workers. They include the first and the last, whose models differ most if the rows are
+            // sorted.
             let found = try group.evaluate(models[k * (models.count - 1) / (count - 1)], figures)
             return (found.test ?? found.train)?.loss ?? .nan
         }

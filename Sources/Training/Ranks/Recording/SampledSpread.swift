@@ -13,7 +13,8 @@ struct SampledSpread {
     private let samples: [[[Int]]]
     private let partitions: RowPartitions
 
-    /// Takes about `rows` rows, but at least four of each worker. Nil if that is all rows.
+    /// Samples about `rows` rows in total, and at least four from each worker. Returns nil if the sample would contain
+    /// all rows.
     init?(_ partitions: RowPartitions, rows: Int, seed: UInt64) {
         let (counts, half) = (partitions.counts, max(2, rows / partitions.counts.count / 2))
         guard counts.reduce(0, +) > rows, counts.contains(where: { $0 > 2 * half }) else { return nil }
@@ -29,7 +30,7 @@ struct SampledSpread {
 
     var rowCount: Int { samples.joined().reduce(0) { $0 + $1.count } }
 
-    /// The estimate at x, or 0 if it is negative.
+    /// The estimate of varsigma^2 at x. A negative estimate is raised to 0.
     func varsigmaSquared(at x: [Float], by source: any MinibatchGradients) -> Double {
         let share = 1 / Double(samples.count)
         var (mean, squares) = ([Double](repeating: 0, count: x.count), 0.0)
@@ -43,7 +44,8 @@ struct SampledSpread {
             let a = gradients[0]
             let b = gradients[parts.count - 1]
             let weight = partitions.relativeSize(of: worker)
-            // The variance of the sample's mean is this multiple of E norm(a - b)^2, for draws without replacement.
+            // The variance of the sample's mean gradient is `noise` times E norm(a - b)^2, because rows are drawn
+            // without replacement.
             let noise = 0.25 - 0.5 * Double(parts[0].count) / Double(partitions.counts[worker])
             for i in mean.indices {
                 let (own, difference) = (weight * Double(a[i] + b[i]) / 2, weight * Double(a[i] - b[i]))

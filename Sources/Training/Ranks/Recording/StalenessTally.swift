@@ -33,7 +33,8 @@ final class StalenessTally {
         }
     }
 
-    /// The staleness of `updates` steps. `isMean` says that each worker has a model of its own.
+    /// Summarises the staleness after `updates` steps. `isMean` is true if each worker has its own model, so that the
+    /// run evaluates their mean.
     func summary(updates: UInt64, isMean: Bool) -> StalenessSummary {
         if recording.unused != nil { return .serial(updates: updates) }
         let (exchange, steps) = (ranks.plan.exchange, ranks.plan.steps)
@@ -82,7 +83,8 @@ final class StalenessTally {
             }
             summary.delayedBy = sum
             summary.delayedByCount = orders.reduce(0) { $0 + $1.covered }
-            // If only some of the updates are covered, the maximum could be below the mean of all updates.
+            // Report the maximum only if the reconstructed order covers all updates. Otherwise it could be below the
+            // mean, which does cover all.
             let isWhole = summary.delayedByCount == recorders.reduce(0) { $0 + $1.count }
             summary.concurrencyMax = isWhole ? orders.map(\.mostUnderWay).max() : nil
         }

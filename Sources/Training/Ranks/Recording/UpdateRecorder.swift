@@ -7,14 +7,15 @@ internal import Platform
 
 /// Records the updates of one rank: their staleness and its causes, their order, and the update log.
 final class UpdateRecorder: @unchecked Sendable {
-    // Sendable: it belongs to a `RankWorker`, and the same threads use it in turn.
+    // Sendable: the recorder belongs to one `RankWorker`. The rank's thread and the coordinator use it, but never at
+    // the same time.
 
     /// One observer for each window of the model, or a single one without windows.
     let observers: [WindowObserver]
     /// The first observer's recorder and trace, cached because most updates need them.
     private let staleness: StalenessRecorder
     private let trace: UpdateTrace?
-    /// With several windows: by how many updates the versions within one read differ.
+    /// For a model in several windows: the difference between the newest and the oldest window version in each read.
     private(set) lazy var readSpan = StalenessRecorder()
     /// How old the models of neighbours were, by the neighbours' ranks.
     private(set) var lags: [Int: NeighbourLag] = [:]
@@ -105,7 +106,7 @@ final class UpdateRecorder: @unchecked Sendable {
         readSpan.record(newest - oldest)
     }
 
-    /// Counts a gradient that was collected for update `t`, which takes several.
+    /// Counts one of the several gradients that make up update `t`.
     func recordPart(of t: UInt64) { collected = (t, collected.t == t ? collected.count + 1 : 1) }
 
     /// The number of gradients that this rank has contributed to an unfinished update, if the model is at `version`.
@@ -128,7 +129,7 @@ final class UpdateRecorder: @unchecked Sendable {
         if waitedTicks != 0 { recordWait(t: t, tau: tau) }
     }
 
-    /// The same for update `t` of window `chunk`, if the model is in several.
+    /// Records update `t` of window `chunk`, for a model in several windows.
     func recordUpdate(chunk: Int, read: UInt64, t: UInt64) {
         let tau = t - read
         let isLast = chunk == observers.count - 1

@@ -9,7 +9,7 @@ final class WindowObserver: @unchecked Sendable {
     // Sendable: it is written under the window's lock, or by the only rank that is running, and it is read in pauses.
 
     let staleness: StalenessRecorder
-    /// Nil if the order of all updates is not reconstructed.
+    /// The positions and the staleness of this worker's updates; nil if the order of all updates is not reconstructed.
     let trace: UpdateTrace?
 
     /// One entry for each update, if the run keeps a log.

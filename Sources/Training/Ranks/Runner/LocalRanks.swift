@@ -1,4 +1,5 @@
-// Runs the programs of the ranks in this process. The coordinator's thread uses it; the ranks run the loops.
+// Runs the programs of the ranks in this process. The coordinator's thread calls this code, and the ranks run the
+// algorithm's loop.
 
 internal import Collectives
 internal import Compression
@@ -59,13 +60,14 @@ final class LocalRanks: RankGroup {
     /// The rank that has the window of a chunk of the model.
     func owner(ofChunk index: Int) -> Int { workers[0].owner(of: plan.chunks[index]) }
 
-    /// The number of updates of that window.
+    /// The number of updates of the window that holds chunk `index`.
     func version(ofChunk index: Int) -> UInt64 {
         fabric.state(of: .parameters(chunk: index), on: owner(ofChunk: index)).version
     }
 
     func fill() throws(InputError) {
-        // The ranks keep their threads during pauses, when other threads evaluate on the same cores.
+        // The ranks need their own team, because their threads stay blocked during pauses, while the evaluators run on
+        // the same cores.
         if threads == nil && plan.clock.hasThreads { threads = try WorkerTeam(placement: evaluators.placement) }
     }
 

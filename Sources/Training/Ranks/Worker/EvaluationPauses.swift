@@ -1,4 +1,4 @@
-// Pauses a rank for evaluations. The rank's thread uses it while the run advances, and the coordinator in pauses.
+// Pauses a rank for evaluations. Runs on the rank's thread while the run advances, and the coordinator in pauses.
 
 internal import Messaging
 
@@ -20,7 +20,8 @@ struct PauseRule: Sendable {
 
 /// Tracks one rank's progress through the run's segments. An evaluation may follow each segment.
 final class EvaluationPauses: @unchecked Sendable {
-    // Sendable: it belongs to a `RankWorker`, and the same threads use it in turn.
+    // Sendable: it belongs to one `RankWorker`. The rank's thread and the coordinator use it, but never at the same
+    // time.
 
     private let rank: Int
     private let isServer: Bool
@@ -82,7 +83,8 @@ final class EvaluationPauses: @unchecked Sendable {
     /// Returns this worker's x at the end of `segment`: the saved copy or, if this worker was the last to arrive, x as it is.
     func takeModel(atEndOf segment: Int) -> [Float] { models.removeValue(forKey: segment) ?? model.elements }
 
-    /// Returns the absence that belongs to the model at the end of `segment`. If that is nil, returns the latest one.
+    /// Returns the absence that was saved with the model at the end of `segment`. If `segment` is nil, returns the
+    /// latest absence.
     func takeAbsence(atEndOf segment: Int?) -> Absence {
         segment.flatMap { absences.removeValue(forKey: $0) } ?? absence
     }

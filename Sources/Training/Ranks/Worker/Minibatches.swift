@@ -38,7 +38,7 @@ final class Minibatches {
     /// Chooses the next rows without computing anything.
     func skip() { for sampler in samplers { sampler.advance() } }
 
-    /// The same as `gradient`, and records how long it takes if the run asks for that.
+    /// Like `gradient`, but also records the duration if the run asks for that.
     func timedGradient(at x: Vector, into g: Vector) -> Bool {
         if seconds.count >= mostTimed { return gradient(at: x, into: g) }
         let start = monotonicNanoseconds()
@@ -47,8 +47,9 @@ final class Minibatches {
         return isFinite
     }
 
-    /// Computes g: the sum over the samplers of the clipped mean gradient of their next rows, each times its sampler's
-    /// weight and factor. Returns false if one of them is not finite.
+    /// Computes the rank's gradient g. Each sampler contributes the mean gradient of its next rows, which is clipped
+    /// and then multiplied by the sampler's weight and factor. g is the sum of these contributions. Returns false if
+    /// any of them is not finite.
     func gradient(at x: Vector, into g: Vector) -> Bool {
         var isFinite = true
         for (i, sampler) in samplers.enumerated() {
@@ -74,8 +75,8 @@ final class Minibatches {
         }
     }
 
-    /// Computes the clipped mean gradient over the next `rows` rows with a borrowed `source`, and without a weight.
-    /// Returns whether it is finite.
+    /// Computes the mean gradient of the next `rows` rows with the given `source`, and clips it. No weight is applied.
+    /// Returns whether the gradient is finite.
     func nextGradient(rows: Int, by source: any MinibatchGradients, at x: Vector, into g: Vector) -> Bool {
         samplers[0].advance(rows: rows)
         return gradientOfChosenRows(by: source, at: x, into: g)

@@ -21,7 +21,7 @@ extension RankWorker {
 }
 
 extension Vector {
-    /// Copies the parameters from `first` on, as many as the vector has room for.
+    /// Fills the vector with the elements of `parameters` from index `first` on.
     func begin(at parameters: [Float], from first: Int = 0) {
         unsafe parameters[first..<first + count].withUnsafeBufferPointer { source in
             Blocks.forEach(of: count, length: Blocks.copyLength(of: Float.self)) { block in

@@ -5,7 +5,8 @@ internal import Messaging
 internal import Platform
 
 extension RankWorker {
-    /// A prepared worker for each rank, with its rows on its memory node. `placement` is that of this process's ranks.
+    /// Creates and prepares a worker for each rank, and moves each worker's rows to its memory node. `placement` says
+    /// where the ranks of this process run.
     static func all(of plan: RankPlan, _ rows: RowPartitions?, placement: Placement?) throws(InputError) -> [RankWorker]
     {
         let run = plan.run

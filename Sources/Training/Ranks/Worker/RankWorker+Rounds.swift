@@ -3,7 +3,8 @@
 internal import Messaging
 
 extension RankWorker {
-    /// Runs `body` as `steps` computations, of which number k takes `share(k)` of the time of a minibatch.
+    /// Runs `body`, and charges it to the clock as `steps` computations. Computation k takes `share(k)` times as long
+    /// as a minibatch.
     ///
     /// If `body` returns false, a result was not finite, and the run ends as diverged.
     func compute(steps: Int, share: (Int) -> Double, body: () -> Bool) throws {

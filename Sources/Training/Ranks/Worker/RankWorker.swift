@@ -69,7 +69,7 @@ public final class RankWorker: @unchecked Sendable {
     /// The step size to record for the next update, if it is not the one scheduled for t.
     var countedStepSize: Float?
     private var completed: CompletedSteps?
-    /// Nil if no faults are injected.
+    /// The injected faults; nil if there are none.
     private let faults: Faults?
     /// Whether a fault stops this rank in this step: it computes nothing, and x stays the same.
     private(set) var isStopped = false
@@ -94,7 +94,8 @@ public final class RankWorker: @unchecked Sendable {
         /// t: the number of steps that this rank has made. If the parameters are in a window, it is the latest version
         /// that this worker has seen.
         public let t: UInt64
-        /// gamma_t. If the parameters are in a window, others may update it first: then use `stepSize(ofUpdate:)`.
+        /// The step size gamma_t. If the parameters are in a window, other workers may advance t before this update is
+        /// applied. Use `stepSize(ofUpdate:)` in that case.
         public let size: Float
     }
 
@@ -120,7 +121,8 @@ public final class RankWorker: @unchecked Sendable {
         recorder = try UpdateRecorder(rank: rank, isServer: isServer, windows: chunks.count, plan.recording)
         pauses = EvaluationPauses(rank: rank, isServer: isServer, x: x)
         faults = options.faults.isNone ? nil : options.faults
-        // The coordinator fills x, and may run on another memory node, so the pages are placed first.
+        // Bind the pages to this rank's memory node now. Otherwise they would be allocated on the node of the
+        // coordinator, which fills x.
         if let memoryNode { for vector in [x, gradient] { vector.place(onNodes: [memoryNode]) } }
     }
 
@@ -158,8 +160,8 @@ public final class RankWorker: @unchecked Sendable {
 
     /// The next step of this rank's loop, or nil if the run is over.
     ///
-    /// Call it at the top of the loop. Here the run pauses for evaluations. It also ends here, for all ranks at the
-    /// same step, whatever the reason: the last epoch, a time limit, a signal, or a gradient that is not finite.
+    /// Call it at the top of the loop. The run pauses for evaluations inside this call. All ranks get nil at the same
+    /// step, whatever ends the run: the last epoch, a time limit, a signal, or a gradient that is not finite.
     public func nextStep() throws -> Step? { try nextStep(at: nil) }
 
     /// Like `nextStep()`. A `CountingAlgorithm` passes its `progress`, in steps of the schedule, which then replaces t.

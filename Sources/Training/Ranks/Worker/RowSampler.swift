@@ -79,7 +79,7 @@ public final class RowSampler: @unchecked Sendable {
     /// The rows that this worker visits, or positions in its own rows if `--partition` assigns them.
     var partition: Partition { schedule.partition }
 
-    /// The rows of this worker. Those of all workers are disjoint, and together they are all rows.
+    /// The rows of this worker. The workers' rows are disjoint, and together they cover the data.
     var ownRows: [Int] {
         guard let own else { return schedule.ownRows }
         return own.map { Int($0) }
@@ -88,7 +88,8 @@ public final class RowSampler: @unchecked Sendable {
     /// Whether the worker also draws the rows of other workers.
     var drawsFromAllRows: Bool { own == nil && schedule.order == .withReplacement }
 
-    /// Makes the sampler follow the variant of the order in `plan`. Call it before the first row is chosen.
+    /// Applies the variant of the row order that `plan` asks for, and returns this sampler. Call it before the first
+    /// row is chosen.
     func following(_ plan: RunPlan) -> RowSampler {
         plan.vary(schedule)
         dropsLast = plan.dropsLastRows

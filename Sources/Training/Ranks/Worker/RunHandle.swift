@@ -32,7 +32,7 @@ internal import Synchronization
         countsOwnSteps = schedule.countsOwnSteps
     }
 
-    /// Counts the training time from `seconds` instead.
+    /// Counts the training time from `seconds`, instead of from the start of the rank's program.
     mutating func restart(at seconds: Double) {
         deadline = deadline.map { $0 + (seconds - beginSeconds) }
         beginSeconds = seconds

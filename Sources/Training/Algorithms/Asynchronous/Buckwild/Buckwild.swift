@@ -50,14 +50,14 @@ extension RunRecord {
     public struct LowPrecision: Codable, Sendable, Equatable {
         /// Bits per parameter.
         public var bits: Int
-        /// The rounding of updates, `drawn` or `carried`.
+        /// How updates are rounded: `drawn` (stochastic rounding) or `carried` (the error is added to the next update).
         public var rounding: String
         /// The quantisation step at the end of the run. Every parameter is a whole multiple of it.
         public var unit: Float
         /// How many times the quantisation step was chosen.
         public var unitChanges: Int
-        /// The number of parameters that were at the end of their range when the unit was checked, summed over all
-        /// checks.
+        /// How often a parameter was found at the limit of its representable range. All parameters are checked whenever
+        /// the quantisation step is reconsidered, and this is the sum over all checks.
         public var limitedParameters: Int
 
         public init(bits: Int, rounding: String, unit: Float, unitChanges: Int, limitedParameters: Int) {

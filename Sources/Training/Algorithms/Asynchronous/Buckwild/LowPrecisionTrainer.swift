@@ -15,13 +15,13 @@ enum LowPrecisionRounding: String, CaseIterable {
     case carried
 }
 
-/// Runs Hogwild on a linear model with 8-bit or 16-bit parameters. After each segment, it copies them to the run's
-/// float model.
+/// Runs Hogwild on a linear model with 8-bit or 16-bit parameters. After each segment, it copies the parameters to the
+/// run's float model.
 ///
 /// The range of the parameters is not known in advance, so the unit (the quantisation step) has to adapt. The first
-/// segment is trained in parts that double in length. The initial unit is large enough for any updates from the first
-/// small part. After each part the unit is chosen again, with room for the parameters to grow in proportion to the
-/// rows. Later, the unit is adjusted after each segment.
+/// segment is therefore trained in parts that double in length. The initial unit is so large that the first, smallest
+/// part cannot overflow a parameter. After each part the unit is chosen again, and leaves room for the parameters to
+/// grow in proportion to the number of rows trained. After the first segment, the unit is adjusted once per segment.
 final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
     // Sendable: only the coordinator changes the properties of this subclass, while no worker runs. Each worker has its
     // own state.
@@ -32,7 +32,7 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
         case bits16(LowPrecisionParameters<Int16>)
     }
 
-    /// The first part is at least 1 / 2^10 of the first segment.
+    /// The first segment is halved at most this many times to get its first part.
     private static let mostHalvings = 10
     /// Minimum headroom: the representable range divided by the largest parameter.
     private static let leastRoom: Float = 1.25
@@ -41,7 +41,7 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
     private let bits: Int
     private let rounding: LowPrecisionRounding
     private let codes: Codes
-    /// The most that one row can change a parameter in the first step, at step size 1.
+    /// The largest change that a step of size 1 on one row can make to a parameter, at the start of training.
     private let largestStep: Float
     private var segmentsDone = 0
     private var states: [WorkerState] = []
@@ -111,8 +111,9 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
         return (seconds, isFinite)
     }
 
-    /// The factor by which parameters may grow until the next adjustment: a little more than `after` / `before`, the
-    /// growth in the number of processed rows. 16 bits have precision to spare, so their factor is four times as large.
+    /// The factor by which parameters may grow until the unit is next adjusted. In that time the number of trained rows
+    /// grows from `before` to `after`, and the factor is a little more than their ratio. With 16 bits there is
+    /// precision to spare, so the factor is four times as large.
     private func room(from before: Int, to after: Int) -> Float {
         max(Self.leastRoom, 1.1 * Float(after) / Float(before)) * (bits == 16 ? 4 : 1)
     }
@@ -198,7 +199,7 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
     }
 }
 
-/// The same steps as in `LinearStep`, except that no coordinate can be checked for lost updates.
+/// Makes the same steps as `LinearStep`, but does not support checks for lost updates.
 extension LowPrecisionStep: @unsafe RowStep {
     @inline(__always) static var isSingleRowOnly: Bool { true }
     @inline(__always) var outputCount: Int { 1 }

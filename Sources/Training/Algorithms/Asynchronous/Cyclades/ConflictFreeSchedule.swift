@@ -17,10 +17,11 @@ internal import Platform
         let place: UInt32
     }
 
-    /// Rows per batch if a single worker takes them all; it checks the clock after each batch.
+    /// The rows per batch if only one worker trains. That worker checks the clock after each batch.
     private static let rowsAlone = 2_048
 
-    /// The number of workers that have rows: all, or one if several would not be faster.
+    /// The number of workers that are given rows. It is 1 if several workers would not be faster than one, and
+    /// otherwise all workers.
     let workers: Int
     let length: BatchLength
     let batches: Int

@@ -109,7 +109,8 @@ private final class CycladesTrainer: SharedTrainer {
             for k in visits.indices {
                 let visit = unsafe visits[k]
                 let (row, t) = (Int(visit.row), t &+ UInt64(visit.place))
-                // The random bits that round the penalty depend on the update, not on the worker that makes it.
+                // Derive the random bits for rounding the penalty from the update's number, so that they do not depend
+                // on which worker makes it.
                 if let dither = unsafe step.dither { unsafe dither.pointee = t &* 0x9E37_79B9_7F4A_7C15 }
                 let derivative = unsafe step.loss.derivative(step.prediction(row), step.target(row))
                 unsafe step.apply(row, derivative: derivative, stepSize: segment.stepSize.value(t))
@@ -145,8 +146,9 @@ private final class CycladesTrainer: SharedTrainer {
 
         /// Waits for all workers. Returns whether to continue with batch `next`; all workers get the same answer.
         func continues(_ worker: Int, with next: Int, _ segment: Segment) -> Bool {
-            // Relaxed, since the barrier orders it. A slow worker may read `end` here after worker 0 has already lowered it for a later batch. It
-            // then continues, as worker 0 did.
+            // Relaxed ordering suffices, because the barrier orders the store and the load. A slow worker may read
+            // `end` only after worker 0 has set it at a later barrier. That value is above `next`, so the slow worker
+            // still continues, as worker 0 did.
             if worker == 0 && segment.isOver { end.store(next, ordering: .relaxed) }
             if barrier.count > 1 { barrier.wait() }
             if worker == 0 { done.store(next, ordering: .relaxed) }

@@ -32,7 +32,7 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
 }
 
 extension GradientHogwild: GradientComparing, SharingOneModel {
-    /// There are no remedies, because only linear models and matrix factorisations can be replicated.
+    /// Suggests no other layouts, because only linear models and matrix factorisations can be replicated.
     func remedies(for run: RunPlan) -> [Algorithm] { [] }
 }
 

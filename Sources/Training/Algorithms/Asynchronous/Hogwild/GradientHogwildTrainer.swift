@@ -13,7 +13,8 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
     private var loops: [GradientLoop] = []
 
     init(_ run: InPlaceSetup) throws(InputError) {
-        // Three readings of the clock cost little next to a whole gradient, so by default every update is stamped.
+        // By default every update gets time stamps, because reading the clock three times costs little compared to a
+        // dense gradient.
         try super.init(nil, run, recording: run.plan.options.staleness == .sampled(every: nil) ? .exact : nil)
         for worker in workers { loops.append(try GradientLoop(worker, run)) }
     }
@@ -91,7 +92,8 @@ private final class GradientLoop {
     private let x: PageBuffer<Float>
     private let gradient: PageBuffer<Float>
     private let gradientProbe: GradientProbe?
-    /// The model right before the write of a sampled update; empty without `gradientProbe`.
+    /// A copy of the model, taken just before a sampled update is written. Empty unless the run measures the gradient
+    /// error.
     private let xAtWrite: PageBuffer<Float>
     /// The blocks of rows that the worker has not started yet, and the remaining rows of the current block.
     private var (blocks, rows) = (0..<0, 0..<0)

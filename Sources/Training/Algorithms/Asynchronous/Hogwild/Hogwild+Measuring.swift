@@ -1,4 +1,4 @@
-// Holds the loops in which hogwild measures tau, lost updates and the gradient error. Every worker runs them.
+// Holds the loops in which hogwild measures tau, lost updates and the gradient error. Runs on every worker's thread.
 
 internal import Kernels
 internal import Measurement
@@ -65,8 +65,9 @@ func runMeasuringStaleness(
     var hasRows = true
     var areAllFinite = true
     let absenceTicks = probe.absenceTicks
-    // Always set or read the interruption mark before reading the clock, so that both attribute an interruption to the
-    // same interval. An interrupt that arrives during a clock read is only handled after it.
+    // Always set or read the interruption mark before reading the clock. The mark and the time stamps then attribute an
+    // interruption to the same interval, because an interrupt that arrives during a clock read is only handled after
+    // that read.
     interruption?.set()
     var begin = clock.now()
     while window.isOpen(at: begin) {
@@ -165,8 +166,8 @@ private func applyBatchCheckingLostWrites(_ worker: SharedWorker, _ step: some R
     }
 }
 
-/// Passes the minibatch's gradients at the read and at the write to the probe. Each is built from its derivatives, by a
-/// step of size -1 on a zero vector.
+/// Passes two gradients of the minibatch to the probe: one at the model that was read, and one at the model just before
+/// the write. Each gradient is built from stored derivatives, by a step of size -1 on a zero vector.
 private func compareDerivatives(of worker: SharedWorker, count: Int, _ probe: GradientProbe) {
     let rows = unsafe UnsafeBufferPointer(start: worker.batchRows.pointer, count: count)
     func add(_ derivatives: UnsafePointer<Float>, to gradient: SharedParameters) {

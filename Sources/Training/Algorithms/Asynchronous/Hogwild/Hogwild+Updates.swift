@@ -1,5 +1,5 @@
-// Holds the general form of Hogwild's loop, for minibatches, copies of the model and measurements. Every worker runs
-// it.
+// Holds the general form of Hogwild's loop, for minibatches, copies of the model and measurements. Runs on every
+// worker's thread.
 
 internal import Kernels
 internal import Platform

@@ -1,5 +1,6 @@
-// hogwild: asynchronous SGD without a lock (section 4.1, second variant; Niu et al. 2011). Every worker runs it, on the shared model or on a copy.
-// Coordinates are relaxed atomics: updates may be lost, but values never tear.
+// hogwild: asynchronous SGD without a lock (section 4.1 of the book, second variant; Niu et al. 2011). Every worker
+// runs it, on the shared model or on a copy. Coordinates are relaxed atomics: updates may be lost, but values never
+// tear.
 
 internal import Datasets
 internal import Kernels
@@ -51,7 +52,8 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
     ).with(rule: "x -= gamma g(x_read), coordinate by coordinate")
 
     let layout: HogwildLayout
-    /// Rows between two merges of a copy; nil if the layout chooses them.
+    /// The number of rows that a worker trains on between two merges of its copy of the model. Nil to let the layout
+    /// choose that number.
     let mergeRows: Int?
     private let gradientProbe: GradientProbe?
 
@@ -72,9 +74,9 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
     var triesWorkerCounts: Bool { true }
     var choosesLayout: Bool { layout == .auto }
 
-    /// The staleness for which the automatic step size is chosen: 0.6 (N - 1), because a worker spends about 60 percent
-    /// of its time between a read and the write. If that share is higher, steps stay stable, because workers overwrite
-    /// some of each other's writes.
+    /// The automatic step size assumes a staleness of 0.6 (N - 1), because a worker spends about 60 percent of its time
+    /// between a read and the following write. Training stays stable even if the true share is higher, because workers
+    /// overwrite some of each other's writes.
     func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: 0.6 * Double(workers - 1)) }
 
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try HogwildTrainer(self, run) }
@@ -97,8 +99,8 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
 }
 
 extension Hogwild: GradientComparing, SharingOneModel {
-    /// Layouts to suggest if sharing one model is slow. Copies of the frequent features are cheapest. Replicas of the
-    /// whole model also help if no feature is frequent.
+    /// The layouts to suggest if sharing one model is slow. Copying only the frequent features is cheapest. Replicating
+    /// the whole model helps even if no feature is frequent.
     func remedies(for run: RunPlan) -> [Algorithm] {
         guard let problem = run.capabilities.inPlace else { return [] }
         var layouts: [HogwildLayout] = problem.sparseFeatures == nil ? [] : [.frequent]

@@ -1,4 +1,4 @@
-// Trains with hogwild in the layout that the plan has chosen. The coordinator uses it.
+// Trains with hogwild in the layout that the plan has chosen. Runs on the coordinator's thread.
 
 internal import Datasets
 internal import Kernels
@@ -9,8 +9,8 @@ internal import Platform
 final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
     // Sendable: only the coordinator uses the properties of this subclass.
 
-    /// Up to this many workers that share a cache merge their copies without taking turns, because their merges are too
-    /// short to collide.
+    /// Workers may merge their copies concurrently if they all share a cache and there are at most this many. Their
+    /// merges are then too short to collide.
     private static let maxWorkersWithoutTurns = 8
 
     private let hogwild: Hogwild
@@ -34,7 +34,8 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
                 period: FrequentPeriod(
                     rows: run.problem.rowCount, workers: run.team.count, given: algorithm.mergeRows,
                     startsShort: isSkewed),
-                // With a rare class, one overwritten merge can lose several of its few examples. So workers take turns.
+                // If one class is rare, an overwritten merge can lose several of that class's few examples. So workers
+                // merge one at a time.
                 takesTurns: isSkewed && mayCollide,
                 recordsDelay: run.plan.options.staleness != .off)
         case nil: break
@@ -77,7 +78,7 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
         let minRows = workers.map(\.schedule.partition.rowCount).min()!
         let members = plan.copies.map(\.members.count).filter { $0 > 0 }
         let period = try run.problem.mergePeriod(replicas: plan.replicas, rows: minRows * (members.min() ?? 1))
-        // Only the workers of one replica make each other's gradients stale.
+        // Staleness comes only from the workers that share a replica, so choose the step size for that many workers.
         let step = try run.plan.resolvedStepSize(staleness: hogwild.stepFacts(workers: members.max() ?? 1).staleness)
         let rows = period.rows(stepSize: workers[0].stepSizePerRow(step.size.during(epoch: 0)), costlyRows: .infinity)
         if hogwild.layout == .auto && rows < LayoutChoice.fewestDenseRows { return nil }

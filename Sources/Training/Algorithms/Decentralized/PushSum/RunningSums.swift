@@ -14,7 +14,7 @@ internal import Platform
 /// share to a target that it knows to be unreachable; it does not know which messages are lost. The sums grow with the
 /// steps, so they are doubles, each sent as two floats.
 struct RunningSums {
-    /// The state for one round of the graph's period. All targets of a round get the same share.
+    /// The state for one round of a graph whose links repeat periodically. In a round, all targets get the same share.
     private struct Round {
         let peers: NeighbourRound
         let targets: [Int]
@@ -22,7 +22,8 @@ struct RunningSums {
         /// The sums sent to each target, and received from each source.
         var given: [[Double]]
         var heard: [[Double]]
-        /// Steps since a message arrived from each source, which is the age of the oldest share in the next message.
+        /// For each source, the number of steps since its last message arrived. That is the age of the oldest share in
+        /// its next message.
         var silence: [UInt64]
     }
 
@@ -38,7 +39,7 @@ struct RunningSums {
         return try worker.makeVectors(degrees.max() ?? 0, count: 2 * count)
     }
 
-    /// `messages` are those of `makeMessages`.
+    /// `messages` must be the buffers that `makeMessages` returned.
     init(_ graph: any Graph, rank: Int, count: Int, under faults: Faults, _ messages: [Vector]) {
         self.faults = faults
         self.messages = messages

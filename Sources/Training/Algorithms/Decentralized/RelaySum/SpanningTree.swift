@@ -1,4 +1,5 @@
-// Finds the tree of the shortest paths from rank 0 on a graph. Any thread may use these plain values.
+// Finds the tree of the shortest paths from rank 0 on a graph. The types in this file are plain values, so any thread
+// may use them.
 
 internal import Collectives
 internal import Graphs
@@ -6,12 +7,12 @@ internal import SwitchModel
 
 /// Links of a graph that connect all workers without a cycle.
 struct SpanningTree: Sendable {
-    /// The neighbours of each rank, by the time slot in which it sends to them.
+    /// For each rank and time slot, the neighbour to which the rank sends in that slot; nil if it sends nothing.
     private let slots: [[Int?]]
-    /// The neighbours of each rank, in the same order.
+    /// The neighbours of each rank, in the order of their time slots.
     let neighbours: [[Int]]
 
-    /// Nil if rank 0 does not reach all ranks.
+    /// Builds the tree by breadth-first search from rank 0. Returns nil if some rank cannot be reached.
     init?(of graph: any Graph) {
         var found = [[Int]](repeating: [], count: graph.workers)
         var isReached = [Bool](repeating: false, count: graph.workers)

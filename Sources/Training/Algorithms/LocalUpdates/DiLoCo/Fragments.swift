@@ -29,7 +29,7 @@ struct Fragments: Sendable {
     /// Whether this differs from plain diloco.
     let isStreaming: Bool
 
-    /// Nil if none of the settings is given.
+    /// Reads the settings of streaming DiLoCo. Returns nil if none of them is given.
     init?(_ settings: inout NamedSettings, _ average: PeriodicAverage, parameters d: Int) throws(InputError) {
         let count = try settings.integer("fragments", default: 0, in: 1...d)
         let delay = try settings.integer("delay", default: -1, in: 0...1_000_000)
@@ -62,7 +62,8 @@ struct Fragments: Sendable {
         fileprivate let reducer: any Reducer
         fileprivate let reduction: any Reduction
         fileprivate let optimizer: any OuterOptimizer
-        /// The range's value x_0 after the last outer step, and the workers' mean that is in flight.
+        /// Two vectors for this range of parameters. `start` is its value x_0 after the last outer step, and `mean` is
+        /// the workers' mean that is in flight.
         fileprivate let start, mean: Vector
         /// While a mean is in flight: the number of steps that it includes, and its arrival time.
         fileprivate var travelling: (steps: UInt64, arrival: Double)?
@@ -81,8 +82,8 @@ struct Fragments: Sendable {
     }
 
     func makeParts(_ outer: OuterStep, for worker: RankWorker) throws(InputError) -> [Part] {
-        // With a codec or a robust rule, evaluate a separate model that contains only changes which went through them,
-        // as `MeanOfChanges` does.
+        // With a codec or a robust rule, evaluate a separate model instead of x, as `MeanOfChanges` does. That model
+        // contains only changes that have passed through the codec or the rule.
         if !reducers[0].isExact { worker.pauses.model = try worker.makeVector() }
         return try zip(ranges, reducers).map { range, reducer throws(InputError) in
             try Part(range, reducer, outer, for: worker)
@@ -92,7 +93,8 @@ struct Fragments: Sendable {
     func run(_ worker: RankWorker, _ parts: [Part], _ outer: OuterStep, over communicator: Communicator) throws {
         let last = reducers[0].isExact ? nil : worker.schedule.stepCount - 1
         for part in parts { part.start.copy(from: worker.x, at: part.range.lowerBound) }
-        // The seconds by which exchanges have moved the rank's clock ahead of its computation.
+        // The seconds by which exchanges have advanced the rank's clock beyond the end of its last computation. Later
+        // computations overlap with this time.
         var lead = 0.0
         func send(_ part: Part, _ step: RankWorker.Step) throws {
             let begin = communicator.modelledSeconds

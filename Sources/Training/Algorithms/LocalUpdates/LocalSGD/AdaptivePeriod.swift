@@ -16,7 +16,7 @@ struct AdaptivePeriod: Sendable {
     /// The number of averages so far.
     private(set) var averages = 0
     private var firstNorm: Double?
-    /// The number of steps since G was measured, and the sum of their sizes.
+    /// The number of steps since G was last measured, and the sum of their step sizes.
     private var (taken, length) = (0, 0.0)
 
     init(first: Int) { (self.first, steps) = (first, first) }
@@ -26,7 +26,8 @@ struct AdaptivePeriod: Sendable {
         length += Double(size)
     }
 
-    /// Call this after each average x. `anchor` must begin as x_0, and keeps the average at which G was measured.
+    /// Call this after each average, with the averaged model x. `anchor` stores the average at which G was last
+    /// measured; initialise it with x_0.
     mutating func note(average x: Vector, anchor: Vector) {
         averages += 1
         // Over fewer steps, G would be mostly the noise of the minibatches.

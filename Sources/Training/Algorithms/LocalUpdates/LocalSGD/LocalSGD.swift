@@ -54,8 +54,8 @@ public struct LocalSGD: StatefulAlgorithm {
 
     public func ranks(workers: Int) -> Int { average.ranks(workers: workers) }
     public var stopLatency: UInt64? { average.stopLatency }
-    /// If workers are sampled, the server ends the run, because it gets no messages from the workers outside the
-    /// sample.
+    /// If workers are sampled, the server decides when the run ends. Workers outside the sample send nothing, so their
+    /// stop requests could not spread.
     public var serverEnds: Bool { sampled != nil }
     public var stepsUntilMixed: Int? { average.period }
     public var gradientsTaken: Int? { sampled?.draw.count }

@@ -20,7 +20,8 @@ struct SampledAverage: Sendable {
         let drawn = Locked<(round: UInt64, ranks: [Int], members: Set<Int>)>((.max, [], []))
     }
 
-    /// Reads the setting `participants`. Nil if all workers always take part and nothing is lost.
+    /// Reads the setting `participants`. Returns nil if no server is needed, because all workers always take part and
+    /// no messages are lost.
     init?(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         draw = try ClientDraw(&settings, for: run)
         let share = draw.share

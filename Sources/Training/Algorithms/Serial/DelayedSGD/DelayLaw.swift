@@ -1,4 +1,5 @@
-// Defines prescribed delays, which say how stale each gradient of a run is. Any thread may use these plain values.
+// Defines prescribed delays, which say how stale each gradient of a run is. The types in this file are plain values, so
+// any thread may use them.
 
 internal import Glibc
 internal import Kernels

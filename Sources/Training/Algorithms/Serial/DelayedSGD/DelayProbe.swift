@@ -1,5 +1,5 @@
-// Measures both sides of Lemma 4.2.1 in a run of delayed-sgd. The rank's thread keeps models during the run, and the
-// coordinator computes full gradients at them afterwards.
+// Measures both sides of Lemma 4.2.1 of the book in a run of delayed-sgd. The rank's thread keeps models during the
+// run, and the coordinator computes full gradients at them afterwards.
 
 internal import Kernels
 internal import Measurement
@@ -12,7 +12,8 @@ internal import Platform
 /// squared error of step s's own gradient, and L is the largest curvature at x_0. The lemma bounds an expectation, so
 /// a single step may exceed it.
 final class DelayProbe: @unchecked Sendable {
-    // Sendable: it belongs to a `RankWorker`, and the same threads use it in turn.
+    // Sendable: the probe belongs to one `RankWorker`. The rank's thread and the coordinator use it, but never at the
+    // same time.
 
     private static let mostModels = 10_000
     private static let blockRows = 1_024

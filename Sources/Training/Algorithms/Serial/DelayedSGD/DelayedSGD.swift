@@ -68,14 +68,15 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
     public var largestStaleness: Int? { law.largest }
     func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: law.mean) }
 
-    /// The number of models that are kept, with the newest one.
+    /// The number of model versions that are kept, including the newest one.
     private var history: Int {
         1 + min(law.largest, plan.steps(of: self).total)
     }
 
     public struct State {
         var probe: DelayProbe?
-        /// The delayed state: sparse gradients that are not applied yet or, if gradients are dense, the past models.
+        /// What is stored to create the delays. With sparse gradients, these are the gradients that are not applied
+        /// yet. With dense gradients, the past models are stored instead.
         var rows: SparseGradients?
         var models: [Vector] = []
     }
@@ -94,7 +95,7 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
         return state
     }
 
-    /// Both sides of Lemma 4.2.1 as means over some steps, and L.
+    /// The two sides of Lemma 4.2.1, each averaged over the sampled steps, and the Lipschitz constant L.
     public typealias Report = (error: Double, bound: Double, lipschitz: Double, steps: Int)
 
     public func report(of state: State) -> Report? { state.probe?.sides }

@@ -97,7 +97,8 @@ private final class GradientTable: @unchecked Sendable {
         latest = try AtomicDoubles(count: batchSize.multiplied(by: rows.outputs))
     }
 
-    /// Writes the corrected gradient of the next rows, and enters them in the table. Returns whether it is finite.
+    /// Writes the variance-reduced gradient of the next minibatch to `g`, and stores the derivatives of its rows in the
+    /// table. Returns whether they are finite.
     func gradient(at x: Span<Float>, into g: inout MutableSpan<Float>) -> Bool {
         sampler.advance()
         let chosen = sampler.chosen
@@ -114,7 +115,7 @@ private final class GradientTable: @unchecked Sendable {
                 reader.add(weight * change / Double(chosen.count), times: row, output: k, to: &g)
             }
         }
-        // The table changes only now, because a minibatch can contain a row twice.
+        // Update the table in a second loop, because a minibatch can contain the same row twice.
         for (i, index) in chosen.enumerated() {
             let (row, first) = (reader.load(index), place(of: index) * outputs)
             for k in 0..<outputs {

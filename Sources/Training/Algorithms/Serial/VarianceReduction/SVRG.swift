@@ -18,8 +18,8 @@ public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
     ).needingAllRows().averaging(.terms).with(
         rule: "x -= gamma (g(x) - g(s) + f'(s)), with s = x at the start of the epoch")
 
-    /// The minibatch gradients that a modelled clock charges for a step: two that the step computes, and one for its
-    /// share of the full gradient f'(s).
+    /// A modelled clock charges the time of this many minibatch gradients per step. The step computes two, and the
+    /// third stands for its share of the pass that computes the full gradient f'(s).
     private static let minibatches = 3.0
 
     private let common: VarianceReduction
@@ -80,17 +80,18 @@ public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
     }
 }
 
-/// One worker's snapshot s, and the part of f'(s) that its own rows contribute. The sum of each step adds up these
-/// parts, so a snapshot needs no messages.
+/// One worker's snapshot s, and the part of the full gradient f'(s) that comes from this worker's rows. Every step sums
+/// the workers' gradients, and with them these parts. So taking a snapshot needs no extra messages.
 private final class Snapshot: @unchecked Sendable {
     // Sendable: only the rank's thread uses it during a run.
 
     private let sampler: RowSampler
     private let source: any MinibatchGradients
     private let hosted: HostedGradients?
-    /// The number of rows of f'(s) that are summed in single precision.
+    /// The full gradient f'(s) is computed in blocks of this many rows. A block is summed in single precision, and the
+    /// blocks are added in double precision.
     private let block: Int
-    /// N / M, the weight of a row in this worker's part.
+    /// The weight of one row in this worker's part of f'(s): N / M, for N workers and M rows.
     private let rowWeight: Double
     private let model: Vector
     private let part: Vector

@@ -25,8 +25,8 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
         case inStep
     }
 
-    /// A planned step t, with the factors `scale` and `drift` that give x_t. The intercept has no penalty, so it is
-    /// base + interceptDrift * mean.
+    /// The precomputed factors of step t, from which the model follows as x_t = scale * base + drift * mean. The
+    /// intercept has no penalty, so it is base + interceptDrift * mean.
     private struct Planned: BitwiseCopyable {
         var row = 0
         var stepSize = 0.0
@@ -49,8 +49,8 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
     private let plan: PageBuffer<Planned>
     /// The global number of the first step in the current stretch of planned steps.
     private var first: UInt64 = 0
-    /// A worker that has missed more updates than this reads the model again. Otherwise it would apply the drift of all
-    /// these updates without their corrections.
+    /// If more than this many updates happen while a worker reads the model, it reads again. Otherwise its read would
+    /// include the `mean` term of all these updates, but not their per-row corrections.
     private let stalenessBound: UInt64
     private var refreshes = 0
 
@@ -74,7 +74,7 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
         base = try AtomicDoubles(count: count, isShared: isShared)
         mean = try AtomicDoubles(count: count, isShared: isShared)
         table = try AtomicDoubles(count: rows.count.multiplied(by: rows.outputs))
-        // A stretch is long enough that folding all parameters takes little of its time.
+        // Make a stretch of steps so long that the pass over all parameters at its end takes little of the time.
         plan = try PageBuffer(count: min(rows.count, max(1 << 16, count / 4)) + 1)
     }
 
@@ -209,8 +209,8 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
                 reader.scratch[2 * k + 1] = alongMean
                 reader.outputs[k] = rows.hasIntercept ? base[weights + k] + interceptDrift * mean[weights + k] : 0
             }
-            // A worker takes its update number only once, and keeps it if it has to read again. To the others, it then
-            // looks like a worker that was paused before its write.
+            // A worker takes its update number only once, and keeps the number if it has to read again. To the other
+            // workers, this looks as if the worker had been paused before its write.
             let end = own == nil ? workers.label() : workers.updates
             let label = own ?? end
             own = label

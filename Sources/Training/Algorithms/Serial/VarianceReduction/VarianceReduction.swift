@@ -21,7 +21,7 @@ struct VarianceReduction: Sendable {
         reducer = try run.reducer()
     }
 
-    /// Workers on a linear model share memory, unless one of `options` asks for messages.
+    /// Whether workers share memory. They do if the model is linear, unless an option of the run requires messages.
     var sharesMemory: Bool { rows != nil && !plan.rulesOutSingleRowsInPlace }
 
     func stepFacts(workers: Int) throws(InputError) -> StepFacts {

@@ -19,7 +19,7 @@ final class GradientCode: @unchecked Sendable {
     let workers: Int
     /// The number of workers that may be missing, k.
     let tolerated: Int
-    /// c, the number of workers with the cyclic code; 0 if there is none.
+    /// The number of workers that use the cyclic code, c; 0 if no cyclic code is used.
     let cyclic: Int
     /// The number of groups of workers that compute the same gradients.
     let groups: Int
@@ -27,8 +27,8 @@ final class GradientCode: @unchecked Sendable {
     /// first of the last c workers.
     private let rows: [[Double]]
     private var decodings: [[Int]: [Double]] = [:]
-    /// The largest condition number of all sums that were decoded: the factor by which a relative error of every f_n
-    /// can grow in the sum, if the g_j are alike. 1 without the cyclic code.
+    /// The largest condition number of any decoding so far; 1 without the cyclic code. The condition number is the
+    /// factor by which decoding can amplify a relative error in the workers' sums f_n, assuming similar gradients g_j.
     private(set) var largestCondition = 1.0
 
     /// With `hasOnlyGroups`, no cyclic code is used, so that the server can use each worker's sum without decoding.
@@ -68,8 +68,8 @@ final class GradientCode: @unchecked Sendable {
 
     // MARK: The cyclic code
 
-    /// The largest condition number at which float32 sums are within 10^-5. Their errors are about 5e-8 times the
-    /// condition number, and several times that if gradients cancel in part.
+    /// The largest condition number that is accepted. It keeps the error of a decoded float32 sum below 10^-5. That
+    /// error is about 5e-8 times the condition number, and several times as much if gradients partly cancel.
     static let largestAllowed = 50.0
 
     static func cyclicCount(workers: Int, tolerated: Int) -> Int {
@@ -78,8 +78,8 @@ final class GradientCode: @unchecked Sendable {
         return rest == 0 || worstCondition(cyclic: cyclic, tolerated: tolerated) == nil ? 0 : cyclic
     }
 
-    /// The largest condition number over all sets of missing workers; the worst sets are neighbours. Nil if it exceeds
-    /// `largestAllowed`.
+    /// The largest condition number over all sets of missing workers, or nil if it exceeds `largestAllowed`. Only sets
+    /// of adjacent workers are tried, because they are the worst.
     static func worstCondition(cyclic: Int, tolerated: Int) -> Double? {
         // The condition number is 2 k for a cycle of k + 2 workers, and larger for longer cycles.
         guard Double(cyclic) <= largestAllowed else { return nil }

@@ -39,7 +39,7 @@ public struct GradientCoding: StatefulAlgorithm {
     private let code: GradientCode
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        // A single worker cannot be late.
+        // By default one worker may be late, unless it is the only worker.
         tolerated = try settings.integer("tolerate", default: min(1, run.workers - 1), in: 0...run.workers - 1)
         plan = run
         fastest = FastestWorkers(run)
@@ -75,8 +75,8 @@ public struct GradientCoding: StatefulAlgorithm {
 
     public func report(of state: State) -> Double? { state.coveredShare }
 
-    /// The factor by which decoding can amplify rounding errors; 1 if groups repeat gradients. For an approximate
-    /// code, the mean share of the partitions that a step has used.
+    /// Reports one value. For an exact code, it is the factor by which decoding can amplify rounding errors, which is 1
+    /// if there are only groups. For an approximate code, it is the mean share of the partitions that a step has used.
     public func figures(from shares: [Double]) -> [AlgorithmFigure] {
         if take != nil {
             guard let share = shares.first else { return [] }

@@ -1,4 +1,4 @@
-// The rule `mean`. The server's thread applies it.
+// The rule `mean`. Runs on the server's thread.
 
 internal import Messaging
 internal import Platform

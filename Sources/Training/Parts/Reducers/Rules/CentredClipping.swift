@@ -1,4 +1,4 @@
-// The rule `centred-clipping` (Karimireddy et al. 2021). The server's thread applies it.
+// The rule `centred-clipping` (Karimireddy et al. 2021). Runs on the server's thread.
 
 internal import Messaging
 internal import Platform

@@ -35,15 +35,15 @@ struct GeometricMedian {
         return false
     }
 
-    /// The sum of the unit vectors from a point towards the vectors that differ from it.
+    /// The sum of the unit vectors from a point towards each of the vectors. Vectors that equal the point are left out.
     private struct Pull {
         var sum: [Double]
         var length = 0.0
         /// `length` minus the number of vectors that equal the point. It is at most 0 at the median.
         var excess = 0.0
-        /// The sum of 1 / distance.
+        /// The sum of the reciprocal distances from the point to the vectors.
         var weight = 0.0
-        /// The index of the nearest of these vectors.
+        /// The index of the nearest vector that differs from the point.
         var nearest: Int?
     }
 

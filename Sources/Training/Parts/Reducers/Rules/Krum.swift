@@ -1,4 +1,4 @@
-// The rule `krum` (Blanchard et al. 2017). The server's thread applies it.
+// The rule `krum` (Blanchard et al. 2017). Runs on the server's thread.
 
 internal import Messaging
 internal import Platform

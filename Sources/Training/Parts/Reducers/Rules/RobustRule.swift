@@ -1,4 +1,4 @@
-// Defines the interface of the rules that `AggregationRule` lists. The server's thread applies them.
+// Defines the interface of the rules that `AggregationRule` lists. Runs on the server's thread.
 
 internal import Messaging
 internal import Platform
@@ -10,8 +10,8 @@ protocol RobustRule: Sendable {
     /// Throws if the rule gives no guarantee for the requested numbers of workers and Byzantine workers.
     init(_ request: RuleRequest) throws(InputError)
 
-    /// Replaces `result` by the aggregate of `vectors`. It holds the previous aggregate, or zeros at first. Returns
-    /// false if the rule's iteration has not converged.
+    /// Replaces `result` by the aggregate of `vectors`. On entry, `result` holds the previous aggregate, or zeros in
+    /// the first step. Returns false if the rule's iteration has not converged.
     func apply(to vectors: [Vector], updating result: Vector, scratch: Vector) -> Bool
 }
 

@@ -1,4 +1,4 @@
-// The rules `trimmed-mean` and `median` (Yin et al. 2018). The server's thread applies them.
+// The rules `trimmed-mean` and `median` (Yin et al. 2018). Runs on the server's thread.
 
 internal import Messaging
 internal import Platform
