@@ -1,5 +1,5 @@
-// Accepts the settings of a run as a command line, as earlier versions did. Only programs written for those versions
-// use it.
+// Keeps `TrainingOptions.given`, through which earlier versions took a run's settings as a command line. Programs
+// written against those versions still use it.
 
 public import CommandOptions
 public import Datasets

@@ -1,5 +1,5 @@
-// Names the stages of an iteration for timelines, and charges the time of fetching and updating (Figures 2.1 to 2.3).
-// The thread of each rank uses this code.
+// Names the stages of an iteration for timelines, and charges the time of fetching and updating (Figures 2.1 to 2.3 of
+// the book). Runs on the thread of each rank.
 
 internal import Messaging
 internal import Platform

@@ -1,5 +1,5 @@
-// Counts the work of a user's algorithm, whose loop the run knows nothing about. The ranks use it in turn, and the
-// coordinator uses it in pauses.
+// Counts the work of an algorithm whose loop is unknown to the library. A single thread runs all ranks and updates the
+// counts, and the coordinator reads them in pauses.
 
 internal import Messaging
 internal import Platform
@@ -23,10 +23,10 @@ protocol CountingAlgorithm: MessageAlgorithm {
 final class WorkCount: @unchecked Sendable {
     // Sendable: only one rank runs at a time, and the coordinator only in pauses.
 
-    /// Counts of minibatch gradients: those that workers have started, excluding dropped ones, and those that are
-    /// finished on the modelled clock.
+    /// Counts of minibatch gradients. `begun` counts the gradients that workers have started, minus those that a server
+    /// has dropped. `computed` counts the gradients that are finished.
     var (begun, computed) = (0, 0)
-    /// The number of gradients that had been computed when the model was last evaluated.
+    /// The number of gradients that the current model includes.
     var evaluated = 0
     /// The bytes sent in messages whose size does not depend on the size of the model.
     var fixedBytes = 0

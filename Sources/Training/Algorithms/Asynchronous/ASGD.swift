@@ -1,5 +1,5 @@
-// asgd: asynchronous SGD with a parameter server and atomic updates (section 4.1). The thread of each worker runs this
-// code.
+// asgd: asynchronous SGD with a parameter server and atomic updates (section 4.1 of the book). Runs on the thread of
+// each worker.
 
 public import Messaging
 public import Platform

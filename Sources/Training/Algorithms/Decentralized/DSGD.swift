@@ -1,4 +1,4 @@
-// dsgd: decentralized SGD (section 5.1). The thread of each rank runs this code.
+// dsgd: decentralized SGD (section 5.1 of the book). Runs on the thread of each rank.
 
 public import Graphs
 public import Messaging

@@ -1,5 +1,5 @@
-// serial-reference: data-parallel SGD by a single worker (section 1.2.3 with batches of N B rows). The thread of its
-// one rank runs this code.
+// serial-reference: data-parallel SGD by a single worker, with batches of N B rows (section 1.2.3 of the book). Runs on
+// the thread of a single rank.
 
 public import Messaging
 public import Platform

@@ -1,4 +1,4 @@
-// csgd: SGD with compressed gradients (section 3.1.2). The thread of each rank runs this code.
+// csgd: SGD with compressed gradients (section 3.1.2 of the book). Runs on the thread of each rank.
 
 internal import Collectives
 internal import Compression

@@ -1,4 +1,4 @@
-// ec-sgd: error-compensated SGD (section 3.3). The thread of each rank runs this code.
+// ec-sgd: error-compensated SGD (section 3.3 of the book). Runs on the thread of each rank.
 
 internal import Collectives
 public import Measurement

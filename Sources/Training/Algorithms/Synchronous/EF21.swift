@@ -1,5 +1,5 @@
-// ef21: error feedback by compressed differences (section 6.1; Richtárik et al. 2021). The thread of each rank runs
-// this code.
+// ef21: error feedback by compressed differences (section 6.1 of the book; Richtárik et al. 2021). Runs on the thread
+// of each rank.
 
 internal import Collectives
 internal import Compression

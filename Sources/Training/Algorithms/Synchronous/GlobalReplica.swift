@@ -1,5 +1,5 @@
-// global-replica: the model is on servers, which get gradients (section 2.1.2, third implementation). The thread of
-// each rank runs this code.
+// global-replica: the model is on servers, which get gradients (section 2.1.2 of the book, third implementation). Runs
+// on the thread of each rank.
 
 internal import Collectives
 public import Messaging

@@ -1,5 +1,5 @@
-// gradient-aggregation: replicated models, summed gradients (section 2.1.2, first implementation). The thread of each
-// rank runs this code.
+// gradient-aggregation: replicated models, summed gradients (section 2.1.2 of the book, first implementation). Runs on
+// the thread of each rank.
 
 internal import Collectives
 public import Messaging

@@ -1,5 +1,5 @@
-// lars: layer-wise adaptive rate scaling for large batches (section 6.6; You et al. 2017). The thread of each rank runs
-// this code.
+// lars: layer-wise adaptive rate scaling for large batches (section 6.6 of the book; You et al. 2017). Runs on the
+// thread of each rank.
 
 internal import Kernels
 public import Messaging

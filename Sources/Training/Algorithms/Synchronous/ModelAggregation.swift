@@ -1,5 +1,5 @@
-// model-aggregation: workers step alone, then average their models (section 2.1.2, second implementation). The thread
-// of each rank runs this code.
+// model-aggregation: workers step alone, then average their models (section 2.1.2 of the book, second implementation).
+// Runs on the thread of each rank.
 
 internal import Collectives
 internal import Compression

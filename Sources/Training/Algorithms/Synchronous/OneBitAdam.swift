@@ -1,4 +1,5 @@
-// one-bit-adam: Adam with compressed momentum (section 6.1; Tang et al. 2021). The thread of each rank runs this code.
+// one-bit-adam: Adam with compressed momentum (section 6.1 of the book; Tang et al. 2021). Runs on the thread of each
+// rank.
 
 internal import Collectives
 internal import Compression

@@ -1,5 +1,5 @@
-// Combines the vectors that the clients of a round upload. One thread at a time uses it: the server's, or the one that
-// holds its lock.
+// Combines the vectors that the clients of a round have sent. Only one thread at a time runs this code: the server's
+// thread, or the thread that holds the server's lock.
 
 internal import Messaging
 internal import Platform

@@ -36,8 +36,9 @@ public final class Federation: @unchecked Sendable {
     let clientsPerRound: Int
     let plan: RunPlan
     private let mean: any ClientMean
-    /// The number of rows that clients trained on, for the changes that await the next step, and for all steps so far.
-    /// Relaxed: messages or a lock order the writers, and other threads only display the count.
+    /// Counts of the rows that clients have trained on. `waitingRows` counts them for the changes that await the
+    /// server's next step, and `usedRows` for all its steps so far. Relaxed: messages or a lock order the writers, and
+    /// other threads only display the count.
     private let waitingRows = PaddedCounter()
     private let usedRows = PaddedCounter()
 

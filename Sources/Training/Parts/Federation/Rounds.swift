@@ -72,9 +72,9 @@ public final class Rounds: @unchecked Sendable {
         try federation.uplink.join(worker)
     }
 
-    /// The server's loop. In each round it sends x and `more` to the clients. It moves x along the mean of the first
-    /// vector of their answers, weighted by rows, and passes their other vectors to `take`. `finish` is called after
-    /// each round.
+    /// The server's loop. In each round, it sends x and the vectors `more` to the drawn clients. The first vector of
+    /// each answer is the client's model change, and x moves along the mean of these changes, weighted by rows. `take`
+    /// receives the other vectors of each answer. `finish` is called after each round.
     public func serve(
         _ server: RankWorker, sending more: [Vector] = [], over communicator: Communicator,
         take: (_ client: Int, _ vector: Span<Float>) -> Void = { _, _ in }, finish: (_ round: UInt64) -> Void = { _ in }

@@ -1,4 +1,5 @@
-// Carries the changes of clients to the server, through a codec if the run has one. The threads of both use this code.
+// Carries the clients' model changes to the server, through a codec if the run has one. Runs on the threads of the
+// clients and of the server.
 
 internal import Collectives
 internal import Compression

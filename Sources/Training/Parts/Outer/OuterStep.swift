@@ -17,7 +17,8 @@ public struct OuterStep: Sendable {
     /// An algorithm's default outer step, and its own names for the settings.
     struct Defaults {
         var optimizer = "sgd"
-        /// The default step size eta for optimizers with momentum, and a momentum mu that overrides their default.
+        /// The default outer step size eta, for the optimizers `momentum` and `nesterov`. The property `momentum` below
+        /// overrides their default mu.
         var size: Float = 1
         var momentum: String?
         /// Overrides for the defaults of Adam's settings.
@@ -29,8 +30,8 @@ public struct OuterStep: Sendable {
         var forwarded: [String] = []
     }
 
-    /// The aliases that algorithms use for each of `settings`. If the user gives that setting, the defaults of its
-    /// aliases do not apply.
+    /// For each of `settings`, the settings of individual algorithms that it replaces. If the user gives the general
+    /// setting, the defaults of the replaced ones do not apply.
     static let otherNames = ["outer": ["server", "momentum", "beta", "step"], "outer-step": ["step", "alpha"]]
 
     /// The settings that name the optimizer.

@@ -63,8 +63,11 @@ public struct PeriodicAverage: Sendable {
         try run(worker, makeState(for: worker), over: communicator, changing: change)
     }
 
-    /// Runs the loop. After each step, `adapted` may return another period H for the current round. With
-    /// `serverSitsOut`, a server skips the local steps on a modelled clock, so its codec time keeps the same slowdown.
+    /// Runs the loop with the given way of averaging. `adapted` is called after each step, and may return a new period
+    /// H for the current round.
+    ///
+    /// With `serverSitsOut`, a server does not count the local steps on a modelled clock. The slowdown of its encoding
+    /// and decoding then stays the same in all steps.
     func run(
         _ worker: RankWorker, _ mean: any ModelAverage, over communicator: Communicator,
         serverSitsOut: Bool = false, adapted: (RankWorker.Step) -> Int? = { _ in nil },

@@ -83,9 +83,9 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
         }
     }
 
-    /// The default shift z of Baruch et al., in standard deviations. Just enough honest workers lie beyond it to form a
-    /// majority together with the Byzantine ones. Nil if those are a majority by themselves, or if z would not be
-    /// positive.
+    /// The default z of `little-is-enough` (Baruch et al. 2019). For normally distributed gradients, just enough honest
+    /// workers lie beyond z standard deviations to give the Byzantine workers a majority. Returns nil if these have a
+    /// majority anyway, or if z would not be positive, because they would then just send the honest mean.
     private static func largestHiddenShift(workers: Int, liars: Int) -> Double? {
         let (honest, needed) = (workers - liars, workers / 2 + 1 - liars)
         guard needed > 0 else { return nil }

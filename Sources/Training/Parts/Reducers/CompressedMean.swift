@@ -1,5 +1,5 @@
-// Averages vectors through a codec, also sparse gradients without their zeros. The coordinator's thread prepares the
-// exchange, and the thread of each rank runs this code.
+// Averages vectors through a codec. This includes sparse gradients that are sent without their zeros. The coordinator's
+// thread prepares the exchange, and the thread of each rank runs it.
 
 public import Collectives
 internal import Compression
@@ -72,8 +72,8 @@ struct CompressedMean: Reducer {
         return omega(of: workers) + [AlgorithmFigure("cutsLayers", true, in: .exchange, text: text, isRemark: true)]
     }
 
-    /// Reports norm(Omega_t)^2 after the last step, where Omega is the total error-feedback residual (Lemma 3.4.1). x
-    /// differs by gamma Omega from a sequence that follows plain SGD.
+    /// Reports the squared norm of Omega, the error that error feedback has not sent by the end of the run (Lemma 3.4.1
+    /// of the book). The model x differs by gamma Omega from a sequence of iterates that follows plain SGD.
     private func omega(of workers: [RankWorker]) -> [AlgorithmFigure] {
         guard hasFeedback else { return [] }
         var omega = [Double](repeating: 0, count: plan.problem.parameterCount)

@@ -1,5 +1,5 @@
-// Sums the gradient of a perceptron layer by layer, for `--overlap` and `--layerwise` (sections 2.3 and 6.5). The
-// thread of each rank uses this code.
+// Sums the gradient of a perceptron layer by layer, for `--overlap` and `--layerwise` (sections 2.3 and 6.5 of the
+// book). Runs on the thread of each rank.
 
 internal import Measurement
 internal import Messaging

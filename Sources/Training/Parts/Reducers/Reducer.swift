@@ -1,5 +1,5 @@
-// Defines how the workers' vectors are combined into one. The coordinator's thread prepares this, and the thread of
-// each rank runs this code.
+// Defines how the workers' vectors are combined into one. The coordinator's thread prepares a reducer, and the thread
+// of each rank runs it.
 
 internal import Measurement
 internal import Messaging

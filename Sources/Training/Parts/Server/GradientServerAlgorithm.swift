@@ -1,4 +1,5 @@
-// Defines the server's side of the built-in asynchronous algorithms. The worker that holds the lock calls it.
+// Defines the server side of the built-in asynchronous algorithms. Runs on the thread of the worker that holds the
+// server's lock.
 
 internal import Messaging
 internal import Platform

@@ -1,5 +1,5 @@
-// Defines where a run with several ranks finds the model to evaluate. The coordinator's thread uses it while the ranks
-// are paused.
+// Defines where to find the model that a message-passing run evaluates. Runs on the coordinator's thread while the
+// ranks are paused.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Gives each worker a different initial model (`--start spread:R`). The coordinator's thread uses it before the run.
+// Gives each worker a different initial model (`--start spread:R`). Runs on the coordinator's thread before the run.
 
 internal import Kernels
 internal import Messaging

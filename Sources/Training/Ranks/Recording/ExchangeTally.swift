@@ -1,4 +1,4 @@
-// Adds up what the ranks of a run have exchanged. The coordinator's thread uses it while the ranks are paused.
+// Adds up what the ranks of a run have exchanged. Runs on the coordinator's thread while the ranks are paused.
 
 internal import Measurement
 internal import Messaging

@@ -1,5 +1,5 @@
-// Measures after a run how much the workers' data differ: varsigma of section 5.2. The coordinator's and the
-// evaluators' threads use this code.
+// Measures after a run how much the workers' data differ: varsigma in section 5.2 of the book. Runs on the threads of
+// the coordinator and the evaluators.
 
 internal import Datasets
 internal import Measurement

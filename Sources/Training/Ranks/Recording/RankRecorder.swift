@@ -1,4 +1,4 @@
-// Makes the result of a run whose workers exchange messages. The coordinator's thread uses it while the ranks are
+// Makes the result of a run whose workers exchange messages. Runs on the coordinator's thread while the ranks are
 // paused.
 
 internal import Measurement

@@ -1,5 +1,5 @@
-// Summarises the staleness of a run whose workers exchange messages. The coordinator's thread uses it in pauses and at
-// the end.
+// Summarises the staleness of the gradients in a run whose workers exchange messages. Runs on the coordinator's thread,
+// in pauses and after the run.
 
 internal import Measurement
 internal import Messaging

@@ -1,5 +1,5 @@
-// Runs algorithms whose workers exchange messages, one segment at a time. The coordinator's thread uses it, and the
-// ranks run the loops.
+// Runs algorithms whose workers exchange messages, one segment at a time. This code runs on the coordinator's thread,
+// and the ranks run the algorithm's loop.
 
 internal import Measurement
 internal import Messaging

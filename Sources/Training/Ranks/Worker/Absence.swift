@@ -11,8 +11,8 @@ struct Absence: Sendable {
         end = t + 1
     }
 
-    /// The ranks of the workers whose models are averaged after `steps` steps. These are the workers that were active
-    /// in the last step in which any worker was.
+    /// The ranks of the workers whose models are included in an evaluation after `steps` steps. These are the workers
+    /// that took part in the last step. If none did, the latest step that had any worker is used instead.
     static func participants(_ absences: [Absence], after steps: UInt64) -> [Int] {
         let lengths = absences.map { $0.end < steps ? 0 : steps - min(steps, $0.first) }
         let shortest = lengths.min()

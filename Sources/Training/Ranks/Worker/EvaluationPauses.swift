@@ -13,8 +13,8 @@ struct PauseRule: Sendable {
     /// would wait for the slowest. They must if the order of updates is reconstructed, which is done segment by
     /// segment.
     let isAtEverySegment: Bool
-    /// Whether a rank may miss a pause because it is waiting for other ranks. This happens in a replay, whose segments
-    /// may be empty.
+    /// Whether a rank can miss a pause, because it was waiting for other ranks at the time. It then skips that pause.
+    /// This can also happen in a replay, which has the segments of a real run, and some of these may be empty.
     let canBeMissed: Bool
 }
 
@@ -33,7 +33,7 @@ final class EvaluationPauses: @unchecked Sendable {
     /// Copies of x at the ends of segments that some workers have not finished yet. Used under the virtual clock if the
     /// mean of all models is evaluated.
     private var models: [Int: [Float]] = [:]
-    /// The worker's latest span of inactive steps, and its value at the time of each saved copy in `models`.
+    /// The worker's latest absence. `absences` has a copy of it for each model in `models`.
     var absence = Absence()
     private var absences: [Int: Absence] = [:]
 

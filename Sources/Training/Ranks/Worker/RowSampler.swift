@@ -70,8 +70,8 @@ public final class RowSampler: @unchecked Sendable {
 
     /// The weight of this worker's mean gradient in the mean over the workers: N times its share of the rows, about 1.
     public var weight: Double { schedule.weight * weightOfFile / weightOfModel }
-    /// If each process reads its own file: the mean weight of this process's workers, N times their share of all rows.
-    /// Otherwise 1.
+    /// The weight of this process's workers if each process reads its own file. It is proportional to the file's rows
+    /// per worker.
     var weightOfFile = 1.0
     /// The part of the weight that applies to the worker's model instead of its gradients: see `ModelWeights`.
     var weightOfModel = 1.0

@@ -1,5 +1,5 @@
-// push-sum: stochastic gradient push on directed graphs (section 5.2; Assran et al. 2019). The thread of each rank runs
-// this code.
+// push-sum: stochastic gradient push on directed graphs (section 5.2 of the book; Assran et al. 2019). Runs on the
+// thread of each rank.
 
 internal import Collectives
 public import Graphs

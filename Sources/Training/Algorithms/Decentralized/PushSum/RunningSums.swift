@@ -1,5 +1,4 @@
-// Sums that survive the loss of messages, which push-sum sends if there may be faults. The thread of its rank uses this
-// code.
+// Defines the cumulative messages that push-sum sends if faults may lose messages. Runs on the thread of each rank.
 
 internal import Collectives
 internal import Graphs

@@ -1,5 +1,5 @@
-// local-sgd: workers make H steps alone, then average their models (section 6.4). The thread of each rank runs this
-// code.
+// local-sgd: workers make H steps alone, then average their models (section 6.4 of the book). Runs on the thread of
+// each rank.
 
 internal import Collectives
 public import Measurement

@@ -1,5 +1,5 @@
-// delayed-sgd: SGD with prescribed delays, to study staleness alone (section 4.2). The thread of its one rank runs this
-// code.
+// delayed-sgd: SGD with prescribed delays, to study staleness alone (section 4.2 of the book). Runs on the thread of a
+// single rank.
 
 internal import Datasets
 public import Measurement

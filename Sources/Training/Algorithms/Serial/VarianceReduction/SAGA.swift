@@ -1,5 +1,5 @@
-// saga: SGD with a table of past gradients (section 6.6; Defazio et al. 2014). All workers run it on one shared model,
-// or the thread of each rank runs this code.
+// saga: SGD with a table of past gradients (section 6.6 of the book; Defazio et al. 2014). Runs either on workers that
+// share one model, or on the thread of each rank.
 
 internal import Datasets
 public import Messaging

@@ -1,5 +1,5 @@
-// svrg: stochastic variance-reduced gradient (section 6.6; Johnson and Zhang 2013). All workers run it on one shared
-// model, or the thread of each rank runs this code.
+// svrg: stochastic variance-reduced gradient (section 6.6 of the book; Johnson and Zhang 2013). Runs either on workers
+// that share one model, or on the thread of each rank.
 
 internal import Datasets
 public import Messaging

@@ -6,7 +6,8 @@ internal import Platform
 /// Finds the geometric median by Weiszfeld's iteration. If an iterate equals one of the vectors, it uses the step of
 /// Vardi and Zhang (2000). It computes in double precision, because float32 cannot resolve the last steps.
 struct GeometricMedian {
-    /// A point counts as the median if the mean of the unit vectors from it towards the vectors is no longer than this.
+    /// The stopping tolerance. A point counts as the median if the unit vectors from it towards all vectors have a mean
+    /// of at most this length.
     private static let tolerance = 1e-5
 
     let vectors: [Vector]
