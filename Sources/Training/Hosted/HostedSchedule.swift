@@ -34,7 +34,7 @@ struct HostedSchedule: Sendable, Equatable {
     let name: String
     let link: HostLink
 
-    /// The step sizes of a run with `steps` steps, at least 1.
+    /// The step sizes of a run with `steps` steps. `steps` must be at least 1.
     func values(steps: Int) -> Values { Values(link.makeInstance(), steps: steps) }
 
     static func == (a: Self, b: Self) -> Bool { a.link === b.link }

@@ -76,8 +76,8 @@ package struct RunDefaults: Sendable {
         }
         if options.limitsEvaluation {
             let summary = problem.summary
-            // The number of multiplications for each value of a row: 1 in a linear model with one output, more in
-            // others.
+            // The number of parameters per feature, which estimates the cost of one feature value. It is 1 for a linear
+            // model with one output.
             let work = max(1, Double(problem.parameterCount) / Double(max(1, summary.train.features)))
             let budget = EvaluationBudget(
                 epochs: options.epochs, rows: problem.rowCount, heldOutRows: summary.test?.rows,

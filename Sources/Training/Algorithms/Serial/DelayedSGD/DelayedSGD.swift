@@ -189,8 +189,9 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
         var isFinite = true
         /// For step t: the time at which the model reached version t, if the run keeps a log.
         var seconds = 0.0
-        /// A linked list of the steps that read each version. For step t, `firstReader` is the first step that
-        /// reads version t, and `nextReader` is the next step that reads the same version as step t. -1 means none.
-        var (firstReader, nextReader) = (-1, -1)
+        /// The first step that reads the model as it is before this step; -1 if there is none.
+        var firstReader = -1
+        /// The next step that reads the same version of the model as this step; -1 if there is none.
+        var nextReader = -1
     }
 }
