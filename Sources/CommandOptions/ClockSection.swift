@@ -114,7 +114,9 @@ public final class ClockSection: OptionSection {
     ) { (0...1e9).contains($0) }
 
     public let fetchTime = time(
-        .fetchTime, "Time to fetch the model and a minibatch from memory on a modelled clock. Default: 0.", [.train],
+        .fetchTime,
+        "Time that each step takes on a modelled clock to fetch the model and a minibatch from memory. Default: 0.",
+        [.train],
         OptionTraits(rare: true), in: 0...3_600)
 
     public let updateTime = time(

@@ -20,7 +20,7 @@ public struct AlgorithmFigure: Sendable {
 
     /// A few words that explain how the run's step size or number of workers was chosen.
     package struct Summary: Sendable {
-        package enum Choice: Sendable { case stepSize, workers }
+        package enum Choice: Sendable { case stepSize, workers, layout }
 
         package let choice: Choice
         /// The words to print; nil if the value is only shown with `--details`.

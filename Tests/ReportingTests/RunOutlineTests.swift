@@ -28,7 +28,8 @@ import Testing
             "algorithm|asgd, batch size 16, momentum 0.9, weight decay 0.002, gradients clipped to 2.5, "
                 + "warm-up 0.75 epochs, seed 77; started from the model first.model",
             "step size|0.125; from theorem 4.2.2",
-            "workers|2; threads raced, so results vary slightly",
+            "workers|2",
+            "note|threads raced, so the same seed gives slightly different results",
             "exchange|server, codec sign with error feedback",
             "iteration|3.30 ms (predicted 2.90 ms), 2.00 KiB in 6.5 messages; compression ratio 28.4; "
                 + "250 gradients dropped (10.0%)",
@@ -44,8 +45,12 @@ import Testing
         var run = record()
         run.add(AlgorithmFigure("search", 1, text: "a long search").summarised(under: .stepSize, as: "searched"))
         run.add(AlgorithmFigure("count", 1, text: "a long count").summarised(under: .workers, as: nil))
+        run.add(AlgorithmFigure("copies", 1).summarised(under: .layout, as: "two copies"))
         run.add(AlgorithmFigure("own", 1, text: "an own remark"))
-        #expect(lines(of: run).suffix(3) == ["step size|0.5; searched", "workers|1", "note|an own remark"])
+        #expect(
+            lines(of: run).suffix(4) == [
+                "step size|0.5; searched", "workers|1", "layout|two copies", "note|an own remark",
+            ])
         #expect(TrainingTables.summary(of: run).contains("a long search\na long count\nan own remark\n"))
     }
 

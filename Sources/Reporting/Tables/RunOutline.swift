@@ -21,6 +21,7 @@ struct RunOutline {
             ("algorithm", algorithm),
             ("step size", stepSize),
             ("workers", workers),
+            ("layout", summaries(of: .layout).first),
             ("exchange", exchange),
             ("iteration", iteration),
             ("clock", clock),
@@ -68,8 +69,7 @@ struct RunOutline {
     }
 
     private var workers: String {
-        let racing = record.variesBy == .threads ? ["threads raced, so results vary slightly"] : []
-        return (["\(record.settings.workers)"] + summaries(of: .workers) + racing).joined(separator: "; ")
+        (["\(record.settings.workers)"] + summaries(of: .workers)).joined(separator: "; ")
     }
 
     /// Whether the workers sent messages, or a modelled clock timed them.
@@ -115,7 +115,9 @@ struct RunOutline {
                 ? "\(QualityFields.sampleMark) marks an estimate from \(Quantity.grouped(rows)) of "
                     + "\(Quantity.grouped(record.train.rows)) rows" : nil
         }
-        return figures + TrainingTables.notesOnExchange(of: record) + [sample].compactMap(\.self)
+        let racing =
+            record.variesBy == .threads ? "threads raced, so the same seed gives slightly different results" : nil
+        return figures + TrainingTables.notesOnExchange(of: record) + [racing, sample].compactMap(\.self)
     }
 
     private func summaries(of choice: AlgorithmFigure.Summary.Choice) -> [String] {

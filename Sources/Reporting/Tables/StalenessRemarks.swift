@@ -25,13 +25,16 @@ package enum StalenessRemarks {
     }
 
     private static func interruptions(_ records: [RunRecord]) -> String? {
-        RunWarnings.wasBusy(duringAnyOf: records) ? "in some runs, " + RunWarnings.busyMachine : nil
+        guard RunWarnings.wasBusy(duringAnyOf: records) else { return nil }
+        return (records.count > 1 ? "in some runs, " : "") + RunWarnings.busyMachine
     }
 
     /// The remark that the server's ports limit tau in some runs; nil if they do not. A worker that queues for a port
     /// has not read the model yet, so its wait adds nothing to tau.
     private static func ports(_ records: [RunRecord]) -> String? {
         let limited = records.filter { record in
+            // In `ssp`, the algorithm's own bound lowers tau, so a low tau does not point to the ports.
+            if record.settings.algorithm.prefix(while: { $0 != ":" }) == "ssp" { return false }
             let staleness = record.staleness
             return record.exchange?.collective == "server" && record.exchange?.droppedGradients == nil
                 && staleness.meanSecondsUnderWay != nil && record.updates > 8 * record.settings.workers

@@ -20,7 +20,7 @@ import Testing
         #expect(queued.errors.contains("hogwild is left out"))
         #expect(queued.output.contains("from N = 8 on, the modelled server's ports limit tau"))
         let bounded = try workspace.relaxed("\(sweep) --compute 1us --algorithm ssp").output
-        #expect(queued.output.contains("asgd:read=asked") && !bounded.contains("read=asked"))
+        #expect(queued.output.contains("asgd:read=asked") && !bounded.contains("ports limit"))
         let free = try workspace.relaxed("\(sweep) --latency 0 --bandwidth 100000Gbps --compute 1ms")
         #expect(free.code == 0 && !free.output.contains("ports limit tau"))
     }

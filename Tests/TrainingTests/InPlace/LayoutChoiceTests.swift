@@ -92,7 +92,7 @@ import Testing
         let trainer =
             (try trainingRun(problem, workers: 4, options).runner as! InPlaceRunner).trainer as! HogwildTrainer
         _ = try trainer.prepare(epoch: 0, stepSize: StepSize(step).during(epoch: 0))
-        #expect(trainer.chosen?.name == layout)
+        #expect(trainer.layoutRecord?.name == layout)
     }
 
     @Test(arguments: [true, false])

@@ -82,6 +82,6 @@ extension RunRecord.Layout {
                 """
         }
         if let reason { text += " (\(reason))" }
-        return AlgorithmFigure("layout", self, text: text, isRemark: true).summarised(under: .workers, as: summary)
+        return AlgorithmFigure("layout", self, text: text, isRemark: true).summarised(under: .layout, as: summary)
     }
 }
