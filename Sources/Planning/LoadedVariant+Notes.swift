@@ -63,7 +63,7 @@ extension LoadedVariant {
         ]
         return Note(
             warning:
-                "the run makes only \(Quantity.plural(updates, "update")); use \(remedies.compactMap(\.self).listed("or"))"
+                "the run plans only \(Quantity.plural(updates, "update")); use \(remedies.compactMap(\.self).listed("or"))"
         )
     }
 

@@ -6,6 +6,7 @@ import Testing
     private let workspace = try! Workspace()
 
     @Test(arguments: [
+        ("train data --algorithm asgd --workers 4 --epochs 100 --clock virtual --compute 1ms --partition sorted", 40),
         ("train data", 40), ("train data --epochs 300", 40), ("train data --algorithm asgd --workers 3", 40),
         ("train data --algorithm sgd,asgd,hogwild --epochs 2", 40),
         ("train data --algorithm sgd,hogwild --seeds 3 --epochs 2", 40), ("train data --algorithm sgd --seeds 30", 40),

@@ -34,6 +34,7 @@ import Testing
             "iteration|3.30 ms (predicted 2.90 ms), 2.00 KiB in 6.5 messages; compression ratio 28.4; "
                 + "250 gradients dropped (10.0%)",
             "note|a note",
+            "note|recording staleness takes 3.1% of throughput (quartiles 2.2% to 4.7% over 25 pairs of passes)",
         ]
         let found = lines(of: run)
         #expect(expected.filter { !found.contains($0) } == [], "\(found)")
@@ -69,6 +70,20 @@ import Testing
         #expect(lines(of: run).contains("step size|0.5; 0.25 times a pilot's choice for a new model"))
         let words = TrainingTables.summary(of: run).split(whereSeparator: \.isWhitespace).joined(separator: " ")
         #expect(words.contains("for a new model; the saved model continues with 0.25 times that step size"))
+    }
+
+    @Test func `the optimizer, a line search and a replay are named`() {
+        var run = record()
+        run.add(AlgorithmFigure("optimizer", "adam"))
+        run.add(AlgorithmFigure("warmUpSteps", 3))
+        run.settings.options = ["line-search": "", "replay": "order"]
+        #expect(
+            lines(of: run).suffix(4) == [
+                "algorithm|sgd, batch size 1, optimizer adam, warm-up 3 steps, seed 1",
+                "step size|0.5; a line search can halve it",
+                "workers|1",
+                "note|one thread replayed a recorded order of updates",
+            ])
     }
 
     @Test func `copies of the model have a merge delay, and no table of tau`() {

@@ -36,8 +36,10 @@ final class TrainingDisplay {
     private let isDetailed: Bool
     /// The last evaluation, if its line was left out.
     private var hidden: TrainingPoint?
-    /// Without `--details`, at most this many evaluations or seeds have a line of their own.
-    private static let mostEvaluations = 20
+    /// Without `--details`, at most this many evaluations have a line of their own, and so does the last one.
+    private static let mostEvaluations = 12
+    /// Without `--details`, seeds have a line each only if there are at most this many.
+    private static let mostSeeds = 20
     /// The records of the finished runs.
     private var records: [RunRecord] = []
     /// The records that the next summary over seeds will cover.
@@ -118,7 +120,7 @@ final class TrainingDisplay {
             seedsTable = table
             running.show(table.header)
         }
-        if algorithms.count == 1 && (isDetailed || seeds <= Self.mostEvaluations) {
+        if algorithms.count == 1 && (isDetailed || seeds <= Self.mostSeeds) {
             running.show(seedsTable?.line(record) ?? "")
         }
         pending.append(record)

@@ -58,14 +58,27 @@ struct RunOutline {
         let batch: [String] = hasBatches ? ["batch size \(settings.batchSize)"] : []
         let parts =
             [settings.algorithm] + batch
-            + (record.exchange.map(TrainingTables.stepRule) ?? []) + ["seed \(settings.seed)"]
+            + optimizer + (record.exchange.map(TrainingTables.stepRule) ?? []) + ["seed \(settings.seed)"]
         return parts.joined(separator: ", ")
             + (record.modelIn.map { "; started from the model \($0.printable)" } ?? "")
     }
 
+    /// The optimizer and its warm-up, unless the run takes plain steps.
+    private var optimizer: [String] {
+        let name: String? = record.figures["optimizer"]
+        let warmUpSteps: Int? = record.figures["warmUpSteps"]
+        return [
+            name.flatMap { $0 == record.settings.algorithmName ? nil : "optimizer \($0)" },
+            warmUpSteps.map { "warm-up \(Quantity.plural($0, "step"))" },
+        ].compactMap(\.self)
+    }
+
+    private func isGiven(_ option: Setting) -> Bool { record.settings.options?[option.name] != nil }
+
     private var stepSize: String {
+        let search = isGiven(.lineSearch) ? ["a line search can halve it"] : []
         let theorem = record.theory.map { ["from theorem \($0.theorem)"] } ?? []
-        return ([record.settings.stepSize] + theorem + summaries(of: .stepSize)).joined(separator: "; ")
+        return ([record.settings.stepSize] + theorem + search + summaries(of: .stepSize)).joined(separator: "; ")
     }
 
     private var workers: String {
@@ -109,7 +122,7 @@ struct RunOutline {
     /// Further notes that a reader needs to understand this run.
     private var notes: [String] {
         let figures = record.allFigures.filter { $0.summary == nil }.compactMap { $0.text.map(TrainingTables.text) }
-        let isMarked = record.test == nil || record.settings.options?["train-loss"] != nil
+        let isMarked = record.test == nil || isGiven(.trainLoss)
         let sample = record.sampledRows.flatMap { rows in
             isMarked
                 ? "\(QualityFields.sampleMark) marks an estimate from \(Quantity.grouped(rows)) of "
@@ -117,7 +130,9 @@ struct RunOutline {
         }
         let racing =
             record.variesBy == .threads ? "threads raced, so the same seed gives slightly different results" : nil
-        return figures + TrainingTables.notesOnExchange(of: record) + [racing, sample].compactMap(\.self)
+        let replay = isGiven(.replay) ? "one thread replayed a recorded order of updates" : nil
+        let cost = record.staleness.measurementCost.map(TrainingTables.text)
+        return figures + TrainingTables.notesOnExchange(of: record) + [cost, replay, racing, sample].compactMap(\.self)
     }
 
     private func summaries(of choice: AlgorithmFigure.Summary.Choice) -> [String] {

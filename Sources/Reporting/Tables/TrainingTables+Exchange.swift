@@ -131,7 +131,7 @@ extension TrainingTables {
 
     /// Whether seconds are real or simulated, and the times that the modelled clock charges.
     static func clock(_ figures: RunRecord.Exchange) -> String {
-        let stragglers = figures.straggler.map { "; stragglers \($0)" } ?? ""
+        let stragglers = figures.straggler.map { "; stragglers \($0.printable)" } ?? ""
         guard let latency = figures.latencySeconds, let transfer = figures.secondsPerMegabyte else {
             if figures.clock == "mpi" { return "seconds are real time, over MPI" }
             return "seconds are real time on this machine" + stragglers
@@ -139,7 +139,7 @@ extension TrainingTables {
         var line = "seconds are "
         line += figures.clock == "wall" ? "real time with the delays of" : "simulated time on"
         let uniform = "latency \(Quantity.seconds(latency)), \(Quantity.seconds(transfer)) per megabyte"
-        line += " a modelled network: " + (figures.network.map { "the links in \($0)" } ?? uniform)
+        line += " a modelled network: " + (figures.network.map { "the links in \($0.printable)" } ?? uniform)
         line += ", \(figures.ports ?? "") ports"
         if let compute = figures.computeSeconds {
             line += "; a minibatch takes \(Quantity.seconds(compute))"

@@ -106,7 +106,7 @@ extension TrainingTables {
         return "lost updates: \(Quantity.percent(rate)) of \(Quantity.grouped(samples)) sampled coordinate updates"
     }
 
-    private static func text(_ cost: MeasurementCost) -> String {
+    static func text(_ cost: MeasurementCost) -> String {
         guard cost.isTelling else {
             return "the cost of recording staleness is unclear: too much noise in \(cost.pairs) pairs of passes"
         }

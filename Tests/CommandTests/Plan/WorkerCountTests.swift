@@ -36,8 +36,8 @@ import Testing
     @Test func `a run of few updates says so above its table`() throws {
         let line = "train rows --algorithm dsgd --workers 3 \(clock) --batch-size"
         let head = try workspace.relaxed("\(line) 10").output.components(separatedBy: "\n\n")[0]
-        #expect(head.contains("warning: the run makes only 5 updates; use more --epochs, fewer --workers"))
-        #expect(try !workspace.relaxed("\(line) 1").output.contains("makes only"))
+        #expect(head.contains("warning: the run plans only 5 updates; use more --epochs, fewer --workers"))
+        #expect(try !workspace.relaxed("\(line) 1").output.contains("plans only"))
     }
 
     @Test func `staleness in virtual time has fixed counts, without those that cannot run`() throws {

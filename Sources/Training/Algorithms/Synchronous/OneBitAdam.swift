@@ -118,8 +118,8 @@ public struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
         guard let steps = reports.first?.steps, steps.rest > 0, reports.count > 1 else { return [] }
         let during = Double(reports.reduce(0) { $0 + $1.bytes.warmUp }) / Double(steps.warmUp)
         let after = Double(reports.reduce(0) { $0 + $1.bytes.rest }) / Double(steps.rest)
-        var text: FigureText = "after a warm-up of \(.count(steps.warmUp)) steps, "
-        text += "a step sends \(.number(during / after, digits: 3)) times fewer bytes"
+        var text: FigureText = "the warm-up ended after step \(.count(steps.warmUp)); "
+        text += "a later step sends \(.share(after / during)) of the bytes of a warm-up step"
         return [AlgorithmFigure("bytesRatioAfterWarmUp", during / after, text: text, isRemark: true)]
     }
 }
