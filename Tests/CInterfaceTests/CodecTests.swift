@@ -15,7 +15,7 @@ import Testing
         func encode(_ values: [Float], _ shape: [Int64], step: UInt64 = 0, missing: Int = 0) -> [UInt8]? {
             var bound = 0
             var length = 0
-            var count = Int32(shape.count)
+            let count = Int32(shape.count)
             guard relaxed_encoded_bound(handle, shape, count, &bound) == 0 else { return nil }
             var bytes = [UInt8](repeating: 0xAA, count: bound + 1)
             let result = relaxed_encode(handle, values, shape, count, 1, step, 1, &bytes, bound - missing, &length)
