@@ -106,7 +106,7 @@ def test_errors_name_the_keyword(keywords, message):
 
 
 def test_help_lists_the_keywords():
-    assert "step_size: gamma" in rs.keywords()
+    assert "step_size: The step size" in rs.keywords()
     assert "\nlog: " in rs.keywords("staleness")
 
 

@@ -158,11 +158,11 @@ extension RunRecord {
                 1 / (\(isAssumed ? "assumed " : "")curvature \(.number(curvature, digits: 3)) \
                 x tau \(.number(expectedStaleness, digits: 3)))
                 """
-            return AlgorithmFigure(
-                "stepLimit", self, text: expectedStaleness > 0 ? ofStaleness : ofProblem, isRemark: true
-            ).summarised(
-                under: .stepSize,
-                as: expectedStaleness > 0 ? "lowered for stale gradients" : "lowered for this problem's curvature")
+            let isForStaleness = expectedStaleness > 0
+            var summary: FigureText = "lowered for \(isForStaleness ? "stale gradients" : "this problem's curvature")"
+            if isForStaleness && isAssumed { summary += ", with an assumed curvature" }
+            return AlgorithmFigure("stepLimit", self, text: isForStaleness ? ofStaleness : ofProblem, isRemark: true)
+                .summarised(under: .stepSize, as: summary)
         }
     }
 }

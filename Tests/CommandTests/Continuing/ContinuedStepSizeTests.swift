@@ -22,7 +22,8 @@ struct ContinuedStepSizeTests {
         let kind = DailyFile.scaled
         try workspace.write("rows", kind.rows(600, of: 2...13, seed: 1))
         _ = try firstStep("rows \(kind.format) \(kind.model) --model-out m")
-        let output = try workspace.relaxed("train rows \(kind.format) --model-in m --workers 1 --epochs 1").output
+        let output = try workspace.relaxed("train rows \(kind.format) --model-in m --workers 1 --epochs 1 --details")
+            .output
         #expect(output.contains("--step-size") && !output.contains("--standardise"))
     }
 

@@ -49,7 +49,7 @@ import Testing
         }
         try workspace.write("ratings.csv", "user,item,rating\n" + lines.joined())
         let line = "train ratings.csv --format ratings --hold-out 4 --workers 1"
-        #expect(try workspace.relaxed(line + " --json run").output.contains("step size auto / "))
+        #expect(try workspace.relaxed(line + " --details --json run").output.contains("step size auto / "))
         let runs = try StoredRun.all(in: workspace.text("run")) + workspace.runs(line + " --step-size auto*0.9^epoch")
         let losses = runs.compactMap { $0.lastPoint["loss"] as? Double }
         #expect(losses[0] < 0.95 * losses[1], "\(losses)")

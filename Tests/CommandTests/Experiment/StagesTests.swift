@@ -30,7 +30,7 @@ struct StagesTests {
         let record: Timed = try decode(workspace.text("record"))
         #expect(record.stageSeconds?.keys.sorted() == expected.sorted())
         let table = outcome.output.split(separator: "\n").suffix(expected.count + 1)
-        #expect(table.map { String($0.prefix { $0 != " " }) } == expected + ["whole"])
+        #expect(table.map { String($0.prefix { $0 != " " }) } == expected + ["sum"])
     }
 
     @Test func `a command without stages records none`() throws {

@@ -69,7 +69,7 @@ struct SoftmaxTests {
         // With two classes, the objective is a softmax only if `--objective` asks for it.
         try workspace.write("signs", "-1 1:1\n+1 2:1\n-1 1:1\n+1 2:1\n")
         for (option, objective) in [("", "logistic"), (" --objective softmax", "softmax")] {
-            let outcome = try workspace.relaxed("train signs --algorithm sgd --epochs 1\(option)")
+            let outcome = try workspace.relaxed("train signs --algorithm sgd --epochs 1 --details\(option)")
             #expect(outcome.code == 0 && outcome.output.contains("sgd, \(objective)"))
         }
     }

@@ -150,7 +150,7 @@ struct TrainTests {
         try workspace.write("data", sampleRows(100))
         let tables = try workspace.relaxed("train data --workers 1 --json record.json")
         #expect(tables.code == 0 && tables.errors == "")
-        for heading in ["100 rows, 20 features", "updates", "loss", "accuracy", "AUC", "staleness"] {
+        for heading in ["100 rows, 20 features", "updates", "loss", "accuracy", "AUC", "\nresult ", "\nworkers "] {
             #expect(tables.output.contains(heading))
         }
         #expect(!tables.output.contains("\u{1B}") && !tables.output.contains("\r"))

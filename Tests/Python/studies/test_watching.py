@@ -189,6 +189,6 @@ def test_editors_and_notebooks_see_all_keywords():
         typed = {a.arg: ast.unparse(a.annotation) for a in node.args.kwonlyargs}
         assert ["data", *typed] == list(inspect.signature(function).parameters)
         assert "'virtual'" in typed["clock"] and typed["nesterov"].startswith("bool")
-        assert "\n    step_size: gamma" in ast.get_docstring(node)
+        assert "\n    step_size: The step size" in ast.get_docstring(node)
         assert "\n    callback: " in function.__doc__
     assert "log" not in inspect.signature(rs.train).parameters
