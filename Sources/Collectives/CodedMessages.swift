@@ -42,10 +42,7 @@ final class CodingClock {
     let codecTime: CodecTime
     /// The number of floats that were encoded or decoded.
     private(set) var floats = 0
-    private var timedFloats = 0
-    private var timedSeconds = 0.0
-    /// The measured call that took longest.
-    private var slowest = (seconds: 0.0, floats: 0)
+    private var timedCalls = TimedCodecCalls()
     private var callsUntilTimed = 0
     private var dice: UInt32 = 1
     private let timesAll: Bool
@@ -55,17 +52,8 @@ final class CodingClock {
         timesAll = codecTime == .measured
     }
 
-    /// The seconds of all encoding and decoding. Calls that were not measured are assumed to take as long per float as the others.
-    ///
-    /// The slowest call counts only once, because a cold start or an interruption does not repeat in the other calls.
-    var seconds: Double {
-        guard timedFloats > 0 else { return timedSeconds }
-        let secondsPerFloat =
-            timedFloats > slowest.floats
-            ? (timedSeconds - slowest.seconds) / Double(timedFloats - slowest.floats)
-            : timedSeconds / Double(timedFloats)
-        return timedSeconds + secondsPerFloat * Double(floats - timedFloats)
-    }
+    /// The estimated seconds of all encoding and decoding.
+    var seconds: Double { timedCalls.seconds(ofAll: floats) }
 
     /// Runs `body`, which encodes or decodes `count` floats, and returns its error. Sets `seconds` to the duration if the call is measured.
     @inline(__always) func time(
@@ -85,9 +73,7 @@ final class CodingClock {
         let start = isShort ? Double(monotonicNanoseconds()) / 1e9 : threadSeconds()
         let failure = Self.failure(of: body)
         seconds = (isShort ? Double(monotonicNanoseconds()) / 1e9 : threadSeconds()) - start
-        timedSeconds += seconds
-        timedFloats &+= count
-        if seconds > slowest.seconds { slowest = (seconds, count) }
+        timedCalls.add(seconds: seconds, floats: count)
         return failure
     }
 

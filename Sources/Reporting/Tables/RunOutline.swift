@@ -54,7 +54,7 @@ struct RunOutline {
 
     private var algorithm: String {
         let settings = record.settings
-        let hasBatches = !Self.withoutBatches.contains(String(settings.algorithm.prefix { $0 != ":" }))
+        let hasBatches = !Self.withoutBatches.contains(settings.algorithmName)
         let batch: [String] = hasBatches ? ["batch size \(settings.batchSize)"] : []
         let parts =
             [settings.algorithm] + batch

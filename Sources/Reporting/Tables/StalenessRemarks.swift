@@ -34,14 +34,14 @@ package enum StalenessRemarks {
     private static func ports(_ records: [RunRecord]) -> String? {
         let limited = records.filter { record in
             // In `ssp`, the algorithm's own bound lowers tau, so a low tau does not point to the ports.
-            if record.settings.algorithm.prefix(while: { $0 != ":" }) == "ssp" { return false }
+            if record.settings.algorithmName == "ssp" { return false }
             let staleness = record.staleness
             return record.exchange?.collective == "server" && record.exchange?.droppedGradients == nil
                 && staleness.meanSecondsUnderWay != nil && record.updates > 8 * record.settings.workers
                 && staleness.all.mean < 0.75 * Double(record.settings.workers - 1)
         }
         guard let least = limited.map(\.settings.workers).min() else { return nil }
-        let hasReadSetting = limited.contains { $0.settings.algorithm.prefix { $0 != ":" } == "asgd" }
+        let hasReadSetting = limited.contains { $0.settings.algorithmName == "asgd" }
         return "from N = \(least) on, the modelled server's ports limit tau, because workers queue before they read; "
             + "\(freePorts) removes this limit"
             + (hasReadSetting ? ", and asgd:read=asked makes them read before they queue" : "")
