@@ -2,10 +2,16 @@
 
 internal import Platform
 
-/// The delays in a table: one column, one column for each worker, or the columns `worker` and `tau`.
+/// The delays in a table: one column, one column for each worker, or the columns `worker` and `tau`. A table
+/// with a column `tau` may be a histogram, which also has a column `count`.
 struct DelayColumns {
     private static let delayNames: Set = ["tau", "delay", "staleness"]
     private static let workerNames: Set = ["worker", "rank", "thread"]
+    private static let countNames: Set = ["count", "counts", "frequency", "freq", "occurrences"]
+    /// Names of columns that weight the lines, but do not say how many updates there were.
+    private static let shareNames: Set = ["share", "fraction", "probability", "proportion", "percent", "weight"]
+    /// The limit on the sum of all delays of a histogram, which keeps that sum from overflowing.
+    private static let mostWeightedSum = 1e18
     private static let indexNames: Set = ["", "index", "t", "step", "update", "iteration"]
     /// Values from this one on look like time stamps: seconds since 1970 are above it, and plausible delays are far
     /// below it.
@@ -13,6 +19,8 @@ struct DelayColumns {
 
     /// The delays of each worker, in the order of the file.
     private(set) var byWorker: [Int: [UInt64]] = [:]
+    /// For a histogram, the number of updates with each delay of `byWorker`. Otherwise empty.
+    private(set) var counts: [Int: [UInt64]] = [:]
 
     private let name: String
     private var header: [LogLine.Field] = []
@@ -21,6 +29,8 @@ struct DelayColumns {
     /// The columns with delays, and the column with the worker, if there is one.
     private var places: [Int] = []
     private var workerPlace: Int?
+    private var countPlace: Int?
+    private var weightedSum = 0.0
 
     /// Skips empty lines, comments after `#`, and missing values: columns may differ in length.
     init(_ bytes: ArraySlice<UInt8>, name: String) throws(InputError) {
@@ -69,6 +79,12 @@ struct DelayColumns {
             form = (fields.count, line.separator)
             places = Array(fields.indices)
             if takeHeader(fields) {
+                if countPlace == nil,
+                    header.contains(where: { Self.shareNames.contains(LogLine.text($0).lowercased()) })
+                {
+                    throw refusal(
+                        LogLine.shown(line.bytes), "a line for each update, or a histogram with a column count")
+                }
                 if !places.isEmpty { return }
                 throw refusal(
                     LogLine.shown(line.bytes), "a header that names one column tau, or workers such as w0,w1")
@@ -83,6 +99,14 @@ struct DelayColumns {
         }
         for place in places where !LogLine.isMissing(fields[place]) {
             let (worker, tau) = (try workerPlace.map(number) ?? place, try number(place))
+            if let count = try countPlace.map(number) {
+                if count == 0 { continue }
+                weightedSum += Double(count) * (Double(tau) + 1)
+                guard weightedSum < Self.mostWeightedSum else {
+                    throw refusal(LogLine.shown(line.bytes), "counts whose delays add up to less than 1e18")
+                }
+                counts[worker, default: []].append(UInt64(count))
+            }
             byWorker[worker, default: []].append(UInt64(tau))
         }
     }
@@ -99,7 +123,10 @@ struct DelayColumns {
         let named = names.indices.filter { Self.delayNames.contains(names[$0]) }
         workerPlace = names.firstIndex(where: Self.workerNames.contains)
         places = places.filter { $0 != workerPlace && !Self.indexNames.contains(names[$0]) }
-        if named.count == 1 { places = named }
+        if named.count == 1 {
+            places = named
+            countPlace = names.firstIndex(where: Self.countNames.contains)
+        }
         // Next to a column of workers, only one column can hold their delays.
         if workerPlace != nil && places.count > 1 || !Self.mayHoldDelays(places.map { names[$0] }) { places = [] }
         return true

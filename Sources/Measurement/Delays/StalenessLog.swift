@@ -77,9 +77,10 @@ extension StalenessSummary {
     private init(_ columns: DelayColumns, name: String, notes: inout [String]) throws(InputError) {
         let workers = columns.byWorker.count
         try Self.check(workers: workers, name: name)
-        let recorders = columns.byWorker.sorted { $0.key < $1.key }.map { _, delays in
+        let recorders = columns.byWorker.sorted { $0.key < $1.key }.map { worker, delays in
             let recorder = StalenessRecorder()
-            for tau in delays { recorder.record(tau) }
+            let counts = columns.counts[worker]
+            for (line, tau) in delays.enumerated() { recorder.record(tau, count: counts?[line] ?? 1) }
             return recorder
         }
         self.init(method: .exact, every: 1, recorders: recorders)
