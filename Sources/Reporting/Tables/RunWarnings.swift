@@ -8,8 +8,8 @@ enum RunWarnings {
     /// If interruptions cause at least this share of the mean tau, then tau reflects the machine's load more than the
     /// algorithm.
     private static let largeInterruptedShare = 0.25
-    /// A shorter run never causes the warning about a busy machine. In such a run, just waking the workers can look
-    /// like a large share of interruptions.
+    /// In a shorter run, just waking the workers can look like a large share of interruptions. Such a run counts only if
+    /// its workers were interrupted several times in each epoch.
     private static let shortestBusySeconds = 0.01
     static let busyMachine = "over a quarter of tau comes from interruptions: the machine was busy"
 
@@ -33,7 +33,12 @@ enum RunWarnings {
     /// Whether interruptions caused much of the tau of these seeds, although each worker had a core.
     static func wasBusy(during runs: [RunRecord]) -> Bool {
         if runs.contains(where: \.workersTookTurns) { return false }
-        let shares = runs.filter { $0.seconds >= shortestBusySeconds }.compactMap(\.staleness.interruptedShare)
+        let telling = runs.filter { run in
+            let wakeUps = Double(run.settings.workers) * Double(max(1, run.settings.epochs))
+            return run.seconds >= shortestBusySeconds
+                || Double(run.staleness.parts?.interruptedUpdates ?? 0) > 3 * wakeUps
+        }
+        let shares = telling.compactMap(\.staleness.interruptedShare)
         return Estimate(any: shares)?.mean ?? 0 >= largeInterruptedShare
     }
 
