@@ -86,6 +86,7 @@ final class LocalRanks: RankGroup {
         run = try PausableRun(fabric, on: threads) {
             [algorithm = plan.algorithm, workers] communicator in
             let worker = workers[communicator.rank]
+            for sampler in worker.minibatches.samplers { sampler.prepareFirstOrder() }
             let begin = try communicator.beginTogether()
             // A passive server runs no program.
             if worker.isPassive { return }

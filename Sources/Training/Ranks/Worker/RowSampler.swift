@@ -15,6 +15,8 @@ public final class RowSampler: @unchecked Sendable {
     /// The worker's own rows, if `--partition` assigns them; the schedule then orders positions in this list.
     private let own: ArraySlice<UInt32>?
     private var orders = 0
+    /// Whether `prepareFirstOrder` has been called.
+    private var hasFirstOrder = false
     /// Rows left in the current order.
     private var left = 0
     /// The current block, and its remaining rows.
@@ -96,6 +98,14 @@ public final class RowSampler: @unchecked Sendable {
         return self
     }
 
+    /// Lists and shuffles the rows of the first order now, so that the first step does not have to. Call it before the
+    /// first row is chosen.
+    func prepareFirstOrder() {
+        guard orders == 0 else { return }
+        schedule.prepare(epoch: 0)
+        hasFirstOrder = true
+    }
+
     /// Chooses the next B rows.
     public func advance() {
         if chosen.isEmpty { chosen = [Int](repeating: 0, count: batchSize) }
@@ -134,7 +144,7 @@ public final class RowSampler: @unchecked Sendable {
             rest = rows(ofBlock: block)
             return
         }
-        schedule.prepare(epoch: orders)
+        if orders > 0 || !hasFirstOrder { schedule.prepare(epoch: orders) }
         orders += 1
         left = schedule.partition.rowCount
         let beginning = beginsAnywhere ? schedule.beginning : (block: 0, row: 0)
