@@ -130,7 +130,10 @@ let package = Package(
             swiftSettings: hot),
         .target(
             name: "Measurement",
-            dependencies: ["Platform", .product(name: "Histogram", package: "hdrhistogram-swift")],
+            dependencies: [
+                "Platform", .product(name: "Histogram", package: "hdrhistogram-swift"),
+                .product(name: "HeapModule", package: "swift-collections"),
+            ],
             // Optimised in debug builds, too, where it otherwise takes five times as long to compile.
             swiftSettings: strict + [.unsafeFlags(["-O"])]),
         .target(name: "SwitchModel", dependencies: ["Platform"], swiftSettings: strict),

@@ -126,10 +126,20 @@ public final class ToolSection: OptionSection {
         "The width of --figure on paper, such as 3.3in or 8.4cm, or both sides, such as 3.3inx4in. The text is then set in 7.5 points.",
         [.report], OptionTraits(soughtAs: ["width", "height", "figsize", "font-size"]), example: "3.3in")
 
-    // For `relaxed survey`.
+    // For `relaxed survey` and `relaxed staleness`.
     public let budget = time(
-        "budget", "The time to plan for, such as 1min. The parts are shortened to fit. Default: 5min.", [.survey],
-        OptionTraits(soughtAs: ["max-seconds", "timeout", "time"]), in: 1e-3...1e6)
+        "budget", "The time to plan for, such as 1min. The parts are shortened to fit. Default: 5min.",
+        [.survey, .staleness],
+        OptionTraits(
+            soughtAs: ["max-seconds", "timeout", "time"],
+            help: [
+                .staleness:
+                    "The time to plan for. Default epochs and pairs are reduced to fit. Default: 1min per point of a sweep."
+            ]), in: 1e-3...1e6)
+    public let pairs = count(
+        "pairs", in: 0...1_000,
+        "Measure the cost of staleness at every N, with this many runs and twins. Default: 3 to 16, at the largest N.",
+        [.staleness], OptionTraits(rare: true, soughtAs: ["twins", "repeats"]))
 
     // For `relaxed machine`.
     public let machineRoot = file(

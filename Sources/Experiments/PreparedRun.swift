@@ -53,8 +53,8 @@ public struct PreparedRun: Sendable {
     private(set) var awaitsWorkers = false
     let trialTiming: WorkerCountTrial.Timing?
     package var origin = Origin()
-    /// Whether a `StalenessStudy` follows the run, with extra passes that explain its speed and gradient error.
-    package var needsControlRuns = false
+    /// The extra runs of the `StalenessStudy` that follows this run; nil if none follows.
+    package var study: StudyScope?
     /// Identifies a run to the other MPI processes. `number` is its index among the variant's runs with N workers.
     package typealias Place = (variant: Int, workers: Int, number: Int)
     package var place: Place?
@@ -197,7 +197,7 @@ public struct PreparedRun: Sendable {
         trial.problem = tuner?.heldOut ?? problem
         (trial.options, trial.tuner) = (options.forTuningTrial(on: trial.problem), nil)
         trial.options.stepSize = stepSize
-        trial.needsControlRuns = false
+        trial.study = nil
         return trial
     }
 
@@ -293,24 +293,39 @@ public struct PreparedRun: Sendable {
         message.add(pilot == nil ? nil : options.stepSize.start)
         message.add(pilot?.momentum)
         try options.clock.processes?.group.broadcast(message)
+        var options = options
+        if study?.pairCounts.isEmpty == false { options.appliedOrder = AppliedOrder() }
         var result: TrainingResult
         do {
-            let training = try Stage.preparing.time { try self.training(team: team, stop: stop) }
+            let training = try Stage.preparing.time { try self.training(options, team: team, stop: stop) }
             if let checkpoint { training.checkpoint = { checkpoint(completed($0)) } }
             result = try training.run(progress: progress)
         }
         if let again = try fallback(after: result, team: team) {
             return try again.make(team: team, stop: stop, checkpoint: checkpoint, progress: progress)
         }
-        if needsControlRuns {
-            try Stage.controls.time {
-                let ranks = try rankPlacement.map { try WorkerTeam(placement: $0) }
-                let study = try StalenessStudy(problem, workers: workers, options, team: team, ranks: ranks, stop: stop)
-                study.explain(&result.record)
+        var notes: [Note] = []
+        if let study {
+            notes = try Stage.controls.time {
+                try stalenessStudy(options, team: team, stop: stop).explain(&result.record, study)
             }
         }
         result.record = completed(result.record)
+        result.record.notes += notes
         return result
+    }
+
+    /// Estimates the real time of an epoch, from trials of about `seconds`.
+    package func timeEpochs(in seconds: Double, stop: StopRequest) throws -> EpochTimes {
+        try stalenessStudy(options, team: WorkerTeam(placement: placement), stop: stop)
+            .timeEpochs(in: seconds, needsOneWorker: study?.pairCounts.isEmpty == false)
+    }
+
+    private func stalenessStudy(_ options: TrainingOptions, team: WorkerTeam, stop: StopRequest) throws
+        -> StalenessStudy
+    {
+        let ranks = try rankPlacement.map { try WorkerTeam(placement: $0) }
+        return try StalenessStudy(problem, workers: workers, options, team: team, ranks: ranks, stop: stop)
     }
 
     /// Returns `record` with the notes and with the choices that were made before the run.
@@ -350,7 +365,7 @@ public struct PreparedRun: Sendable {
 
     /// Joins the run that process 0 executes. Only the other MPI processes call this.
     package func follow(team: WorkerTeam, stop: StopRequest) throws {
-        try training(team: team, stop: stop).follow()
+        try training(options, team: team, stop: stop).follow()
     }
 
     /// Returns `record` with the run's identity, swept values and origin.
@@ -364,7 +379,7 @@ public struct PreparedRun: Sendable {
         return record
     }
 
-    private func training(team: WorkerTeam, stop: StopRequest) throws -> TrainingRun {
+    private func training(_ options: TrainingOptions, team: WorkerTeam, stop: StopRequest) throws -> TrainingRun {
         try TrainingRun(
             problem: problem, workers: workers, team: team, ranks: rankPlacement.map { try WorkerTeam(placement: $0) },
             options: options, stop: stop)

@@ -80,9 +80,7 @@ public struct RunRequest {
     /// The options of the run with `seed`.
     func options(seed: UInt64) -> TrainingOptions {
         var options = options
-        options.seed = seed
-        options.faults = options.faults.seeded(seed)
-        options.clock.straggler = options.clock.straggler.seeded(seed)
+        options.reseed(seed)
         if let startParameters { options.startParameters = startParameters(seed) }
         return options
     }

@@ -1,8 +1,6 @@
 /// The time windows in which workers measure their updates. All workers use the same windows.
 ///
-/// Each period has two windows at random times. In one, workers record time stamps for their updates ("stamping"). In
-/// the other, they check whether their updates overwrite other workers' changes ("watching"). These checks slow an
-/// update down, so they must not run while it is timed.
+/// Each period has one window at a random time, in which workers record time stamps for their updates.
 @_documentation(visibility: internal)
 public struct ProbeWindows: Sendable, Equatable {
     /// When the first period begins, which may be before the first update. All times are in clock ticks.
@@ -17,8 +15,7 @@ public struct ProbeWindows: Sendable, Equatable {
     public let counted: Range<UInt64>
     /// The number of updates between two checks of the clock while the worker does not stamp.
     public let updatesPerLook: Int
-    /// The seed for the random times of the windows. If it is nil, the windows open at the start and in the middle of
-    /// each period.
+    /// The seed for the random times of the windows. If it is nil, a window opens at the start of each period.
     let seed: UInt64?
 
     public init(
@@ -80,15 +77,9 @@ public struct ProbeWindows: Sendable, Equatable {
 
     var isAlwaysOpen: Bool { length == period }
 
-    /// When the two windows of period `index` open, in ticks from its start. Each window has half of the period to
-    /// itself.
-    private func openings(_ index: UInt64) -> (stamping: UInt64, watching: UInt64) {
-        let half = max(length, period / 2)
-        guard let seed, half > length else { return (0, half) }
-        let bits = Self.mixed(seed << 32 ^ index)
-        let room = half - length + 1
-        let (first, second) = ((bits >> 1) % room, half + Self.mixed(bits) % room)
-        return bits & 1 == 0 ? (first, second) : (second, first)
+    /// When the window of period `index` opens, in ticks from the period's start.
+    private func opening(_ index: UInt64) -> UInt64 {
+        seed.map { Self.mixed($0 << 32 ^ index) % (period - length + 1) } ?? 0
     }
 
     /// The output function of SplitMix64: every bit of the result depends on every bit of `value`.
@@ -107,17 +98,13 @@ public struct ProbeWindows: Sendable, Equatable {
         if isAlwaysOpen { return (.stamping, .max, 0..<UInt64.max) }
         let (index, place) = (now &- min(start, now)).quotientAndRemainder(dividingBy: period)
         let periodStart = now &- place
-        let (stamping, watching) = openings(index)
+        let stamping = opening(index)
         if place >= stamping && place < stamping + length {
             // The worker's first updates are not evaluated: its code and log are not in the caches yet.
             let end = periodStart + stamping + counted.upperBound
             let begin = max(periodStart + stamping + counted.lowerBound, now + counted.lowerBound / 8)
             return (.stamping, periodStart &+ stamping &+ length, min(begin, end)..<end)
         }
-        if place >= watching && place < watching + length {
-            return (.watching, periodStart &+ min(watching &+ length, period), 0..<0)
-        }
-        let (first, second) = (min(stamping, watching), max(stamping, watching))
-        return (.away, periodStart &+ (place < first ? first : place < second ? second : period), 0..<0)
+        return (.away, periodStart &+ (place < stamping ? stamping : period), 0..<0)
     }
 }

@@ -1,10 +1,13 @@
 // Defines how a run compares with the run of one worker. Any thread may use these plain values.
 
 extension RunRecord {
-    /// The speed-up of a run over a run with one worker. Both runs have the same seed and the same other settings.
+    /// The speed-up of a run over a run with one worker. Both runs have the same seed and the same other settings,
+    /// but the single worker counts with the speed that it has if it is no straggler.
     @_documentation(visibility: internal)
     public struct SpeedUp: Codable, Sendable, Equatable {
         public var inUpdatesPerSecond: Double
+        /// Nil in records of earlier versions.
+        package var inRowsPerSecond: Double?
         /// The time that one worker needed to reach the target loss, divided by `secondsToLoss`; nil if it is unknown.
         /// The target is `ownLoss` if that is set, and otherwise `loss`.
         public var inTimeToLoss: Double?

@@ -204,10 +204,10 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     public var shareTogether: Double?
     /// The source of the time stamps.
     public var clock: String?
-    /// The share of sampled coordinate updates that were lost updates: they overwrote an update that another worker had
-    /// made after this worker had read the coordinate.
+    /// The share of the writes to single coordinates that another worker overwrote. It is counted in a short pass after
+    /// the run.
     public var lostUpdateRate: Double?
-    /// The number of sampled coordinate updates.
+    /// The number of writes in that pass.
     public var lostUpdateSamples: UInt64?
     /// The share of throughput that recording staleness costs.
     public var measurementCost: MeasurementCost?

@@ -19,7 +19,7 @@ public import Platform
         case away
         /// The worker records time stamps for every update.
         case stamping
-        /// The worker checks whether its updates overwrite those of other workers.
+        /// No probe enters this mode. It remains for programs that name it.
         case watching
     }
 
@@ -58,7 +58,7 @@ public import Platform
     /// The number of log entries.
     public private(set) var count = 0
     public private(set) var mode = Mode.away
-    /// The number of updates between two checks of the clock, in the modes `away` and `watching`.
+    /// The number of updates between two checks of the clock, in the mode `away`.
     public var updatesPerLook: Int { windows.updatesPerLook }
     private(set) var windows = ProbeWindows(start: 0, period: 1, length: 1, updatesPerLook: 1)
     private var modeEnd: UInt64 = 0

@@ -10,6 +10,8 @@ struct DefaultsBasis {
     let cores: Int
     /// Whether to use the defaults of version 0.3: one worker per core on every clock, and no `AutomaticDefaults`.
     var isVersion03 = false
+    /// How the budget of a staleness study shortens the runs of default length.
+    var shortening: ChosenDefaults.Shortening?
 
     /// Whether version 0.4 made these runs. That version did not turn weight decay into an L2 penalty, and it continued
     /// a saved model without a pilot search for the step size.
@@ -31,9 +33,10 @@ struct DefaultsBasis {
     {
         let (own, possible) = (machine.defaultWorkerCount, 1...65_536)
         guard stored.contains(where: { $0.defaults == nil }) else {
-            return [
-                DefaultsBasis(cores: stored.compactMap { $0.defaults?.cores }.first(where: possible.contains) ?? own)
-            ]
+            let defaults = stored.compactMap(\.defaults)
+            let shortening = defaults.compactMap(\.shortening).first { $0.epochs > 0 }
+            let cores = defaults.compactMap(\.cores).first(where: possible.contains) ?? own
+            return [DefaultsBasis(cores: cores, shortening: shortening)]
         }
         // Old records do not store the core count. The largest default worker count among their runs equals the core
         // count, unless the sweep was stopped early.

@@ -46,11 +46,12 @@ package struct ExperimentPlan {
         (self.machine, team) = (machine, try WorkerTeam(placement: Self.readerPlacement(of: first, on: machine)))
         variants = try LoadedVariant.all(of: requests, on: machine, team: team)
         let finished = stored?.runs.filter { $0.status != .interrupted }.compactMap(\.identity) ?? []
-        for basis in bases {
+        let matching = try bases.first { basis in
             try plan(for: basis)
-            if bases.count == 1 || Set(series.flatMap(\.runs).map(\.identity)).isSuperset(of: finished) { return }
+            return bases.count == 1 || Set(series.flatMap(\.runs).map(\.identity)).isSuperset(of: finished)
         }
-        try plan(for: bases[0])
+        if matching == nil { try plan(for: bases[0]) }
+        try fitToBudget(from: matching ?? bases[0], isResumed: stored?.runs.isEmpty == false)
     }
 
     /// The notes on all runs, without duplicates.
@@ -81,7 +82,7 @@ package struct ExperimentPlan {
         return try Placement(request.placement, workers: min(count, most), after: earlier, on: machine)
     }
 
-    private mutating func plan(for basis: DefaultsBasis) throws {
+    mutating func plan(for basis: DefaultsBasis) throws {
         series = []
         head = ""
         takesTurns = false
@@ -109,7 +110,7 @@ package struct ExperimentPlan {
         removeDuplicateRuns()
     }
 
-    private mutating func add(_ notes: [String], to places: Range<Int>) {
+    mutating func add(_ notes: [String], to places: Range<Int>) {
         let notes = notes.map { Note($0) }
         for index in places {
             for seed in series[index].runs.indices { series[index].runs[seed].origin.notes += notes }
@@ -175,11 +176,8 @@ package struct ExperimentPlan {
             series += all.prefix(algorithm.facts.isSerial ? 1 : all.count).map { (loaded, $0[number]) }
         }
         for index in first..<series.count {
-            for seed in series[index].runs.indices {
-                let run = series[index].runs[seed]
-                series[index].runs[seed].needsControlRuns =
-                    run.options.needsStaleness && (run.workers == most || run.options.algorithm.facts.isSerial)
-            }
+            let scope = loaded.studyScope(of: series[index].runs[0], most: most)
+            for seed in series[index].runs.indices { series[index].runs[seed].study = scope }
         }
         notes += all.flatMap { $0[0][0].placement.notices } + loaded.notes(on: byCount[most, default: []].map { $0[0] })
         guard request.clock == .native else { return notes }

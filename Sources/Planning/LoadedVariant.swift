@@ -149,7 +149,10 @@ package struct LoadedVariant {
         let rowsPerWorker = algorithms.allSatisfy(\.facts.isSerial) ? rows.rowCount : max(1, rowsOfAllProcesses / most)
         return try algorithms.map { algorithm throws(InputError) in
             var options = try request.options(of: algorithm, on: kind)
-            defaults.fit(&options, rowsPerWorker: rowsPerWorker, epochs: epochs)
+            defaults.fit(&options, rowsPerWorker: rowsPerWorker) {
+                min(epochs(usual: $0, batchSize: $1), shortening?.epochs ?? .max)
+            }
+            options.maxSeconds = options.maxSeconds ?? shortening?.maxSeconds
             if request.purpose == .staleness { defaults.lengthenForStaleness(&options, workers: workers) }
             // A pilot search picks large steps. They must decay, or they leave noise in the final model.
             if hasPilot, request.schedule == nil, options.stepSize == StepSize(nil), algorithm.facts.isDataParallel,
@@ -165,6 +168,8 @@ package struct LoadedVariant {
             return options
         }
     }
+
+    private var shortening: ChosenDefaults.Shortening? { request.hasOpenLength ? basis.shortening : nil }
 
     private func epochs(usual: Int, batchSize: Int) -> Int {
         if let automatic { return hasPilot ? automatic.epochs(usual: usual) : usual }
@@ -226,7 +231,8 @@ package struct LoadedVariant {
         run.origin.dataName = rowsByProcess == nil ? nil : request.data.path
         if basis.isVersion03 { return }
         run.origin.defaults = ChosenDefaults(
-            cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, hasAutomaticAlgorithm: automatic != nil)
+            cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, hasAutomaticAlgorithm: automatic != nil,
+            shortening: shortening)
         guard automatic != nil else { return }
         if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs
         {

@@ -39,6 +39,9 @@ package struct VariantRequest {
     package var hasGivenOptimizer = false
     package var batchSize, epochs: Int?
     package var order: RowOrder?
+    /// For a staleness study: the seconds to plan for, and the number of pairs of a run and its twin.
+    package var budget: Double?
+    package var pairs: Int?
     /// The files of a saved model and of a recorded order.
     package var modelIn, replay: String?
 

@@ -40,6 +40,9 @@ import Training
         let speedUpOverFastest: RunRecord.SpeedUp?
         let gradientError: RunRecord.GradientError?
         let controls: RunRecord.Controls?
+        let pairs: [RunRecord.Pair]?
+        let undisturbedRowsPerSecond: Double?
+        let delayUnit: String?
         let cacheLines: RunRecord.CacheLines?
     }
     /// Benchmark keys that are not always present. One needs at least two CPUs, and warnings need a disturbed run.
@@ -61,6 +64,8 @@ import Training
         let tableLines: [Int]?
         let verdict: Verdict?
         let findings: [String]?
+        let costs: [SeriesCost]?
+        let speedUps: [SeriesSpeedUp]?
     }
     private struct Places: Decodable {
         let workers: [Placement.Worker]

@@ -114,18 +114,17 @@ import Testing
         #expect(share > 0.7 * Double(every) && share < 1.6 * Double(every), "one in \(share)")
     }
 
-    @Test func `windows for stamps and for watching come in turns and never meet`() {
+    @Test func `each period has one window for stamps`() {
         for every in [2, 3, 4, 61] {
             let windows = ProbeWindows(start: 1_000, period: UInt64(10 * every), length: 10, updatesPerLook: 1)
             var ticks: [UpdateProbe.Mode: Int] = [:]
             for now in 1_000..<1_000 + UInt64(40 * every) {
                 let (mode, until, _) = windows.phase(at: now)
                 #expect(
-                    until > now && windows.phase(at: until - 1).mode == mode && windows.phase(at: until).mode != mode
-                        || every == 2)
+                    until > now && windows.phase(at: until - 1).mode == mode && windows.phase(at: until).mode != mode)
                 ticks[mode, default: 0] += 1
             }
-            #expect(ticks[.stamping] == 40 && ticks[.watching] == 40)
+            #expect(ticks == [.stamping: 40, .away: 40 * (every - 1)])
         }
     }
 

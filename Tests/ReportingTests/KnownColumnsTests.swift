@@ -136,7 +136,7 @@ import Testing
             "server 5|990|5.100|6|11|25|47", "all workers|1,000|4.620|3|8|21|55", "read span|70|1.700|1|5|12|17",
             "about one update in 61 was timed, and the others were counted (clock: counter)",
             "from read to write: 63.0% of the workers' time; other workers were busy for 87.0% of that time",
-            "lost updates: 4.2% of 5,300 sampled coordinate updates",
+            "lost updates: 4.2% of 5,300 counted writes to coordinates",
             "recording staleness takes 3.1% of throughput (quartiles 2.2% to 4.7% over 25 pairs of passes)",
             "gradients in flight at an update: 5.620 on average, at most 14",
             "mean time from a read to its update: 27 ms",

@@ -20,6 +20,7 @@ import Testing
     @Test func `each algorithm has one line for each way in which its runs ended`() throws {
         var runs = try knownSeeds() + knownSeeds()
         for index in 3..<6 { runs[index].settings.algorithm = "ssp" }
+        for index in runs.indices { runs[index].staleness.perNeighbour = nil }
         runs[3].status = .diverged
         runs[4].status = .completed
         runs[5].status = .diverged

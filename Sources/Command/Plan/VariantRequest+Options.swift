@@ -27,6 +27,8 @@ extension VariantRequest {
         commonOptions = try Self.options(given, isQuiet: output.isQuiet, keptEvents: output.keptEvents)
         batchSize = given.batchSize
         epochs = given.epochs
+        budget = given.budget
+        pairs = given.pairs
         order = given.order.flatMap(RowOrder.init)
         hasGivenOptimizer = given.optimizer != nil || given.momentum != nil
         (modelIn, replay) = (given.modelIn, given.replay)

@@ -78,7 +78,10 @@ final class StalenessDisplay {
         guard shown.contains(first.settings.workers) || first.settings.workers == 1 else { return }
         var batch = first.varied?[Setting.batchSize.name] == nil ? ", batch size \(first.settings.batchSize)" : ""
         if first.defaults?.hasAutomaticAlgorithm == true { batch = " as in relaxed train" }
-        if name != algorithm { add("\(name)\(batch)\(epochs(of: first))\n") }
+        if name != algorithm {
+            let unit = first.delayUnit.map { "; its tau counts \($0)" } ?? ""
+            add("\(name)\(batch)\(epochs(of: first))\(unit)\n")
+        }
         algorithm = name
         add(table?.line(runs) ?? "")
     }
@@ -88,7 +91,8 @@ final class StalenessDisplay {
     /// A suffix such as `, 5 epochs` if the command has chosen the number of epochs itself. Empty if the user gave
     /// `--epochs`.
     private func epochs(of run: RunRecord) -> String {
-        run.settings.options?[Options.run.epochs.facts.name] == nil ? ", \(run.settings.epochs) epochs" : ""
+        run.settings.options?[Options.run.epochs.facts.name] == nil
+            ? ", " + Quantity.plural(run.settings.epochs, "epoch") : ""
     }
 
     /// Shows remarks, distributions and findings after all runs. `notes` is the number of screen lines that notes have
@@ -99,7 +103,7 @@ final class StalenessDisplay {
         if isDetailed {
             running.show("\n" + ComparisonTable(.shared, first: first).rendered(records) + "\n" + heldBack)
         }
-        running.show(StalenessSpeedUps(records).table(showing: shown) + TrainingTables.warning(on: records))
+        running.show(SpeedUpTable(records, showing: shown).text + TrainingTables.warning(on: records))
         running.show(TrainingTables.remarks(on: records.filter { $0.staleness.counts == .mergeDelay }).wrapped())
         running.show((StalenessRemarks.text(on: records) + StalenessRemarks.stepSizes(of: records)).wrapped())
         running.show(

@@ -38,7 +38,8 @@ struct Survey {
         let (budget, most) = (given.budget ?? 300, placement.workers.count)
         let counts = WorkerCount.doubling(upTo: most)
         let workers = ["--workers", "\(max(2, most))"]
-        let own = [Options.run.workers.facts.name] + Options.output.options.map(\.facts.name)
+        let own =
+            [Options.run.workers.facts.name, Options.tools.budget.facts.name] + Options.output.options.map(\.facts.name)
         let rows = given.all.filter { $0.option.verbs.contains(.staleness) && !own.contains($0.option.name) }
             .map { "\($0.option)=\($0.text)" }
         func limit(_ seconds: Double) -> [String] { ["--max-seconds", Quantity.plain(max(1e-6, seconds), digits: 2)] }
@@ -47,11 +48,12 @@ struct Survey {
         // Training comes first, so that unusable data are refused at once.
         parts = [
             Part(name: "training", share: 0.55, rounds: budget >= 20 ? 5 : 1) { seconds, round in
-                // A round has three runs per worker count, and its control runs take as long as two more runs. The
-                // divisor below is twice that total, which leaves half of the time for evaluations.
+                // A round has three runs per worker count. Its control runs and fewest pairs take as long as twelve more
+                // runs. The divisor below is twice that total, which leaves half of the time for evaluations.
                 ["staleness", "--algorithm", SurveyFacts.algorithms.joined(separator: ","), "--with-train"] + rows
                     + ["--workers", counts.map { "\($0)" }.joined(separator: ","), "--seed", "\(round + 1)"]
-                    + limit(seconds / Double(6 * counts.count + 4)) + (data.map { ["--", $0] } ?? [])
+                    + (most > 1 ? ["--budget", Quantity.plain(max(1e-3, seconds), digits: 2) + "s"] : [])
+                    + limit(seconds / Double(6 * counts.count + 24)) + (data.map { ["--", $0] } ?? [])
             },
             Part(name: "latency", share: 0.05) { _, _ in ["machine", "--measure-latency"] + workers },
             Part(name: "collectives", share: 0.25) { seconds, _ in

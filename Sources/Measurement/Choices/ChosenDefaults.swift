@@ -6,14 +6,29 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
     package let cores: Int?
     /// Whether the run used the default training: `relaxed train` on a built-in model, without `--algorithm`.
     package let hasAutomaticAlgorithm: Bool
+    /// How the time budget of `relaxed staleness` has shortened the runs; nil if it has not.
+    package let shortening: Shortening?
+
+    package struct Shortening: Codable, Sendable, Equatable {
+        /// The most epochs of a run.
+        package let epochs: Int
+        /// The time limit of each run, if even one epoch would take too long.
+        package let maxSeconds: Double?
+
+        package init(epochs: Int, maxSeconds: Double?) {
+            self.epochs = epochs
+            self.maxSeconds = maxSeconds
+        }
+    }
 
     /// The keys must not change, because records of released versions use them.
     private enum CodingKeys: String, CodingKey {
-        case cores
+        case cores, shortening
         case hasAutomaticAlgorithm = "isPlain"
     }
 
-    package init(cores: Int?, hasAutomaticAlgorithm: Bool) {
+    package init(cores: Int?, hasAutomaticAlgorithm: Bool, shortening: Shortening? = nil) {
+        self.shortening = shortening
         self.cores = cores
         self.hasAutomaticAlgorithm = hasAutomaticAlgorithm
     }

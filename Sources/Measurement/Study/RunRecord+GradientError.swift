@@ -9,9 +9,12 @@ extension RunRecord {
         package let value: Double
         /// The number of sampled updates.
         package let samples: Int
+        /// The error of `value` that comes from sampling. Nil for a single sample, and in records of earlier versions.
+        package let standardError: Double?
 
-        package init(value: Double, samples: Int) {
+        package init(value: Double, samples: Int, standardError: Double? = nil) {
             self.value = value
+            self.standardError = standardError
             self.samples = samples
         }
     }

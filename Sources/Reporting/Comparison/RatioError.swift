@@ -2,6 +2,7 @@
 // plain values.
 
 import Glibc
+import Measurement
 
 /// The error of the logarithm of a time ratio, split into independent parts whose squares add up.
 struct RatioError: Sendable {
@@ -24,34 +25,8 @@ struct RatioError: Sendable {
     /// quantile of Student's t before the parts are combined (Banerjee 1961).
     func limit(probability: Double) -> (ratio: Double, source: Source?) {
         let parts = parts.filter { $0.standardError > 0 }
-        let widths = parts.map { $0.standardError * Self.quantile(above: probability, freedom: $0.freedom) }
+        let widths = parts.map { $0.standardError * StudentT.quantile(above: probability, freedom: $0.freedom) }
         let width = widths.reduce(0) { $0 + $1 * $1 }.squareRoot()
         return (exp(min(width, 100)), zip(parts, widths).max { $0.1 < $1.1 }?.0.source)
-    }
-
-    /// The value that Student's t exceeds with this `probability`, which is below 1/2.
-    static func quantile(above probability: Double, freedom: Double) -> Double {
-        // Bisect on the angle atan(t), because t itself has no upper bound.
-        var (low, high) = (0.0, Double.pi / 2)
-        for _ in 0..<40 {
-            let middle = (low + high) / 2
-            if tail(tan(middle), freedom: freedom) > probability { low = middle } else { high = middle }
-        }
-        return tan(high)
-    }
-
-    /// P(T > t), by Abramowitz and Stegun 26.7.3 and 26.7.4. Rounding the degrees of freedom down errs on the safe side.
-    private static func tail(_ t: Double, freedom: Double) -> Double {
-        guard freedom < 200 else { return erfc(t / 2.0.squareRoot()) / 2 }
-        let n = max(1, Int(freedom + 1e-9))
-        let angle = atan(t / Double(n).squareRoot())
-        let cosine = cos(angle)
-        var (sum, term) = (0.0, n.isMultiple(of: 2) ? 1 : cosine)
-        for k in stride(from: n % 2, to: n - 1, by: 2) {
-            sum += term
-            term *= cosine * cosine * Double(k + 1) / Double(k + 2)
-        }
-        let within = n.isMultiple(of: 2) ? sin(angle) * sum : 2 / Double.pi * (angle + sin(angle) * sum)
-        return (1 - within) / 2
     }
 }

@@ -124,6 +124,6 @@ package struct RunVerdict: Encodable, Sendable {
         let freedom = 1 / (share * share / Double(a.count - 1) + (1 - share) * (1 - share) / Double(b.count - 1))
         // Round the degrees of freedom up, unless they are barely above a whole number. With few seeds, Welch's formula
         // underestimates them on average.
-        return lead > sum.squareRoot() * RatioError.quantile(above: 0.025, freedom: (freedom - 0.05).rounded(.up))
+        return lead > sum.squareRoot() * StudentT.quantile(above: 0.025, freedom: (freedom - 0.05).rounded(.up))
     }
 }

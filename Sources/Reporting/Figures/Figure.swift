@@ -98,6 +98,8 @@ public struct Figure: Sendable {
         var hasMarkers = false
         /// The title of the panel that the curve belongs to; nil if the figure is not divided into panels.
         var panel: String?
+        /// Facts on the curve for below the title of its panel, where a legend serves all panels.
+        var note: String?
         /// If not empty, the curve is a histogram, and these are the widths of the bars at its points.
         var barWidths: [Double] = []
         /// The values of x at which a run diverged. Each is drawn as a cross at the top of the figure.

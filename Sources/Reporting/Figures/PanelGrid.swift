@@ -43,7 +43,11 @@ struct PanelGrid {
             // A matrix is about square.
             if case .matrix = figure.content { plotHeight = max(plotHeight, min(0.75 * cell, 500)) }
         } else {
-            titles = figure.panels.map { Sheet.lines(of: $0, within: cell - 4) }
+            titles = figure.panels.map { panel in
+                let notes = figure.curves.filter { $0.panel == panel }.compactMap(\.note)
+                return ([panel] + notes.flatMap { $0.split(separator: "\n").map(String.init) })
+                    .flatMap { Sheet.lines(of: $0, within: cell - 4) }
+            }
             leastPlotHeight = 80
             plotHeight = figure.panels.count == 1 ? min(0.62 * cell, 300) : min(max(0.3 * cell, 110), 200)
         }

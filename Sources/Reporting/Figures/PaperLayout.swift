@@ -19,8 +19,18 @@ struct PaperLayout {
 
     private static let margin = 3.0
 
-    /// Throws if the figure does not fit into the height of `size`.
+    /// Leaves out the notes of the panels if they do not fit into the height of `size`. Throws if the rest does not fit.
     init(_ figure: Figure, size: FigureSize) throws(InputError) {
+        do { try self.init(whole: figure, size: size) } catch {
+            guard case .curves(var curves, let marks) = figure.content else { throw error }
+            for index in curves.indices { curves[index].note = nil }
+            var plain = figure
+            plain.content = .curves(curves, marks: marks)
+            try self.init(whole: plain, size: size)
+        }
+    }
+
+    private init(whole figure: Figure, size: FigureSize) throws(InputError) {
         let width = (size.width * Sheet.pixelsPerInch).rounded()
         let inner = width - 2 * Self.margin
         self.figure = figure

@@ -13,6 +13,12 @@ extension RunRecord {
         return (settings.algorithm + values.sorted { $0.key < $1.key }.map { ", \($0) \($1)" }.joined()).printable
     }
 
+    /// What to append to the run's name beside its tau; empty if tau counts updates.
+    var delayLabel: String { delayUnit.map { " (in \($0))" } ?? "" }
+
+    /// A remark for tables with a column of tau; nil if this run's tau counts updates, or was not measured.
+    var remarkOnDelayUnit: String? { staleness.countsTau ? delayUnit.map { "its tau counts \($0)" } : nil }
+
     /// Whether the run was to stop at a loss or an accuracy.
     var hasTarget: Bool { settings.targetLoss != nil || targetAccuracy != nil }
 

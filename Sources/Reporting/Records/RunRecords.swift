@@ -38,9 +38,13 @@ public struct RunRecords: Encodable, Sendable {
 
     public func encode(to encoder: any Encoder) throws {
         let findings = StalenessFindings(runs).sentences
+        let series = StudiedSeries.all(of: runs)
+        let costs = series.compactMap(SeriesCost.init)
+        let speedUps = series.compactMap(SeriesSpeedUp.init)
         let list: JSONObject = [
             "runs": runs, "summary": summary, "tableLines": tableLines, "verdict": verdict,
-            "findings": findings.isEmpty ? nil : findings,
+            "findings": findings.isEmpty ? nil : findings, "costs": costs.isEmpty ? nil : costs,
+            "speedUps": speedUps.isEmpty ? nil : speedUps,
         ]
         try isList ? list.encode(to: encoder) : runs[0].encode(to: encoder)
     }

@@ -3,64 +3,51 @@
 import Measurement
 import Platform
 
-extension RunGroup {
-    /// The speed-up of each seed that has a time to the target loss. The baseline is the fastest single worker; in
-    /// older records it is a single worker of the same algorithm.
-    var speedUps: [RunRecord.SpeedUp] {
-        runs.compactMap { $0.speedUpOverFastest ?? $0.speedUp }.filter { $0.inTimeToLoss != nil }
+extension ReportFigures {
+    /// The rows per second over those of one worker, against N. Empty unless the runs have such a baseline.
+    var speedUp: Figure {
+        speedUpFigure(
+            "speed-up", title: "Speed-up against the number of workers", label: "speed-up in rows per second",
+            caption: "Rows per second, over those of one undisturbed worker of the same algorithm. "
+                + "Error bars are ± one standard error."
+        ) { series in
+            series.speedUp.map { Figure.Point(Double(series.workers), $0.value, error: $0.standardError) }
+        }
     }
 
-    /// The mean speed-up over one worker in reaching the target loss; nil if a run has diverged.
-    var speedUp: Estimate? { summary.divergedRuns > 0 ? nil : Estimate(any: speedUps.compactMap(\.inTimeToLoss)) }
+    /// The speed-up in the time to the loss of one worker. Empty unless several seeds show its spread.
+    var speedUpToLoss: Figure {
+        speedUpFigure(
+            "speed-up-to-loss", title: "Speed-up to the loss of one worker", label: "speed-up in time to the loss",
+            caption: "How many times as fast as one worker of the same algorithm N workers reach its final loss. "
+                + "Points are medians, and bars span all seeds. An N is left out unless each seed has a time."
+        ) { series in
+            guard let gains = series.speedUpsToLoss?.sorted() else { return nil }
+            let median = (gains[(gains.count - 1) / 2] + gains[gains.count / 2]) / 2
+            return Figure.Point(Double(series.workers), median, low: gains.first, high: gains.last)
+        }
+    }
 
-    /// The marks that are printed with `speedUp`, such as ">" if it is only a lower bound. Empty if none is needed.
-    var speedUpMarks: String { speedUps.boundMark + speedUps.missMark + Quantity.some(speedUps.count, of: runs.count) }
-}
-
-extension ReportFigures {
-    /// The speed-up against N. Empty unless the runs have a baseline of one worker.
-    var speedUp: Figure {
-        let series = groups.series(without: [Setting.workers.name]).map { $0.groups.sorted { $0.workers < $1.workers } }
-        var curves = series.compactMap { groups -> Figure.Curve? in
-            let drawn = groups.filter { !$0.runs[0].workersTookTurns && $0.speedUp != nil }
-            let points = drawn.compactMap { group in
-                group.speedUp.map { Figure.Point(Double(group.workers), $0.mean, error: $0.standardError) }
-            }
+    private func speedUpFigure(
+        _ name: String, title: String, label: String, caption: String, point: (StudiedSeries) -> Figure.Point?
+    ) -> Figure {
+        var curves = groups.series(without: [Setting.workers.name]).compactMap { _, groups -> Figure.Curve? in
+            let singles = groups.filter { $0.workers == 1 }.flatMap(\.runs)
+            let drawn = groups.filter { !$0.runs[0].workersTookTurns }.sorted { $0.workers < $1.workers }
+            let points = drawn.compactMap { point(StudiedSeries($0.runs.map { $0.completingSpeedUp(over: singles) })) }
             guard points.contains(where: { $0.x > 1 }) else { return nil }
             var curve = groups[0].seriesCurve(points, label: groups[0].algorithm)
-            (curve.hasErrorBars, curve.pointNames) = (true, drawn.map(\.speedUpMarks))
+            curve.hasErrorBars = true
             return curve
         }
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
-        let baselines = groups.flatMap(\.speedUps).baselines
-        let fastest = StalenessSpeedUps.fastest(among: groups.flatMap(\.runs)).map {
-            " The fastest run is \($0.run.variantName) with N = \($0.run.settings.workers)."
-        }
-        let meaning =
-            baselines.isEmpty
-            ? "How many times as fast as one worker of the same algorithm N workers reach its final loss."
-            : "How many times as fast as the fastest single worker (\(baselines)) each run reaches one loss.\(fastest ?? "")"
-        curves.append(
-            Figure.Curve(
-                baselines.isEmpty ? "one worker" : "fastest single worker", counts.map { Figure.Point($0, 1) },
-                color: 7, isDashed: true))
-        var (x, y) = (Figure.Axis("workers N", .logarithmic), Figure.Axis("speed-up in time to the loss", .logarithmic))
+        curves.append(Figure.Curve("one worker", counts.map { Figure.Point($0, 1) }, color: 7, isDashed: true))
+        var (x, y) = (Figure.Axis("workers N", .logarithmic), Figure.Axis(label, .logarithmic))
         x.tics = counts.count <= 12 ? counts : []
         y.tics = (-3...3).flatMap { power in [1.0, 2, 5].compactMap { Double("\($0)e\(power)") } }
-        let isComplete = groups.allSatisfy { $0.speedUp != nil && !$0.runs[0].workersTookTurns }
-        let marks = curves.flatMap(\.pointNames).joined()
-        var figure = Figure(
-            "speed-up", title: "Speed-up against the number of workers",
-            caption: meaning
-                + (curves.flatMap(\.points).contains { $0.low != nil } ? " Error bars are ± one standard error." : "")
-                + (isComplete ? "" : " Runs without a time, or with more workers than cores, are left out.")
-                + (marks.contains("!") ? " A run with \(StalenessSpeedUps.missNote)." : "")
-                + (marks.contains { "<>~".contains($0) }
-                    ? " < and > mark bounds: evaluations were too far apart." : ""),
-            x: x, y: y, .curves(curves))
-        figure.hasMarksInTable = !marks.isEmpty
-        if marks.contains("!") { figure.heading = StalenessSpeedUps.missNote }
-        return figure
+        let omission =
+            groups.contains { $0.runs[0].workersTookTurns } ? " Runs with more workers than cores are left out." : ""
+        return Figure(name, title: title, caption: caption + omission, x: x, y: y, .curves(curves))
     }
 
     /// The benchmark's row for each codec at the largest vector size, with the highest break-even bandwidth first.
@@ -89,5 +76,18 @@ extension ReportFigures {
                 "On a slower link, encoding, sending and decoding a vector take less time than sending it as it is.",
             x: .init("times fewer bytes", .logarithmic), y: .init("break-even bandwidth (Gbit/s)", least: 0),
             .curves(curves))
+    }
+}
+
+extension RunRecord {
+    /// Adds the speed-up in rows per second to a run of an earlier version. Those versions took a straggler as the
+    /// baseline, so such a run loses its speed-up instead.
+    func completingSpeedUp(over singles: [RunRecord]) -> RunRecord {
+        guard speedUp != nil, speedUp?.inRowsPerSecond == nil else { return self }
+        var run = self
+        let single = singles.first { $0.settings.seed == settings.seed && $0.samplesPerSecond > 0 }
+        run.speedUp?.inRowsPerSecond = single.map { samplesPerSecond / $0.samplesPerSecond }
+        if identity?[.straggler] != nil { run.speedUp = nil }
+        return run
     }
 }

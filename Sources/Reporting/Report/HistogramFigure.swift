@@ -31,6 +31,7 @@ extension ReportFigures {
                 pooled.staleness = StalenessSummary(poolingHistogramsOf: group.runs.map(\.staleness))
                 // With more than two series, each gets its own panel, because their histograms would hide each other.
                 return (
+                    pace: Self.pace(of: group),
                     order: series.count > 2 ? [number] + place : place + [number], number: number, run: pooled,
                     seed: group.runs.count == 1 ? "\(pooled.settings.seed)" : "",
                     panel: (series.count > 2 ? [own.name] + values : values).joined(separator: ", ")
@@ -48,7 +49,7 @@ extension ReportFigures {
             let tookTurns = own.contains { $0.run.workersTookTurns }
             let heading = String((panel + (tookTurns ? Self.turnsLabel : "")).trimmingPrefix(", "))
             let bins = TauBins(for: own.map(\.run.staleness.all), isGeometric: hasLongTail)
-            for (_, number, run, seed, _) in own {
+            for (pace, _, number, run, seed, _) in own {
                 let (name, fit) = (series[number].name, run.staleness.fit)
                 let shares = bins.shares(of: run.staleness.all)
                 let fitted = fit?.law.flatMap { DelayDistribution(parsing: $0) }.map(bins.shares)
@@ -62,8 +63,12 @@ extension ReportFigures {
                 // If both histograms of a panel have the same hue, distinguish them by dash and shade.
                 let place = series.count == 2 && hues[0] == hues[1] ? number : 0
                 let look = CurveLook(color: hues[number], dash: place, shade: place)
-                var drawn = bins.curves(of: name, shares, fitted: fitted, run.staleness, look)
+                var drawn = bins.curves(of: name + run.delayLabel, shares, fitted: fitted, run.staleness, look)
                 for index in drawn.indices { drawn[index].panel = heading }
+                let isAmbiguous = own.count { $0.run.settings.algorithmName == run.settings.algorithmName } > 1
+                let subject = own.count == 1 ? nil : isAmbiguous ? name : run.settings.algorithmName
+                drawn[0].note = Self.note(on: subject, pace: pace, fit: fit)
+                drawn[0].label += pace.map { ": " + $0 } ?? ""
                 curves += drawn
             }
         }
@@ -71,6 +76,8 @@ extension ReportFigures {
         var figure = Figure(
             "staleness-histogram", title: "Distribution of tau",
             caption: "Bars: the share of updates with each tau, over all seeds. Lines: the fitted laws."
+                + (entries.contains { $0.pace != nil }
+                    ? " Age: the mean time from a gradient's read to its update." : "")
                 + (hasLongTail ? "" : " Each panel shows at least 99.5 percent of the updates."),
             x: .init("tau (updates)", hasLongTail ? .logarithmicFromZero : .linear),
             y: .init(
@@ -90,6 +97,26 @@ extension ReportFigures {
         }
         if shown.count < panels.count { figure.heading = "The first \(shown.count) of \(panels.count) panels" }
         return figure
+    }
+
+    /// The lines on one histogram of a panel. `subject` is nil if the panel has no other.
+    private static func note(on subject: String?, pace: String?, fit: StalenessSummary.Fit?) -> String? {
+        let facts = [pace, fit.map { $0.law.map { "fit: \($0)" } ?? "no law fits" }].compactMap(\.self)
+        return facts.isEmpty ? nil : (subject.map { $0 + ": " } ?? "") + facts.joined(separator: "\n")
+    }
+
+    /// The speed of several workers, and the mean time from a gradient's read to its update.
+    ///
+    /// Where that age was not timed, it follows from tau: the others make (N - 1) / N of the updates during it.
+    private static func pace(of group: RunGroup) -> String? {
+        guard group.workers > 1, let speed = group.mean(\.updatesPerSecond)?.mean, speed > 0 else { return nil }
+        let shareOfOthers = Double(group.workers - 1) / Double(group.workers)
+        let age = group.mean { run in
+            run.staleness.meanSecondsUnderWay
+                ?? (run.delayUnit == nil ? run.staleness.all.mean / (shareOfOthers * run.updatesPerSecond) : nil)
+        }?.mean
+        let text = age.map { $0 < 1e-3 ? Quantity.plain($0 * 1e6, digits: 2) + " µs" : Quantity.seconds($0) }
+        return "\(Quantity.count(speed)) updates/s" + (text.map { ", age \($0)" } ?? "")
     }
 }
 

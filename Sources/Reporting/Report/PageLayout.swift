@@ -30,7 +30,10 @@ struct PageLayout {
         let hasWorkerCounts = report.swept.contains { $0.name == Setting.workers.name }
         let byWorkers = hasWorkerCounts ? [[report.stalenessByWorkers]] : []
         let byOthers = sweep("staleness").filter { $0[0].name != "staleness-by-\(Setting.workers.name)" }
-        let staleness = (isStale ? byWorkers + byOthers : []) + [[report.stalenessHistogram], [report.stalenessTail]]
+        let staleness =
+            [[report.stalenessCost]] + (isStale ? byWorkers + byOthers : []) + [
+                [report.stalenessHistogram], [report.stalenessTail],
+            ]
         // Runs that stop at a target all end with about the same loss, so only their times differ.
         let stopsAtTarget = report.groups.contains { $0.runs.contains { $0.status == .targetReached } }
         let result = sweep(stopsAtTarget ? "seconds-to-target" : "loss", withMaps: true)

@@ -52,8 +52,10 @@ public struct ReportFigures: Sendable {
         staleness + ProgressMeasure.allCases.flatMap(progress) + sweeps + training + ratios + benches + latencies
     }
 
-    /// Staleness against the number of workers, and its distribution.
-    var staleness: [Figure] { [stalenessByWorkers, stalenessHistogram, stalenessTail].filter { !$0.isEmpty } }
+    /// The cost of staleness, its mean against the number of workers, and its distribution.
+    var staleness: [Figure] {
+        [stalenessCost, stalenessByWorkers, stalenessHistogram, stalenessTail].filter { !$0.isEmpty }
+    }
 
     /// The measure against each axis for which at least one run has data.
     func progress(of measure: ProgressMeasure) -> [Figure] {
@@ -61,11 +63,8 @@ public struct ReportFigures: Sendable {
     }
 
     var training: [Figure] {
-        ([tuning, speedUp, consensus, stalenessDistribution, mergeDelay, stalenessPerServer, stalenessOverTime] + delays
-            + [
-                predictions
-            ])
-            .filter { !$0.isEmpty }
+        let ofDelays = [stalenessDistribution, mergeDelay, stalenessPerServer, stalenessOverTime] + delays
+        return ([tuning, speedUp, speedUpToLoss, consensus] + ofDelays + [predictions]).filter { !$0.isEmpty }
     }
 
     /// The figure with this name. If there is none, the error lists all names.

@@ -106,7 +106,8 @@ extension ReportFigures {
         }
         // Skip the notes that are warnings, because `warnings` already includes them.
         let notes = groups.flatMap { $0.runs[0].notes }.filter { !$0.isWarning }.map(\.description).distinct
-        return list(warnings, "warnings") + list(notes, "notes")
+        let units = groups.compactMap { group in group.runs[0].remarkOnDelayUnit.map { "\(group.algorithm): \($0)" } }
+        return list(warnings, "warnings") + list(notes + units.distinct, "notes")
     }
 
     static func element(_ whole: Figure) throws -> String {

@@ -28,7 +28,9 @@ extension ReportFigures {
                         return Figure.Point(Double(group.workers), mean.mean, error: error)
                     }
                 }
-                var curve = first.seriesCurve(points, label: first.algorithm + (tookTurns ? Self.turnsLabel : ""))
+                let unit = own.last?.runs[0].delayLabel ?? ""
+                var curve = first.seriesCurve(
+                    points, label: first.algorithm + unit + (tookTurns ? Self.turnsLabel : ""))
                 (curve.dash, curve.hasErrorBars) = (curve.dash + (tookTurns ? 1 : 0), true)
                 if !points.isEmpty { curves.append(curve) }
             }
@@ -62,7 +64,8 @@ extension ReportFigures {
         let groups = tauGroups
         let algorithms = groups.map(\.algorithm)
         let curves = groups.map { group in
-            var curve = group.seriesCurve(Self.tail(group.runs), style: .steps, label: group.algorithm)
+            let label = group.algorithm + group.runs[0].delayLabel
+            var curve = group.seriesCurve(Self.tail(group.runs), style: .steps, label: label)
             curve.panel = "N = \(group.workers)" + (group.runs[0].workersTookTurns ? Self.turnsLabel : "")
             return (group.workers, algorithms.firstIndex(of: group.algorithm) ?? 0, curve)
         }
@@ -128,7 +131,8 @@ extension ReportFigures {
     private static func distribution(of group: RunGroup) -> Figure.Curve? {
         let points = distribution(group.runs.map(\.staleness.all))
         guard !points.isEmpty, let mean = group.mean(\.staleness.all.mean)?.mean else { return nil }
-        return group.curve(points, style: .steps, label: "\(group.label): mean \(Quantity.number(mean))")
+        let label = "\(group.label): mean \(Quantity.number(mean))" + group.runs[0].delayLabel
+        return group.curve(points, style: .steps, label: label)
     }
 
     /// The distribution function of tau for each server, from the first run of each group that has several servers.
@@ -153,7 +157,7 @@ extension ReportFigures {
             let points = (run?.staleness.overTime ?? []).compactMap { period in
                 period.mean.map { Figure.Point(Double(period.updates), $0) }
             }
-            return points.count > 1 ? group.curve(points) : nil
+            return points.count > 1 ? group.curve(points, label: group.label + group.runs[0].delayLabel) : nil
         }
         return Figure(
             "staleness-over-time", title: "Staleness over time",

@@ -102,7 +102,8 @@ extension ReportFigures {
             let points = placed.compactMap { index, group in
                 result.estimate(of: group).map { Figure.Point(positions[index], $0.mean, error: $0.standardError) }
             }
-            var curve = look.curve(series.name, points)
+            let unit = result.name == "staleness" ? placed.last?.group.runs[0].delayLabel : nil
+            var curve = look.curve(series.name + (unit ?? ""), points)
             curve.hasErrorBars = true
             curve.divergedAt = placed.filter { $0.group.summary.divergedRuns > 0 }.map { positions[$0.index] }
             return curve

@@ -39,50 +39,38 @@ extension ReportFigures {
     }
 
     private var bestWorkers: Finding? {
-        let own = groups.filter { $0.runs[0].isOfTrain && $0.workers > 1 }
-            .filter { !$0.runs[0].workersTookTurns }
-        func speedUps(_ group: RunGroup) -> [RunRecord.SpeedUp] {
-            group.runs.compactMap(\.speedUp).filter { $0.inTimeToLoss != nil }
+        let own = groups.filter { $0.runs[0].isOfTrain && !$0.runs[0].workersTookTurns }
+        let singles = own.filter { $0.workers == 1 }.flatMap(\.runs)
+        let parallel = own.filter { $0.workers > 1 }.map { group in
+            StudiedSeries(group.runs.map { $0.completingSpeedUp(over: singles) })
         }
-        let gains = own.map { group in
-            // Do not recommend a run that diverged or that did not reach the loss of one worker.
-            let isAdvice = speedUps(group).missMark.isEmpty && group.summary.divergedRuns == 0
-            return (
-                group: group, gain: isAdvice ? Estimate(any: speedUps(group).compactMap(\.inTimeToLoss))?.mean ?? 0 : 0
-            )
-        }
+        guard let first = parallel.first else { return nil }
+        let gains = parallel.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUp) } }
+            .compactMap { series in series.speedUp.map { (series: series, gain: $0) } }
         // Recommend the fewest workers whose speed-up is within 5% of the best, because smaller gains may be noise.
-        guard let top = gains.map(\.gain).max(),
-            let (best, gain) = gains.filter({ $0.gain >= top / 1.05 }).min(by: { $0.group.workers < $1.group.workers })
-        else { return nil }
+        let top = gains.map(\.gain.value).max() ?? 0
+        let best = gains.filter { $0.gain.value >= top / 1.05 }.min { $0.series.workers < $1.series.workers }
+        let run = (best?.series ?? first).runs[0]
         let name =
-            best.runs[0].settings.algorithm
-            + (best.runs[0].network != nil && best.runs[0].defaults == nil ? "" : ", the default of relaxed train")
-        let times = (speedUps(best).boundMark == ">" ? "at least " : "") + Quantity.number(gain, digits: 2)
-        let isUnknown = own.flatMap(\.runs).contains {
-            $0.status != .diverged && $0.speedUp?.ownLoss == nil
-                && ($0.speedUp?.inTimeToLoss == nil || $0.speedUp?.bound != nil)
+            run.settings.algorithm + (run.network != nil && run.defaults == nil ? "" : ", the default of relaxed train")
+        var sentence = "Use 1 worker for \(name), on these data: more do not reach its loss."
+        if let (series, gain) = best {
+            let speed = "train \(Quantity.estimate(gain.value, gain.standardError)) times as many rows per second"
+            sentence =
+                gain.value > 1.05 && gain.interval?.lowerBound ?? gain.value > 1
+                ? "Use \(series.workers) workers for \(name): they \(speed) as one, and reach its loss."
+                : "Use 1 worker for \(name), on these data: at best, \(series.workers) workers \(speed)."
         }
-        let sentence =
-            if gain > 1.05 {
-                "Use \(best.workers) workers for \(name): they reach the loss of one worker \(times) times as fast"
-                    + Quantity.some(speedUps(best).count, of: best.runs.count) + "."
-            } else if isUnknown {
-                "The runs were too short to time \(name). Use a larger \(Setting("budget"))."
-            } else {
-                "Use 1 worker for \(name), on these data: "
-                    + (gain > 0
-                        ? "at best, \(best.workers) workers take \(Quantity.number(1 / gain, digits: 2)) times as long to reach its loss."
-                        : "more do not reach its loss.")
-            }
         return Finding(text: sentence + (fastestRun ?? ""), figure: speedUp)
     }
 
     private var fastestRun: String? {
-        guard let (run, gain) = StalenessSpeedUps.fastest(among: groups.flatMap(\.runs)) else { return nil }
-        let lead = ", \(Quantity.number(gain, digits: 2)) times as fast as the fastest single worker"
-        return " The fastest of all runs is \(run.variantName) with \(Quantity.plural(run.settings.workers, "worker"))"
-            + (run.settings.workers > 1 ? lead : "") + "."
+        let speeds = groups.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUpOverFastest) } }
+            .compactMap { group in SampleMean(group.runs.map { $0.samplesPerSecond / 1e6 }).map { (group, $0) } }
+        guard let (group, speed) = speeds.max(by: { $0.1.value < $1.1.value }) else { return nil }
+        return " Of all runs that reach the loss of one worker, \(group.runs[0].variantName) with "
+            + "\(Quantity.plural(group.workers, "worker")) trains the most rows per second: "
+            + "\(Quantity.estimate(speed.value, speed.standardError)) million."
     }
 
     private var spreadOfStaleness: Finding? {
@@ -138,6 +126,11 @@ extension ReportFigures {
 extension RunRecord {
     /// Whether this is the survey's run of the default training, `relaxed train` without `--algorithm`.
     fileprivate var isOfTrain: Bool { !SurveyFacts.algorithms.contains(settings.algorithm) }
+
+    /// Whether the run has reached the target loss of `speedUp`.
+    fileprivate func reachesLoss(of speedUp: SpeedUp?) -> Bool {
+        status != .diverged && speedUp?.loss != nil && speedUp?.ownLoss == nil
+    }
 }
 
 extension StoredRecord.BenchRow {

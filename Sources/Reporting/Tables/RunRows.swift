@@ -39,19 +39,22 @@ public struct PointRow: Encodable {
 public struct StalenessRow: Encodable {
     private enum CodingKeys: String, CodingKey {
         case counts, standardErrorUpdates, concurrencyUpdates, concurrencyStandardErrorUpdates
-        case interruptionUpdates, interruptionStandardErrorUpdates
+        case interruptionUpdates, interruptionStandardErrorUpdates, unit
     }
 
     private let key: RunKey
     private let distribution: StalenessSummary.Distribution
     private let counts: StalenessSummary.Counted
     private let parts: StalenessParts?
+    private let unit: String
 
     public static func all(of records: [RunRecord]) -> [StalenessRow] {
         records.flatMap { record in
             let (key, staleness) = (RunKey(record), record.staleness)
             func row(_ distribution: StalenessSummary.Distribution, _ parts: StalenessParts?) -> StalenessRow {
-                StalenessRow(key: key, distribution: distribution, counts: staleness.counts, parts: parts)
+                StalenessRow(
+                    key: key, distribution: distribution, counts: staleness.counts, parts: parts,
+                    unit: record.delayUnit ?? "updates")
             }
             return staleness.perWorker.map { row($0, nil) } + [row(staleness.all, staleness.parts)]
         }
@@ -69,5 +72,6 @@ public struct StalenessRow: Encodable {
             (parts?.interruption.meanUpdates, .interruptionUpdates),
             (parts?.interruption.standardErrorUpdates, .interruptionStandardErrorUpdates),
         ] { try container.encode(value, forKey: key) }
+        try container.encode(unit, forKey: .unit)
     }
 }

@@ -103,7 +103,7 @@ extension TrainingTables {
 
     private static func lostUpdates(_ staleness: StalenessSummary) -> String? {
         guard let rate = staleness.lostUpdateRate, let samples = staleness.lostUpdateSamples else { return nil }
-        return "lost updates: \(Quantity.percent(rate)) of \(Quantity.grouped(samples)) sampled coordinate updates"
+        return "lost updates: \(Quantity.percent(rate)) of \(Quantity.grouped(samples)) counted writes to coordinates"
     }
 
     static func text(_ cost: MeasurementCost) -> String {

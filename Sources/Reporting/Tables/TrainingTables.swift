@@ -44,7 +44,7 @@ public enum TrainingTables {
         let lines = firsts.map { record in
             let name = codecs[record.settings.algorithm]?.count == 1 ? record.settings.algorithm : record.algorithmLabel
             let remarks = record.allFigures.filter(\.isRemark).compactMap { $0.text.map(Self.text) }
-            return remarks.map { "\(name): \($0)\n" }.joined()
+            return (remarks + [record.remarkOnDelayUnit].compactMap(\.self)).map { "\(name): \($0)\n" }.joined()
                 + (record.staleness.counts == .mergeDelay ? "\(name): \(mergeDelay(of: record))" : "")
         }
         return endings + lines.joined()

@@ -1,6 +1,7 @@
 // Draws the distributions of tau of several algorithms over one axis, on a terminal. Any thread may use this code.
 
 package import Measurement
+import Platform
 import Writers
 
 /// A small histogram for each algorithm at its largest N, with the updates of all its seeds.
@@ -8,6 +9,8 @@ package struct TerminalDistributions {
     private struct Series {
         let name: String
         let workers: Int
+        /// What tau counts; nil for updates.
+        let unit: String?
         /// Pairs of a tau and its count, for each seed.
         let histograms: [[[UInt64]]]
     }
@@ -23,23 +26,28 @@ package struct TerminalDistributions {
         series = records.map(\.variantName).distinct.compactMap { name in
             let own = records.filter { $0.variantName == name }
             let most = own.map(\.settings.workers).max() ?? 1
-            let histograms = own.filter {
+            let runs = own.filter {
                 $0.settings.workers == most && $0.staleness.countsTau && $0.staleness.all.count > 0
                     && ($0.staleness.method == .exact || $0.staleness.method == .sampled)
-            }.map(\.staleness.all.histogram)
-            return histograms.isEmpty ? nil : Series(name: name, workers: most, histograms: histograms)
+            }
+            return runs.first.map {
+                Series(name: name, workers: most, unit: $0.delayUnit, histograms: runs.map(\.staleness.all.histogram))
+            }
         }
     }
 
-    /// The histograms after an empty line, each `height` lines high. Empty if no algorithm has a distribution.
+    /// The histograms after an empty line, each `height` lines high. Each unit of tau has its own axis. Empty if no
+    /// algorithm has a distribution.
     package func rendered(height: Int, width: Int = Terminal.shortWidth) -> String {
-        guard let workers = series.map(\.workers).max() else { return "" }
+        series.grouped(by: \.unit).map { Self.rendered($0, height: height, width: width) }.joined()
+    }
+
+    private static func rendered(_ series: [Series], height: Int, width: Int) -> String {
+        let workers = series.map(\.workers).max() ?? 1
         let margin = 2 + max(3, series.map(\.name.terminalWidth).filter { $0 <= Self.longestName }.max() ?? 0)
-        let axis = Axis(last: lastTau(workers: workers), columns: max(16, width - margin - Self.peakWidth))
-        var lines = [
-            "",
-            "distribution of tau\(workers > 1 ? " at N = \(workers)" : ""); on the right, the share of the highest bar",
-        ]
+        let axis = Axis(last: lastTau(of: series, workers: workers), columns: max(16, width - margin - Self.peakWidth))
+        let legend = series[0].unit.map { ", in \($0)" } ?? "; on the right, the share of the highest bar"
+        var lines = ["", "distribution of tau\(workers > 1 ? " at N = \(workers)" : "")\(legend)"]
         for one in series {
             let shares = axis.shares(of: one.histograms)
             let peak = shares.max() ?? 1
@@ -58,7 +66,7 @@ package struct TerminalDistributions {
 
     /// The largest tau that gets its own bar. The limit keeps a long tail of interrupted updates from squeezing the
     /// other bars.
-    private func lastTau(workers: Int) -> UInt64 {
+    private static func lastTau(of series: [Series], workers: Int) -> UInt64 {
         let percentiles = series.map { StalenessTable.percentiles([0.9, 0.995], of: $0.histograms) }
         let (bulk, tail) = (percentiles.map { $0[0] }.max() ?? 0, percentiles.map { $0[1] }.max() ?? 0)
         return max(1, min(tail, 3 * min(1 << 60, max(bulk, UInt64(workers)))))

@@ -10,8 +10,8 @@ internal import Objectives
 /// further rows in between. They pass `outputCount` floats to each other, in the worker's own memory. Loops are
 /// generic, and specialised for each type of step: see `InPlaceAlgorithm.run(_:blocks:stepSize:on:)`.
 protocol RowStep {
-    /// Whether the step is only used on single rows of a shared model, without checks for lost updates. The other loops are then not compiled
-    /// for it. Default: false.
+    /// Whether the step is only used on single rows of a shared model. The other loops are then not compiled for
+    /// it. Default: false.
     static var isSingleRowOnly: Bool { get }
     /// Floats stored for a row between reading and changing the parameters; the same for all rows.
     var outputCount: Int { get }
@@ -25,13 +25,6 @@ protocol RowStep {
     /// Applies x -= stepSize * (the gradient that follows from `derivatives` + the row's share of the penalty).
     func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float)
 
-    /// How many of the coordinates that `apply` changes can be checked for lost updates.
-    func checkableCoordinates(_ row: Int) -> Int
-    /// As `apply`, with the same result, but also checks one coordinate for lost updates. Returns the sum of other workers' updates that were
-    /// overwritten, or nil if there were none.
-    func applyCheckingLostWrite(
-        _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
-    ) -> Float?
     /// Marks the cache lines that `apply` changes.
     func mark(_ row: Int, in marks: LineMarks)
     /// Multiplies the penalised parameters by 1 - `share`. Call it only if a single thread writes to the model.

@@ -103,11 +103,13 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
 
     /// Prepares the row order of an epoch on all workers; returns the seconds it took.
     func prepare(epoch: Int, stepSize: EpochStepSize) throws(InputError) -> Double {
-        runTogether(.computing) {
+        func prepareAll() -> Double {
             run.team.run { rank in
                 if rank < self.workers.count { self.workers[rank].schedule.prepare(epoch: epoch) }
             }
         }
+        // The order of the first epoch is set-up, so a timeline begins after it.
+        return epoch == 0 ? prepareAll() : runTogether(.computing, prepareAll)
     }
 
     /// Runs `body`, and logs its duration as the same activity for all workers.
@@ -133,6 +135,12 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     func train(
         _ segment: Segment, whileWaiting: () -> Void
     ) throws(InputError) -> (seconds: Double, isFinite: Bool) {
+        train(segment, order: run.plan.options.appliedOrder, whileWaiting: whileWaiting)
+    }
+
+    /// Like `train(_:whileWaiting:)`. The updates are appended to `order`, if the workers log their times.
+    func train(_ segment: Segment, order: AppliedOrder?, whileWaiting: () -> Void) -> (seconds: Double, isFinite: Bool)
+    {
         let team = run.team
         let stretches = sampler?.stretchCount(segments: segment.count) ?? 1
         var seconds = 0.0
@@ -160,6 +168,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
             stretchSeconds += settlingSeconds
             seconds += stretchSeconds
             sampler?.mergeLogs(workers, team: team, updates: updates - updatesBefore, seconds: stretchSeconds)
+            order?.append(workers.compactMap(\.probe))
         }
         if let parts = sampler?.parts(workers) {
             let sum = UInt64((parts.total.meanUpdates * Double(updates)).rounded())
@@ -268,10 +277,6 @@ extension RowStepTrainer {
         }
         let workTicks = workers.reduce(0) { $0 + $1.logResult.workTicks }
         if workTicks > 0 { summary.shareTogether = workers.reduce(0) { $0 + $1.logResult.togetherTicks } / workTicks }
-        let sampled = workers.reduce(0) { $0 + $1.checkedCoordinates }
-        let lost = workers.reduce(0) { $0 + $1.lostCoordinates }
-        summary.lostUpdateSamples = sampled
-        summary.lostUpdateRate = sampled > 0 ? Double(lost) / Double(sampled) : nil
         return summary
     }
 }
@@ -310,21 +315,21 @@ extension RowStepTrainer {
         let stepSize = run.stepSize.during(epoch: 0)
         let (on, off) = (try RowStepTrainer(algorithm, run), try RowStepTrainer(algorithm, run, recording: .off))
         for trainer in [on, off] { _ = try trainer.prepare(epoch: 0, stepSize: stepSize) }
-        func pass(_ trainer: RowStepTrainer) throws(InputError) -> Double {
+        func pass(_ trainer: RowStepTrainer) -> Double {
             var seconds = 0.0
             for _ in 0..<passes {
                 let segment = Segment(index: 0, count: parts, stepSize: stepSize, deadline: nil, stop: stop)
-                seconds += try trainer.train(segment) {}.seconds
+                seconds += trainer.train(segment, order: nil) {}.seconds
             }
             return seconds
         }
         let end = monotonicNanoseconds() + UInt64(budget * 1e9)
-        _ = (try pass(off), try pass(on))
+        _ = (pass(off), pass(on))
         var (with, without) = ([Double](), [Double]())
         while !stop.isRequested && monotonicNanoseconds() < end {
             let isFirst = with.count % 2 == 0
-            let first = try pass(isFirst ? on : off)
-            let second = try pass(isFirst ? off : on)
+            let first = pass(isFirst ? on : off)
+            let second = pass(isFirst ? off : on)
             // A pass that a signal cut short is not comparable.
             guard !stop.isRequested && first > 0 && second > 0 else { break }
             with.append(isFirst ? first : second)

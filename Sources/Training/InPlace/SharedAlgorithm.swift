@@ -72,7 +72,7 @@ protocol InPlaceAlgorithm: SharedAlgorithm {
     var spreadsPenalty: Bool { get }
     /// Trains on some blocks of the worker's order, on the worker's thread.
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, with step: some RowStep)
-    /// Calls the method above with the concrete type of `step`. The default implementation suits all algorithms.
+    /// Calls the method above with the concrete type of `step`. The default implementation suits most algorithms.
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, on step: ProblemStep)
 }
 
@@ -81,11 +81,16 @@ extension InPlaceAlgorithm {
 
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try RowStepTrainer(self, run) }
 
+    @inline(__always)
+    func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, on step: ProblemStep) {
+        runSpecialised(worker, blocks: blocks, stepSize: stepSize, on: step)
+    }
+
     // Dispatches on the type of the step. The compiler specialises a loop only where it knows the types of both the
     // algorithm and the step. This function is inlined into each algorithm, so both are known here. An unspecialised
     // loop takes 20 to 40 times as long.
     @inline(__always)
-    func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, on step: ProblemStep) {
+    func runSpecialised(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, on step: ProblemStep) {
         switch step {
         case .linear(let step): unsafe run(worker, blocks: blocks, stepSize: stepSize, with: step)
         case .softmax(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)

@@ -8,7 +8,7 @@ internal import Platform
 internal import SwitchModel
 
 /// One worker: its row order, its buffers and its measurements.
-final class SharedWorker: @unchecked Sendable {
+@safe final class SharedWorker: @unchecked Sendable {
     // Sendable: only the thread of rank `rank` uses it during a run, and only the coordinator between runs. Starting
     // and ending the team of threads separates these accesses.
 
@@ -46,16 +46,10 @@ final class SharedWorker: @unchecked Sendable {
     var slowdown: Slowdown?
     /// This worker's SGD step on the model or on its copy. `RowStepTrainer` sets it.
     var step: ProblemStep!
-    /// The results of checking for lost updates: the number of coordinate writes that were checked, the number that
-    /// overwrote another worker's update, and the sum of the overwritten values.
-    var checkedCoordinates: UInt64 = 0
-    var lostCoordinates: UInt64 = 0
-    var overwritten = 0.0
-    /// If every update is stamped, one in this many is also checked for lost updates. Nil if the checks run in separate
-    /// time windows.
-    var lostWriteCheckPeriod: Int? { didSet { updatesUntilLostWriteCheck = lostWriteCheckPeriod ?? 0 } }
-    /// Counts down the stamped updates. At 1, the next one is also checked for lost updates. 0 disables the check.
-    private(set) var updatesUntilLostWriteCheck = 0
+    /// While the worker counts its writes: the ones that `SharedRowStep.addCountedWrites` needs. Otherwise nil.
+    private(set) var ones: UnsafePointer<Float>?
+    /// The number of writes to single coordinates that the worker has counted.
+    var countedWrites: UInt64 = 0
     /// Whether a derivative was NaN or infinite.
     var sawNonFinite = false
     /// The rows of the current minibatch, and the floats that a step stores for each.
@@ -119,11 +113,13 @@ final class SharedWorker: @unchecked Sendable {
         Double(stepSize.value(updates &* UInt64(workers))) / Double(fullBatch)
     }
 
-    /// Counts a stamped update.
-    @inline(__always) func countDownToLostWriteCheck() {
-        guard let lostWriteCheckPeriod else { return }
-        updatesUntilLostWriteCheck =
-            updatesUntilLostWriteCheck <= 1 ? lostWriteCheckPeriod : updatesUntilLostWriteCheck - 1
+    var isCountingWrites: Bool { unsafe ones != nil }
+
+    /// Makes all further updates count their writes instead of training. `ones` must outlive these updates.
+    func beginCountingWrites(ones: UnsafePointer<Float>) {
+        unsafe self.ones = unsafe ones
+        pendingRows = 0
+        sawNonFinite = false
     }
 
     /// A cursor over the rows of some blocks.

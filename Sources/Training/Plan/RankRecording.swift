@@ -68,8 +68,11 @@ struct RankRecording: Sendable {
         // Each gradient of an update is recorded.
         let gradients = (steps.segmentLength(perEpoch: max(1, options.evaluationsPerEpoch)) + 1).multiplied(
             by: steps.gradients)
+        let hasTraces = windows > 0 && !isFederated && isOn && (run.workers > 1 || holdsBack)
         traceCapacity =
-            windows > 0 && !isFederated && isOn && (run.workers > 1 || holdsBack)
-            ? WindowObserver.capacity(steps: min(1 << 40, gradients), workers: run.workers, windows: windows) : 0
+            hasTraces
+            ? WindowObserver.capacity(
+                steps: min(1 << 40, gradients), workers: run.workers, windows: windows,
+                needsAll: options.appliedOrder != nil) : 0
     }
 }

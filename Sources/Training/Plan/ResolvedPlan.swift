@@ -27,29 +27,6 @@ struct ResolvedPlan {
     /// Whether an update is a whole round of a server and its clients.
     var updatesAreRounds: Bool { if case .ranks(let plan) = workers { plan.hasRounds } else { false } }
 
-    private var algorithm: any TrainingAlgorithm {
-        switch workers {
-        case .inPlace(let algorithm, _): algorithm
-        case .ranks(let plan), .replay(let plan, _): plan.algorithm
-        }
-    }
-
-    /// Whether a `StalenessStudy` can make extra passes for this run. False for replays, and if the passes would need a
-    /// host program or other processes.
-    private var mayBeStudied: Bool {
-        !run.capabilities.isHosted && run.options.clock.processes == nil && run.options.replay == nil
-    }
-
-    /// Whether a pass can measure the gradient error.
-    var comparesGradients: Bool { mayBeStudied && (algorithm as? any GradientComparing)?.comparesGradients == true }
-
-    /// The algorithm, if control runs can show where its workers spend their time. Nil with stragglers, which would
-    /// dominate the time.
-    var sharingOneModel: (any SharingOneModel)? {
-        mayBeStudied && run.workers > 1 && run.options.clock.straggler == .none
-            ? algorithm as? any SharingOneModel : nil
-    }
-
     /// The call that tells a host program that the run begins.
     var beginning: HostCall {
         let (options, facts) = (run.options, run.options.algorithm.facts)

@@ -152,7 +152,7 @@ extension DenseProblem: InPlaceProblem {
 }
 
 /// The step of a model without hidden layers. The parameters are W, with a row of weights for each output, and then the biases b.
-@safe struct DenseStep: RowStep {
+@safe struct DenseStep: SharedRowStep {
     /// Nil if the rows are packed.
     private let rows: DenseRows?
     private let packed: PackedRows?
@@ -211,49 +211,41 @@ extension DenseProblem: InPlaceProblem {
     }
 
     func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
-        shrinkWhereDue(stepSize)
-        unsafe addRowSteps(
-            derivatives, scale: -stepSize, to: model, isShared: isShared, features(row, derivatives), width: inputs,
-            outputs: outputs)
-        unsafe applyBiases(derivatives, stepSize)
+        if let share = dueShrinkage(stepSize) { shrink(by: share) }
+        unsafe add(derivatives, scale: -stepSize, features(row, derivatives))
     }
 
-    /// Applies the L2 penalty, which shrinks all weights. A tiny shrinkage would be lost to rounding, so it is
-    /// accumulated until a float can represent it to within 1 percent.
-    private func shrinkWhereDue(_ stepSize: Float) {
-        guard ownL2 > 0 else { return }
+    /// Adds `scale` times the gradient that follows from `derivatives`, for a row with the values `x`.
+    @inline(__always) private func add(_ derivatives: UnsafePointer<Float>, scale: Float, _ x: UnsafePointer<Float>) {
+        unsafe addRowSteps(derivatives, scale: scale, to: model, isShared: isShared, x, width: inputs, outputs: outputs)
+        for k in 0..<outputs { unsafe addProduct(scale, derivatives[k], to: biases + k) }
+    }
+
+    /// The share by which the L2 penalty shrinks all weights now; nil for none. A tiny shrinkage would be lost to
+    /// rounding, so it is accumulated until a float can represent it to within 1 percent.
+    @inline(__always) private func dueShrinkage(_ stepSize: Float) -> Float? {
+        guard ownL2 > 0 else { return nil }
         worker.pendingShrinkage += Double(stepSize) * ownL2
-        guard worker.pendingShrinkage >= 0x1p-17 else { return }
-        shrink(by: Float(worker.pendingShrinkage / (1 + worker.pendingShrinkage)))
-        worker.pendingShrinkage = 0
+        guard worker.pendingShrinkage >= 0x1p-17 else { return nil }
+        defer { worker.pendingShrinkage = 0 }
+        return Float(worker.pendingShrinkage / (1 + worker.pendingShrinkage))
     }
 
-    private func applyBiases(_ derivatives: UnsafePointer<Float>, _ stepSize: Float) {
-        for k in 0..<outputs { unsafe addProduct(-stepSize, derivatives[k], to: biases + k) }
-    }
-
-    func checkableCoordinates(_ row: Int) -> Int { inputs &* outputs }
-
-    func applyCheckingLostWrite(
-        _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
-    ) -> Float? {
-        shrinkWhereDue(stepSize)
-        let x = unsafe features(row, derivatives)
-        let (watched, place) = coordinate.quotientAndRemainder(dividingBy: inputs)
-        func add(_ outputs: Range<Int>, _ features: Range<Int>) {
-            for k in outputs {
-                unsafe addRowSteps(
-                    derivatives + k, scale: -stepSize, to: model + (k &* inputs &+ features.lowerBound),
-                    isShared: isShared, x + features.lowerBound, width: features.count, outputs: 1)
-            }
+    func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
+        if let share = dueShrinkage(stepSize) {
+            for j in 0..<inputs &* outputs { unsafe changeAtomically(model + j) { $0.addingProduct(-share, $0) } }
         }
-        add(0..<watched, 0..<inputs)
-        add(watched..<watched + 1, 0..<place)
-        let overwritten = unsafe addWatching(-stepSize * derivatives[watched], x[place], to: model + coordinate)
-        add(watched..<watched + 1, place + 1..<inputs)
-        add(watched + 1..<outputs, 0..<inputs)
-        unsafe applyBiases(derivatives, stepSize)
-        return overwritten
+        let x = unsafe features(row, derivatives)
+        for k in 0..<outputs {
+            let scale = unsafe -stepSize * derivatives[k]
+            for j in 0..<inputs { unsafe addProductAtomically(scale, x[j], to: model + (k &* inputs &+ j)) }
+            unsafe addProductAtomically(-stepSize, derivatives[k], to: biases + k)
+        }
+    }
+
+    func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
+        unsafe add(ones, scale: countedWrite, ones)
+        return outputs &* (inputs &+ 1)
     }
 
     func mark(_ row: Int, in marks: LineMarks) {

@@ -40,8 +40,10 @@ extension GradientComparing {
     private let outputs: PageBuffer<Float>
     private let isBusy = Atomic(false)
     private var samples = 0
-    private var squaredErrors = 0.0
-    private var squaredNorms = 0.0
+    /// The two squared norms of the current sample, and their ratio over all samples.
+    private var squaredError = 0.0
+    private var squaredNorm = 0.0
+    private var ratio = RatioEstimate()
 
     /// A probe for the first epoch of `run`.
     init(for run: RunPlan) throws(InputError) {
@@ -78,8 +80,10 @@ extension GradientComparing {
     /// The relative gradient error. Nil if no update was sampled, if all gradients were 0, or if one was not finite.
     /// Read it after the workers have ended.
     var gradientError: RunRecord.GradientError? {
-        let value = (squaredErrors / squaredNorms).squareRoot()
-        return value.isFinite && squaredNorms.isFinite ? RunRecord.GradientError(value: value, samples: samples) : nil
+        guard let value = ratio.value?.squareRoot(), value.isFinite, ratio.standardError.isFinite else { return nil }
+        // The square root halves the relative error.
+        let error = value > 0 ? ratio.standardError / (2 * value) : 0
+        return RunRecord.GradientError(value: value, samples: samples, standardError: samples > 1 ? error : nil)
     }
 
     // MARK: Samples
@@ -97,6 +101,9 @@ extension GradientComparing {
         defer { isBusy.store(false, ordering: .releasing) }
         fill(atRead, atWrite)
         samples += 1
+        squaredError = 0
+        squaredNorm = 0
+        defer { ratio.add(squaredError, over: squaredNorm) }
         guard let sparse else { return addAndClear(ParameterRun(first: 0, count: atRead.count)) }
         for i in 0..<rows.count {
             // A coordinate that several rows share is cleared at its first visit, so it counts once.
@@ -137,8 +144,8 @@ extension GradientComparing {
     private func addAndClear(_ run: ParameterRun) {
         let (read, write) = unsafe (atRead.floats + run.first, atWrite.floats + run.first)
         unsafe addScaled(into: read, write, scale: -1, count: run.count)
-        squaredErrors += unsafe sumOfSquares(read, count: run.count)
-        squaredNorms += unsafe sumOfSquares(write, count: run.count)
+        squaredError += unsafe sumOfSquares(read, count: run.count)
+        squaredNorm += unsafe sumOfSquares(write, count: run.count)
         unsafe read.update(repeating: 0, count: run.count)
         unsafe write.update(repeating: 0, count: run.count)
     }

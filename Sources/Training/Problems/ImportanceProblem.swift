@@ -112,8 +112,8 @@ private final class WeightedGradients: MinibatchGradients {
 }
 
 /// A step in place whose size is multiplied by the weight of its row.
-@safe struct WeightedStep: RowStep {
-    private let step: any RowStep
+@safe struct WeightedStep: SharedRowStep {
+    private let step: any SharedRowStep
     private let weights: [Float]
 
     init(_ step: ProblemStep, weights: [Float]) {
@@ -131,10 +131,8 @@ private final class WeightedGradients: MinibatchGradients {
         unsafe step.apply(row, derivatives, stepSize: stepSize * weights[row])
     }
 
-    func applyCheckingLostWrite(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int)
-        -> Float?
-    {
-        unsafe step.applyCheckingLostWrite(row, derivatives, stepSize: stepSize * weights[row], coordinate: coordinate)
+    func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
+        unsafe step.applyAtomically(row, derivatives, stepSize: stepSize * weights[row])
     }
 
     var outputCount: Int { step.outputCount }
@@ -143,7 +141,9 @@ private final class WeightedGradients: MinibatchGradients {
     func differentiate(_ row: Int, _ outputs: UnsafeMutablePointer<Float>) -> Bool {
         unsafe step.differentiate(row, outputs)
     }
-    func checkableCoordinates(_ row: Int) -> Int { step.checkableCoordinates(row) }
+    func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
+        unsafe step.addCountedWrites(row, ones: ones)
+    }
     func mark(_ row: Int, in marks: LineMarks) { unsafe step.mark(row, in: marks) }
     func shrink(by share: Float) { step.shrink(by: share) }
     func prefetchRowOffset(of row: Int) { step.prefetchRowOffset(of: row) }

@@ -186,7 +186,7 @@ extension LinearProblem: InPlaceProblem {
 }
 
 /// The only output of a linear model is its prediction.
-extension LinearStep: @unsafe RowStep {
+extension LinearStep: @unsafe RowStep, @unsafe SharedRowStep {
     @inline(__always) var outputCount: Int { 1 }
 
     @inline(__always) func predict(_ row: Int, into outputs: UnsafeMutablePointer<Float>) {
@@ -203,12 +203,31 @@ extension LinearStep: @unsafe RowStep {
         unsafe apply(row, derivative: derivatives.pointee, stepSize: stepSize)
     }
 
-    func checkableCoordinates(_ row: Int) -> Int { unsafe rows.rowOffsets[row &+ 1] &- rows.rowOffsets[row] }
+    func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
+        let scale = unsafe -stepSize * derivatives.pointee
+        for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row &+ 1] {
+            let (j, value) = unsafe (Int(rows.indices[k]), rows.values[k])
+            if let weights = unsafe penaltyWeights, let dither = unsafe dither {
+                unsafe addDecayingAtomically(
+                    scale * value, decay: stepSize * l2 * weights[j], to: model + j, dither: dither)
+            } else {
+                unsafe addProductAtomically(scale, value, to: model + j)
+            }
+        }
+        if unsafe interceptIndex >= 0 { unsafe addProductAtomically(scale, 1, to: model + interceptIndex) }
+    }
 
-    func applyCheckingLostWrite(
-        _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
-    ) -> Float? {
-        unsafe applyWatching(row, derivative: derivatives.pointee, stepSize: stepSize, nonzero: coordinate)
+    @inline(__always) func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
+        let start = unsafe rows.rowOffsets[row]
+        let (indices, count) = unsafe (rows.indices + start, rows.rowOffsets[row &+ 1] &- start)
+        if let weights = unsafe penaltyWeights, let dither = unsafe dither {
+            unsafe sparseAddDecaying(
+                model, indices, ones, count, scale: countedWrite, decay: 0, weights: weights, dither: dither)
+        } else {
+            unsafe sparseAdd(model, indices, ones, count, scale: countedWrite)
+        }
+        if unsafe interceptIndex >= 0 { unsafe addProduct(countedWrite, 1, to: model + interceptIndex) }
+        return unsafe coordinateCount(row)
     }
 
     func shrink(by share: Float) { unsafe Kernels.shrink(model, by: share, count: features) }

@@ -24,6 +24,8 @@ internal import SwitchModel
     var steepestRow: (@Sendable () throws(InputError) -> Double)?
     /// Makes the same problem with reversed labels.
     var flippingLabels: (@Sendable () throws(InputError) -> any MinibatchProblem)?
+    /// Makes the same problem without its intercept, whose parameters come last. Nil if it cannot do without one.
+    var withoutIntercept: (@Sendable () throws(InputError) -> any MinibatchProblem)?
     /// Frees the memory of training rows, which must never be read again.
     var releaseRows: (@Sendable (Range<Int>) -> Void)?
     /// Computes the loss of the best constant prediction, on the rows that evaluations report.
@@ -41,19 +43,26 @@ internal import SwitchModel
 extension LinearProblem {
     public var capabilities: ProblemCapabilities {
         let rows = LinearRows(self, sparse: train, outputs: 1, loss: objective.loss)
-        return ProblemCapabilities(
+        var capabilities = ProblemCapabilities(
             inPlace: self, linear: self, sparseRows: self, linearRows: rows, steepestRow: steepestRow.of(rows),
             flippingLabels: { [self] () throws(InputError) in
                 LinearProblem(objective: objective, train: try train.relabelled { -$0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
             constantLoss: { [self] in train.constantLoss(objective.loss, on: test) })
+        if objective.intercept {
+            capabilities.withoutIntercept = { [self] () throws(InputError) in
+                LinearProblem(
+                    objective: LinearObjective(loss: objective.loss, l2: objective.l2, intercept: false), train: train)
+            }
+        }
+        return capabilities
     }
 }
 
 extension SoftmaxProblem {
     public var capabilities: ProblemCapabilities {
         let last = Float(objective.classes - 1)
-        return ProblemCapabilities(
+        var capabilities = ProblemCapabilities(
             inPlace: self, sparseRows: self,
             linearRows: LinearRows(self, sparse: train, outputs: objective.classes, loss: nil),
             flippingLabels: { [self] () throws(InputError) in
@@ -61,6 +70,12 @@ extension SoftmaxProblem {
                     l2: objective.l2, intercept: objective.intercept, train: train.relabelled { last - $0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
             constantLoss: { [self] in train.constantLoss(nil, classes: objective.classes, on: test) })
+        if objective.intercept {
+            capabilities.withoutIntercept = { [self] () throws(InputError) in
+                try SoftmaxProblem(l2: objective.l2, intercept: false, train: train)
+            }
+        }
+        return capabilities
     }
 }
 

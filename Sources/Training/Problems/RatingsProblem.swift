@@ -167,7 +167,7 @@ extension RatingsProblem: InPlaceProblem {
 ///
 /// The gradient depends on the factors themselves. In a minibatch, steps along other ratings may change them first, so the step uses a copy of the
 /// factors as they were read.
-@safe struct RatingRowStep: RowStep {
+@safe struct RatingRowStep: SharedRowStep {
     private let step: RatingStep
     private let shape: MatrixFactorisation
     private let model: ParameterPointer
@@ -295,29 +295,33 @@ extension RatingsProblem: InPlaceProblem {
         unsafe move(model + biases.item, keepsRows ? derivatives[2] : nil)
     }
 
-    /// The number of coordinates that can be checked for lost updates: all factors of the user and the item.
-    func checkableCoordinates(_ row: Int) -> Int { 2 &* shape.factors }
+    func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
+        let (factors, biases) = (factors(row), biases(row))
+        let (scale, decay) = unsafe (-stepSize * derivatives[0], -stepSize * penalty)
+        /// The parameter `j` as the gradient uses it. `kept` is its place among the copies that `keep` made.
+        func read(_ j: Int, kept: Int) -> Float {
+            unsafe keepsRows ? derivatives[kept] : model[j].load(ordering: .relaxed)
+        }
+        func add(_ change: Float, to j: Int) { unsafe changeAtomically(model + j) { $0 + change } }
+        for k in 0..<shape.factors {
+            let p = read(factors.user &+ k, kept: 3 &+ k)
+            let q = read(factors.item &+ k, kept: 3 &+ shape.factors &+ k)
+            add((decay * p).addingProduct(scale, q), to: factors.user &+ k)
+            add((decay * q).addingProduct(scale, p), to: factors.item &+ k)
+        }
+        add((scale * shape.biasUnit).addingProduct(decay, read(biases.user, kept: 1)), to: biases.user)
+        add((scale * shape.biasUnit).addingProduct(decay, read(biases.item, kept: 2)), to: biases.item)
+    }
 
-    func applyCheckingLostWrite(
-        _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
-    ) -> Float? {
-        let (factors, count) = (factors(row), shape.factors)
-        func place(_ k: Int) -> ParameterPointer {
-            unsafe model + (k < count ? factors.user &+ k : factors.item &+ k &- count)
-        }
-        // The factors are changed in a copy first. If the monitored coordinate no longer has the copied value when it
-        // is overwritten, another worker has updated it in between. That update is now lost.
-        let overwritten = unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: 4 * count) { memory in
-            let (old, new) = unsafe (memory.baseAddress!, memory.baseAddress! + 2 * count)
-            unsafe copyFactors(factors, to: old)
-            unsafe new.update(from: old, count: 2 * count)
-            unsafe moveFactors(atomics(new), atomics(new + count), derivatives, stepSize)
-            for k in 0..<2 * count where k != coordinate { unsafe place(k).pointee.store(new[k], ordering: .relaxed) }
-            let replaced = unsafe place(coordinate).pointee.exchange(new[coordinate], ordering: .relaxed)
-            return unsafe replaced.bitPattern == old[coordinate].bitPattern ? nil : replaced - old[coordinate]
-        }
-        unsafe moveBiases(row, derivatives, stepSize)
-        return overwritten
+    func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
+        let (factors, biases) = (factors(row), biases(row))
+        unsafe addNonzeroSteps(
+            ones, scale: countedWrite, to: model + factors.user, isShared: true, count: shape.factors)
+        unsafe addNonzeroSteps(
+            ones, scale: countedWrite, to: model + factors.item, isShared: true, count: shape.factors)
+        unsafe addProduct(countedWrite, 1, to: model + biases.user)
+        unsafe addProduct(countedWrite, 1, to: model + biases.item)
+        return 2 &* shape.factors &+ 2
     }
 
     func mark(_ row: Int, in marks: LineMarks) {

@@ -141,7 +141,7 @@ extension SoftmaxProblem: InPlaceProblem {
 func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Float(classes) }
 
 /// The sparse step of softmax regression. Its outputs are the K scores.
-@safe struct SoftmaxStep: RowStep {
+@safe struct SoftmaxStep: SharedRowStep {
     private let rows: CSRRows
     private let model: ParameterPointer
     private let isShared: Bool
@@ -216,54 +216,51 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
 
     func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
         let (start, count) = nonzeros(row)
-        unsafe applyNonzeros(start, count, derivatives, stepSize, to: model)
-        unsafe applyIntercept(derivatives, stepSize)
+        unsafe add(
+            derivatives, scale: -stepSize, decay: stepSize * l2, rows.indices + start, rows.values + start, count)
     }
 
-    /// Applies the step to the `count` nonzeros from `start` on.
-    private func applyNonzeros(
-        _ start: Int, _ count: Int, _ derivatives: UnsafePointer<Float>, _ stepSize: Float, to model: ParameterPointer
+    /// Adds `scale` times the gradient that follows from `derivatives`, for a row with `count` nonzeros.
+    @inline(__always) private func add(
+        _ derivatives: UnsafePointer<Float>, scale: Float, decay: Float, _ indices: UnsafePointer<UInt32>,
+        _ values: UnsafePointer<Float>, _ count: Int
     ) {
-        let (indices, values) = unsafe (rows.indices + start, rows.values + start)
         if let penalty = unsafe penalty, let dither = unsafe dither {
             unsafe addDecayingClassSteps(
-                derivatives, scale: -stepSize, to: model, isShared: isShared, indices, values, count, classes: classes,
-                decay: stepSize * l2, weights: penalty, dither: dither)
+                derivatives, scale: scale, to: model, isShared: isShared, indices, values, count, classes: classes,
+                decay: decay, weights: penalty, dither: dither)
         } else {
             unsafe addClassSteps(
-                derivatives, scale: -stepSize, to: model, isShared: isShared, indices, values, count, classes: classes)
+                derivatives, scale: scale, to: model, isShared: isShared, indices, values, count, classes: classes)
         }
-    }
-
-    private func applyIntercept(_ derivatives: UnsafePointer<Float>, _ stepSize: Float) {
         guard objective.intercept else { return }
-        let biases = unsafe model + features &* classes
-        for k in 0..<classes { unsafe addProduct(-stepSize, derivatives[k], to: biases + k) }
+        for k in 0..<classes { unsafe addProduct(scale, derivatives[k], to: biases + k) }
     }
 
-    func checkableCoordinates(_ row: Int) -> Int { nonzeros(row).count &* classes }
+    private var biases: ParameterPointer { unsafe model + features &* classes }
 
-    func applyCheckingLostWrite(
-        _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
-    ) -> Float? {
+    func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
         let (start, count) = nonzeros(row)
-        let (nonzero, watched) = coordinate.quotientAndRemainder(dividingBy: classes)
-        let first = unsafe Int(rows.indices[start + nonzero]) &* classes
-        unsafe applyNonzeros(start, nonzero, derivatives, stepSize, to: model)
-        // The weights of this feature are changed in a copy first. If the monitored coordinate no longer has the copied
-        // value when it is overwritten, another worker has updated it in between. That update is now lost.
-        let overwritten = unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: 2 * classes) { memory in
-            let (old, new) = unsafe (memory.baseAddress!, memory.baseAddress! + classes)
-            for k in 0..<classes { unsafe old[k] = model[first &+ k].load(ordering: .relaxed) }
-            unsafe new.update(from: old, count: classes)
-            unsafe applyNonzeros(start + nonzero, 1, derivatives, stepSize, to: atomics(new) - first)
-            for k in 0..<classes where k != watched { unsafe model[first &+ k].store(new[k], ordering: .relaxed) }
-            let replaced = unsafe model[first &+ watched].exchange(new[watched], ordering: .relaxed)
-            return unsafe replaced.bitPattern == old[watched].bitPattern ? nil : replaced - old[watched]
+        for i in start..<start &+ count {
+            let (j, scale) = unsafe (Int(rows.indices[i]), -stepSize * rows.values[i])
+            for k in 0..<classes {
+                let weight = unsafe model + (j &* classes &+ k)
+                if let penalty = unsafe penalty, let dither = unsafe dither {
+                    unsafe addDecayingAtomically(
+                        scale * derivatives[k], decay: stepSize * l2 * penalty[j], to: weight, dither: dither)
+                } else {
+                    unsafe addProductAtomically(scale, derivatives[k], to: weight)
+                }
+            }
         }
-        unsafe applyNonzeros(start + nonzero + 1, count - nonzero - 1, derivatives, stepSize, to: model)
-        unsafe applyIntercept(derivatives, stepSize)
-        return overwritten
+        guard objective.intercept else { return }
+        for k in 0..<classes { unsafe addProductAtomically(-stepSize, derivatives[k], to: biases + k) }
+    }
+
+    func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
+        let (start, count) = nonzeros(row)
+        unsafe add(ones, scale: countedWrite, decay: 0, rows.indices + start, ones, count)
+        return (count &+ (objective.intercept ? 1 : 0)) &* classes
     }
 
     func mark(_ row: Int, in marks: LineMarks) {

@@ -154,8 +154,11 @@ struct TrainingState {
 
     /// Whether the loss is not finite, or so far above the initial one that the run will not recover.
     private func hasDiverged(_ figures: ModelFigures) -> Bool {
-        let value = value(figures)
-        return !value.isFinite || value > 1e6 * max(valueAtStart, 1e-3)
+        Self.hasDiverged(to: value(figures), from: valueAtStart)
+    }
+
+    static func hasDiverged(to loss: Double, from start: Double) -> Bool {
+        !loss.isFinite || loss > 1e6 * max(start, 1e-3)
     }
 
     private func value(_ figures: ModelFigures) -> Double {

@@ -1,4 +1,5 @@
 import Foundation
+import Measurement
 import TestSupport
 import Testing
 
@@ -89,7 +90,7 @@ struct BenchCompareTests {
 
     @Test(arguments: [(1.0, 31.821), (2, 6.965), (5, 3.365), (8, 2.896), (.infinity, 2.326)])
     func `quantiles of t are those of the tables`(freedom: Double, quantile: Double) {
-        #expect(abs(RatioError.quantile(above: 0.01, freedom: freedom) - quantile) < 1e-3)
+        #expect(abs(StudentT.quantile(above: 0.01, freedom: freedom) - quantile) < 1e-3)
     }
 
     /// Writes a record whose rows have five rounds with log-normal noise. Row k has `noise` times 0.5, 1 or 1.5.

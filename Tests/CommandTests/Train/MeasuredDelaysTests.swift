@@ -26,7 +26,7 @@ import Testing
         struct List: Decodable { let runs: [RunRecord] }
         let list: List = try decode(workspace.relaxed(line + " --json -").output)
         #expect(list.runs.map { ($0.speedUp?.inUpdatesPerSecond ?? 0).rounded() } == [1, 4])
-        #expect(try workspace.relaxed(line).output.contains("over one worker of asgd; fastest: asgd, N = 4"))
+        #expect(try workspace.relaxed(line).output.contains("speed-up: rows per second over one worker"))
     }
 
     @Test func `a column of delays has a fitted law`() throws {

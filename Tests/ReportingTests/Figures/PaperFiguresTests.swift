@@ -68,7 +68,11 @@ import Testing
         let figure = try study()
         #expect(figure.panels == Self.places.map { "placement " + $0 } && figure.sharesRanges)
         let panel = figure.curves.filter { $0.panel == figure.panels[0] }
-        #expect(panel.map(\.label) == ["asgd (constant:7)", "hogwild", "poisson:2"])
+        // Eight workers make 1,000 updates per second. During a gradient of asgd, the seven others make one each.
+        let paces = ["8 ms", "2.29 ms"].map { "1.00 k updates/s, age " + $0 }
+        #expect(panel.map(\.label) == ["asgd (constant:7): " + paces[0], "hogwild: " + paces[1], "poisson:2"])
+        #expect(
+            panel.compactMap(\.note) == ["asgd: \(paces[0])\nfit: constant:7", "hogwild: \(paces[1])\nfit: poisson:2"])
         #expect(Figure.top(ofBars: panel) == 0.25)
         #expect(figure.ranges(ofBars: panel, .of(.light)).contains("↑1.0"))
         // If the constant delay is alone in its panel, its bar is not cut off.

@@ -19,7 +19,9 @@ import Testing
                 run.staleness = StalenessSummary(method: .exact, every: 1, recorders: [recorder])
                 (run.settings.workers, run.settings.cpus) = (workers, Array(0..<workers))
                 run.speedUp = RunRecord.SpeedUp(inUpdatesPerSecond: 1)
-                run.speedUp?.inTimeToLoss = gain(workers).map { workers == 1 ? 1 : $0 * (seed == 1 ? 0.9 : 1.1) }
+                run.speedUp?.loss = 1
+                run.speedUp?.inRowsPerSecond =
+                    gain(workers).map { workers == 1 ? 1 : $0 * (seed == 1 ? 1 / 1.1 : 1.1) } ?? 20
                 if gain(workers) == nil { run.speedUp?.ownLoss = 1 }
                 return run
             }
@@ -61,7 +63,7 @@ import Testing
         #expect(
             findings.map(\.text) == [
                 "With 192 workers, a gradient of hogwild on one shared model misses 125 updates on average (tau). Under asgd, which has a lock, it misses 166.",
-                "Use 64 workers for hogwild:layout=auto, the default of relaxed train: they reach the loss of one worker 12 times as fast.",
+                "Use 64 workers for hogwild:layout=auto, the default of relaxed train: they train 12 ± 1 times as many rows per second as one, and reach its loss.",
                 "The tau of hogwild has a median of 96, a 99th percentile of 672 and a maximum of 1,056.",
                 "The fastest AllReduce of 192 workers is direct for 64 B (3 us) and ring-allreduce for 4.00 MiB (2 ms).",
                 "A codec saves time on links slower than this, in Gbit/s: 20.0 for sign, 12.0 for bf16.",
@@ -69,18 +71,18 @@ import Testing
             ])
         #expect(findings.allSatisfy { $0.figure?.isEmpty == false })
         let curve = try #require(findings[1].figure?.curves.first { $0.label == "hogwild:layout=auto" })
-        #expect(curve.points.map(\.x) == [1, 8, 64, 128] && abs(curve.points[1].y - 4) < 1e-12)
-        // The seeds have 0.9 and 1.1 times the mean, so the standard error is a tenth of it.
+        #expect(curve.points.map(\.x) == [1, 8, 64, 128, 192] && abs(curve.points[1].y - 4) < 1e-12)
+        // The logarithms of the seeds are log(1.1) above and below their mean, which is then the standard error.
         for (point, gain) in zip(curve.points.dropFirst(), [4, 12, 12.3]) {
-            #expect(abs((point.low ?? 0) - 0.9 * gain) < 1e-9)
-            #expect(abs((point.high ?? 0) - 1.1 * gain) < 1e-9)
+            #expect(abs((point.low ?? 0) - (1 - log(1.1)) * gain) < 1e-9)
+            #expect(abs((point.high ?? 0) - (1 + log(1.1)) * gain) < 1e-9)
         }
     }
 
     @Test func `one worker is advised if more gain nothing`() throws {
         #expect(
             try report(gains: [1: 1, 8: 0.3, 64: 0.5]).findings[1].text.hasSuffix(
-                "at best, 64 workers take 2.0 times as long to reach its loss."))
+                "at best, 64 workers train 0.50 ± 0.05 times as many rows per second."))
         #expect(
             try report(gains: [1: 1]).findings[1].text
                 == "Use 1 worker for hogwild:layout=auto, the default of relaxed train, on these data: more do not reach its loss."

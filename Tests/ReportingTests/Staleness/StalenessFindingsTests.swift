@@ -7,88 +7,96 @@ import Testing
 
 /// The sentences on the time and the loss of a staleness study.
 @Suite struct StalenessFindingsTests {
-    /// A run whose loss falls from 2 to `loss`.
-    private func run(_ algorithm: String, workers: Int, loss: Double = 1, error: Double? = nil) throws -> RunRecord {
-        try knownRun {
-            $0.settings.algorithm = algorithm
-            $0.settings.workers = workers
-            $0.varied = nil
-            $0.staleness.takesTurns = false
-            $0.staleness.parts?.interruption.meanUpdates = 0
-            $0.status = .completed
-            $0.points[0].loss = 2
-            $0.points[$0.keptPoint].loss = loss
-            $0.gradientError = error.map { RunRecord.GradientError(value: $0, samples: 100) }
-        }
-    }
-
-    /// A run of 4 workers. The times of the controls are in nanoseconds, and that of the run may follow.
-    private func hogwild(_ times: [Double], remedy: Double? = nil, inCommon: Double = 1, hot: [(String?, Double)] = [])
+    /// A run of 4 workers. Each round has the times of its four controls, in nanoseconds.
+    private func hogwild(
+        _ rounds: [[Double]], run seconds: Double? = nil, _ change: (inout RunRecord.Controls) -> Void = { _ in }
+    )
         throws -> RunRecord
     {
-        var run = try run("hogwild", workers: 4)
-        let seconds = times.map { $0 * 1e-9 }
-        run.controls = RunRecord.Controls(
-            aloneSeconds: seconds[0], privateSeconds: seconds[1], measuringSeconds: seconds[2],
-            sharedSeconds: seconds[3], runSeconds: seconds[seconds.count - 1])
-        run.controls?.remedy = remedy.map { .init(algorithm: "hogwild:layout=frequent", updatesPerSecond: $0) }
-        let lines = RunRecord.CacheLines(
-            perRow: 9, inCommon: inCommon, sampledRows: 50,
-            hottest: hot.map { .init(features: $0, hasIntercept: $0 == nil, shareOfRows: $1) })
-        for figure in lines.figures { run.add(figure) }
+        var run = try studiedRun("hogwild", workers: 4)
+        var controls = RunRecord.Controls(
+            rounds: rounds.map { $0.map { $0 * 1e-9 } }.map {
+                .init(aloneSeconds: $0[0], privateSeconds: $0[1], measuringSeconds: $0[2], sharedSeconds: $0[3])
+            }, runSeconds: (seconds ?? rounds[0][3]) * 1e-9)
+        change(&controls)
+        run.controls = controls
         return run
     }
 
-    @Test func `each part of the time is what a control adds, as a mean over the seeds`() throws {
-        let seeds = try [
-            hogwild([10, 20, 60, 100], remedy: 50e6, hot: [(nil, 1)]),
-            hogwild([30, 80, 120, 300], remedy: 90e6, hot: [(nil, 1)]),
-        ]
-        let findings = StalenessFindings(seeds)
+    private func remedy(_ gains: [Double], losses: [Double]? = nil) -> RunRecord.Controls.Remedy {
+        .init(algorithm: "hogwild:layout=frequent", updatesPerSecond: 1e6, gains: gains, losses: losses)
+    }
+
+    @Test func `each part of the time is what a control adds, with its error over the rounds of all seeds`() throws {
+        let findings = StalenessFindings(try [hogwild([[10, 20, 60, 100]]), hogwild([[30, 91, 120, 300]])])
         #expect(
             findings.sentences == [
-                "Time of hogwild at N = 4: 55% sharing the model, 20% measuring tau, 15% memory, shared cores and start-up, 10% computing.",
-                "Cause: the intercept. Two rows have 1.0 cache lines in common; 100% of the rows write the line of the intercept.",
-                "Remedy: hogwild:layout=frequent made 70.0 M updates/s in a trial, 3.5 times as fast.",
+                "Time of hogwild at N = 4: 50% ± 10 sharing the model, 25% ± 15 measuring tau, "
+                    + "15% ± 5 memory, shared cores and start-up, 10% ± 0 computing."
             ])
-        #expect(cells(findings.details)[1].replacing(".0", with: "") == "hogwild|20 ns|50 ns|90 ns|200 ns|200 ns")
+        #expect(cells(findings.details)[1].replacing(".0", with: "") == "hogwild|20 ns|55.5 ns|90 ns|200 ns|200 ns")
     }
 
-    @Test(
-        arguments: [
-            (1.1, [(nil, 1), ("feature 3", 0.02)], "Cause: the intercept."),
-            (4.1, [(nil, 1), ("feature 3", 0.6)], "Cause: frequent features."),
-            (2.5, [(nil, 1), ("feature 3", 0.04)], "Cause: frequent features."),
-            (1, [("feature 3", 1)], "Cause: frequent features."),
-            (0.002, [("feature 3", 0.001)], "Cause: cache lines move between cores, although none is hot."),
-        ] as [(Double, [(String?, Double)], String)])
-    func `the cause follows the counted cache lines`(inCommon: Double, hot: [(String?, Double)], cause: String) throws {
-        let run = try hogwild([10, 10, 10, 100], inCommon: inCommon, hot: hot)
-        #expect(StalenessFindings([run]).sentences[1].hasPrefix(cause))
+    @Test(arguments: [
+        ([0.88, 0.9, 0.92], [0.99, 0.99, 1], "Cause: the intercept. A control without this sharing saved 90% ± 1 "),
+        (
+            [0.03, 0.04, 0.05], [0.7, 0.8, 0.9],
+            "Cause: frequent features. A control without this sharing saved 80% ± 6 "
+        ),
+        ([0.03, 0.04, 0.05], [0.2, 0.2, 0.2], "No main cause was found."),
+        ([-0.5, 1, 1.3], [0, 0, 0], "No main cause was found."),
+    ]) func `a cause is named only if removing it clearly saved most of the time`(
+        intercept: [Double], frequent: [Double], text: String
+    ) throws {
+        let run = try hogwild([[10, 10, 10, 100]]) {
+            $0.suspects = [
+                .init(name: "the intercept", savedShares: intercept),
+                .init(name: "frequent features", savedShares: frequent),
+            ]
+        }
+        #expect(StalenessFindings([run]).sentences[1].hasPrefix(text))
     }
 
-    @Test func `the intercept is not blamed if workers that share nothing are as slow`() throws {
-        let sentences = StalenessFindings([try hogwild([10, 130, 90, 100], hot: [(nil, 1)])]).sentences
-        #expect(sentences[0] == "Time of hogwild at N = 4: 90% memory, shared cores and start-up, 10% computing.")
-        #expect(sentences[1].hasPrefix("Sharing is not the limit: two rows") && sentences.count == 2)
+    @Test func `counted cache lines alone name no cause`() throws {
+        var run = try hogwild([[10, 10, 10, 100]])
+        let hot = RunRecord.CacheLines(
+            perRow: 9, inCommon: 1, sampledRows: 50, hottest: [.init(features: nil, hasIntercept: true, shareOfRows: 1)]
+        )
+        for figure in hot.figures { run.add(figure) }
+        let findings = StalenessFindings([run])
+        #expect(findings.sentences == ["Time of hogwild at N = 4: 90% sharing the model, 10% computing."])
+        #expect(findings.details.contains("100% of the rows write"))
+    }
+
+    @Test func `omitted controls are named with the memory that they need`() throws {
+        var run = try studiedRun("hogwild", workers: 64)
+        let round = RunRecord.Controls.Round(
+            aloneSeconds: 1, privateSeconds: nil, measuringSeconds: nil, sharedSeconds: 4)
+        run.controls = RunRecord.Controls(rounds: [round], runSeconds: 4)
+        run.controls?.omittedModelsBytes = 1 << 30
+        #expect(
+            StalenessFindings([run]).sentences == [
+                "Time of hogwild at N = 64: 75% sharing the model and the machine, 25% computing. "
+                    + "Controls with private models were left out: they need 1.00 GiB."
+            ])
     }
 
     @Test func `a busy machine gets no cause, and its gradient error says so`() throws {
-        var run = try hogwild([10, 10, 10, 100], remedy: 90e6, hot: [(nil, 1)])
-        run.gradientError = RunRecord.GradientError(value: 0.25, samples: 9)
+        var run = try hogwild([[10, 10, 10, 100]]) { $0.remedy = remedy([2, 2, 2]) }
+        run.gradientError = RunRecord.GradientError(value: 0.25, samples: 9, standardError: 0.04)
         run.staleness.parts?.interruption.meanUpdates = 3
         #expect(
             StalenessFindings([run]).sentences == [
                 "The machine was too busy to tell where the time of hogwild went.",
-                "Gradient error while workers lacked cores: 0.25 for hogwild.",
+                "Gradient error while workers lacked cores: 0.25 ± 0.04 for hogwild.",
             ])
     }
 
     @Test(arguments: [("asgd", 4), ("hogwild", 2)])
     func `a busy machine in any other run of the study leaves no cause either`(algorithm: String, workers: Int) throws {
-        let studied = try hogwild([10, 10, 10, 100], remedy: 90e6, hot: [(nil, 1)])
-        var other = try run(algorithm, workers: workers)
-        #expect(StalenessFindings([other, studied]).sentences.contains { $0.hasPrefix("Cause:") })
+        let studied = try hogwild([[10, 10, 10, 100]])
+        var other = try studiedRun(algorithm, workers: workers)
+        #expect(StalenessFindings([other, studied]).sentences[0].hasPrefix("Time of"))
         other.staleness.parts?.interruption.meanUpdates = 3
         #expect(
             StalenessFindings([other, studied]).sentences == [
@@ -96,11 +104,22 @@ import Testing
             ])
     }
 
-    @Test(arguments: [(1.005, ", at no cost in loss."), (1.25, ", but ended at loss 1.25000 instead of 1.00000.")])
-    func `a remedy does not hide its loss`(loss: Double, ending: String) throws {
-        var run = try hogwild([10, 10, 10, 100])
-        run.controls?.remedy = .init(algorithm: "hogwild:layout=per-core", updatesPerSecond: 80e6, loss: loss)
-        #expect(StalenessFindings([run]).sentences[2].hasSuffix("2.0 times as fast" + ending))
+    @Test(arguments: [
+        (
+            [1.9, 2, 2.1], [1.24, 1.25, 1.26],
+            "Remedy: X trains 2.0 times as fast (± 0.06), and ends at loss 1.250 ± 0.006 against 1.00."
+        ),
+        (
+            [1.9, 2, 2.1], [],
+            "Remedy: X trains 2.0 times as fast (± 0.06). Its trials were too short to compare the loss."
+        ),
+        ([0.5, 2, 8], [1, 1, 1], "No clear remedy: X trains 2.0 times as fast (± 2)."),
+        ([0.75, 0.76, 0.77], [1, 1, 1], "No clear remedy: X trains 0.76 times as fast (± 0.006)."),
+    ]) func `a remedy must be clearly faster than its control, and does not hide its loss`(
+        gains: [Double], losses: [Double], text: String
+    ) throws {
+        let run = try hogwild([[10, 10, 10, 100]]) { $0.remedy = remedy(gains, losses: losses.isEmpty ? nil : losses) }
+        #expect(StalenessFindings([run]).sentences[1] == text.replacing("X", with: "hogwild:layout=frequent"))
     }
 
     @Test(arguments: [
@@ -108,56 +127,41 @@ import Testing
         (500, "80% not explained by the controls, 16% sharing the model."),
     ])
     func `what only the run pays is not blamed on sharing`(run: Double, parts: String) throws {
-        let sentences = StalenessFindings([try hogwild([20, 20, 20, 100, run])]).sentences
-        #expect(sentences[0] == "Time of hogwild at N = 4: " + parts)
-        #expect(sentences[1].hasPrefix("Sharing is not the limit") == (run == 500))
+        let sentences = StalenessFindings([try hogwild([[20, 20, 20, 100]], run: run)]).sentences
+        #expect(sentences == ["Time of hogwild at N = 4: " + parts])
     }
 
     @Test func `any numbers in a record can be shown`() throws {
-        let run = try hogwild([1e308, -1, 0, 1e-300], remedy: 1e308, inCommon: 1e308, hot: [(nil, 1e308)])
+        var run = try hogwild([[1e308, -1, 0, 1e-300], [0, 0, 0, 1e308]]) { $0.remedy = remedy([1e308, 1e-308]) }
+        run.pairs = [pair(1e308, twin: 0), pair(0, twin: 1e308), pair(-1, twin: 1)]
         #expect(StalenessFindings([run]).sentences.count >= 2)
         #expect(RunRecord.CacheLines(perRow: 1e308, inCommon: 0, sampledRows: nil, hottest: []).text.contains("1e+308"))
     }
 
-    @Test func `a trial that was not faster is no remedy`() throws {
-        let run = try hogwild([10, 10, 10, 100], remedy: 41e6)
-        #expect(
-            StalenessFindings([run]).sentences[2]
-                == "No remedy: hogwild:layout=frequent made 41.0 M updates/s in a trial.")
+    @Test func `the gradient error of several seeds has their standard error`() throws {
+        let runs = try [0.22, 0.28].map { try studiedRun("asgd", workers: 8, error: $0) }
+        #expect(StalenessFindings(runs).sentences == ["Gradient error: 0.25 ± 0.03 for asgd."])
     }
 
-    @Test(arguments: [
-        (1.009, RunStatus.completed, " Staleness cost no loss."),
-        (1.07, .completed, " Against one worker, asgd lowered the loss 7% less."),
-        (2.5, .completed, " Against one worker, asgd did not lower the loss."),
-        (2, .diverged, " Against one worker, asgd diverged."), (1.5, .timeLimit, " Staleness cost no loss in hogwild."),
-    ]) func `the loss is compared with one worker of the same algorithm`(loss: Double, status: RunStatus, text: String)
-        throws
-    {
-        var asgd = try run("asgd", workers: 8, loss: loss, error: 0.5)
-        asgd.status = status
-        let others = try [
-            run("asgd", workers: 1), run("asgd", workers: 2, loss: 1.9, error: 9),
-            run("hogwild", workers: 1, loss: 1.2),
-            run("hogwild", workers: 8, loss: 1.2, error: 0.0123),
-        ]
-        #expect(
-            StalenessFindings([asgd] + others).sentences == ["Gradient error: 0.5 for asgd, 0.012 for hogwild." + text])
+    @Test func `without a twin, nothing is said about the loss`() throws {
+        let runs = try [studiedRun("ssp", workers: 1), studiedRun("ssp", workers: 8, loss: 1.9)]
+        #expect(StalenessFindings(runs).text.isEmpty)
     }
 
-    @Test func `without one worker, nothing is said about the loss`() throws {
-        #expect(
-            try StalenessFindings([run("asgd", workers: 8, error: 0.5)]).sentences == ["Gradient error: 0.5 for asgd."])
-        #expect(try StalenessFindings([run("asgd", workers: 8)]).text.isEmpty)
-    }
-
-    @Test func `the short form has the range of many gradient errors`() throws {
-        let runs = try [("asgd", 0.5), ("ssp", 0.25), ("hogwild", 0.75)].map { try run($0, workers: 8, error: $1) }
-        #expect(StalenessFindings(runs).shortText == "\nGradient error: 0.25 to 0.75.\n")
+    @Test func `the short form has the largest of many gradient errors`() throws {
+        let runs = try [("asgd", 0.5), ("ssp", 0.75), ("hogwild", 0.25)].map {
+            try studiedRun($0, workers: 8, error: $1)
+        }
+        #expect(StalenessFindings(runs).shortText == "\nGradient error: up to 0.750 for ssp.\n")
     }
 
     @Test func `the record, the page and the survey have the same findings, and names stay text`() throws {
-        let runs = [try hogwild([10, 10, 10, 100], remedy: 90e6, hot: [("item <b>", 1)])]
+        let runs = [
+            try hogwild([[10, 10, 10, 100]]) {
+                $0.remedy = remedy([2, 2, 2])
+                $0.suspects = [.init(name: "item <b>", savedShares: [1, 1])]
+            }
+        ]
         let sentences = StalenessFindings(runs).sentences
         let text = try JSONOutput.text(
             of: HeadedRecord(environment: RunEnvironment(seed: nil), body: RunRecords(runs, isList: true)))

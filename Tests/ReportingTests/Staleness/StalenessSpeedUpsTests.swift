@@ -5,6 +5,10 @@ import Testing
 
 /// The speed-up over one worker.
 @Suite struct StalenessSpeedUpsTests {
+    private func table(_ speedUps: StalenessSpeedUps) -> [String] {
+        cells(SpeedUpTable(speedUps.runs, showing: Set(1...16)).text)
+    }
+
     /// A run whose loss falls from 2 through `losses`, with an evaluation every `seconds`.
     private func run(
         _ workers: Int, rate: Double, seconds: Double, _ losses: [Double],
@@ -13,6 +17,7 @@ import Testing
         try knownRun { run in
             run.settings.workers = workers
             run.updatesPerSecond = rate
+            run.samplesPerSecond = rate
             run.keptPoint = 3
             for (k, loss) in ([2] + losses).enumerated() {
                 (run.points[k].loss, run.points[k].seconds) = (loss, Double(k) * seconds)
@@ -40,22 +45,43 @@ import Testing
         #expect(abs((four.secondsToLoss ?? 0) - own) < 1e-9)
         #expect(four.loss == 1.01 && speedUps.runs[1].speedUp?.inTimeToLoss == 1)
         #expect(
-            cells(speedUps.table) == [
-                "speed-up at N|1|4|8*|16", "asgd|1.00|2.49|4.96!|diverged",
-                "speed-up to loss 1.01000 over one worker of asgd; fastest: asgd, N = 4",
-                "! never reached the loss of one worker, and is compared at its own last loss",
+            table(speedUps) == [
+                "speed-up at N|1|4|8*|16", "asgd|1.00|3.50|0.400|9.00", "speed-up: rows per second over one worker",
             ])
     }
 
-    @Test(arguments: [(1.0, 1.4, ">7.38"), (1.0, 1.0, "unknown"), (1.5, 1.0, "<1.26")])
-    func `a loss that a run has at its first evaluation gives a bound`(own: Double, alone: Double, text: String) throws
+    @Test(arguments: [(1.0, 1.4, ">"), (1.0, 1.0, ">"), (1.5, 1.0, "<")])
+    func `a loss that a run has at its first evaluation gives a bound`(own: Double, alone: Double, bound: String) throws
     {
-        let table = try StalenessSpeedUps([
+        let runs = try StalenessSpeedUps([
             run(1, rate: 100, seconds: 5, [alone, 1.2, 1].map { min($0, alone) }),
             run(2, rate: 100, seconds: 2, [own, 1, 1]),
-        ]).table
-        #expect(cells(table)[1] == "asgd|1.00|\(text)" && table.contains("are bounds") == (text != "unknown"))
-        #expect(table.contains("some are unknown") == (text == "unknown"))
+        ]).runs
+        #expect(runs[1].speedUp?.bound == bound)
+    }
+
+    @Test(arguments: [2, 3]) func `the time to a loss is shown only as a range over three seeds or more`(seeds: Int)
+        throws
+    {
+        let runs = try [(1, 100.0, 10.0), (2, 200, 5), (1, 100, 10), (2, 200, 40), (1, 100, 10), (2, 200, 1)]
+            .enumerated()
+            .prefix(2 * seeds).map { index, one in
+                try run(one.0, rate: one.1, seconds: one.2, [1.5, 1.2, 1]) { $0.settings.seed = UInt64(index / 2) }
+            }
+        let lines = table(StalenessSpeedUps(runs))
+        #expect(lines[1] == "asgd|1.00|2.00")
+        let range = "speed-up of asgd to the loss of one worker, over 3 seeds: 0.25 to 10 at N = 2"
+        #expect(lines.filter { $0.contains("to the loss") } == (seeds == 3 ? [range] : []))
+    }
+
+    @Test func `a single worker that was a straggler counts with its usual speed`() throws {
+        let runs = try StalenessSpeedUps([
+            run(1, rate: 10, seconds: 80, [1.5, 1.2, 1]) { $0.undisturbedRowsPerSecond = 100 },
+            run(8, rate: 700, seconds: 2, [1.5, 1.2, 1]),
+        ]).runs
+        let eight = try #require(runs[1].speedUp)
+        #expect(abs(eight.inUpdatesPerSecond - 7) < 1e-9 && abs((eight.inTimeToLoss ?? 0) - 4) < 1e-9)
+        #expect(table(StalenessSpeedUps(runs))[1] == "asgd|0.100|7.00")
     }
 
     @Test func `an algorithm that gains from its workers can still lose to one worker of another`() throws {
@@ -67,11 +93,8 @@ import Testing
         }
         let speedUps = StalenessSpeedUps(runs)
         #expect(abs((speedUps.runs[1].speedUp?.inTimeToLoss ?? 0) - 2.4) < 1e-9)
-        #expect(
-            Array(cells(speedUps.table)[1...4]) == [
-                "asgd|0.17|0.40", "hogwild|1.00|0.50", "gd|0.15!|-",
-                "speed-up to loss 1.01000 over one worker of hogwild; fastest: hogwild, N = 1",
-            ])
+        let overFastest = try #require(speedUps.runs[1].speedUpOverFastest)
+        #expect(overFastest.baseline == "hogwild" && abs((overFastest.inTimeToLoss ?? 0) - 0.4) < 1e-9)
     }
 
     @Test(arguments: [(0.0001, "<.1%"), (0.034, "3.4%"), (0.0996, "10%"), (0.47, "47%")])
@@ -90,15 +113,16 @@ import Testing
         #expect(StalenessSpeedUps(runs).runs.map(\.speedUp?.inUpdatesPerSecond) == [1, 4, 1, 2])
     }
 
-    @Test(arguments: [(0.01, 2.0, true), (0.009, 2, false), (7, 0.5, false)])
+    @Test(arguments: [(0.01, 2.0, 1, true), (0.009, 2, 1, false), (0.009, 2, 500, true), (7, 0.5, 500, false)])
     func `a run with many interruptions gets the same warning everywhere, however few its updates`(
-        seconds: Double, interruption: Double, isRemarked: Bool
+        seconds: Double, interruption: Double, pauses: UInt64, isRemarked: Bool
     )
         throws
     {
         let busy = try knownRun {
             ($0.seconds, $0.staleness.takesTurns) = (seconds, false)
             $0.staleness.parts?.interruption.meanUpdates = interruption
+            $0.staleness.parts?.interruptedUpdates = pauses
         }
         #expect(StalenessRemarks.text(on: [busy]).contains("the machine was busy") == isRemarked)
         #expect(busy.warnings.contains { "\($0)".contains("the machine was busy") } == isRemarked)
@@ -121,12 +145,8 @@ import Testing
             run(2, rate: 5, batch: 1, seed: 3), other,
         ])
         #expect(speedUps.runs.map(\.speedUp?.inUpdatesPerSecond) == [1, 1, 1, 2, 1.5, 4, nil, nil])
-        #expect(
-            cells(speedUps.table).dropFirst() == [
-                "asgd, batch-size 1|1.00|2.50!", "asgd, batch-size 8|0.10|0.15",
-                "speed-up to loss 1.01000 over one worker of asgd, batch-size 1; fastest: asgd,", "batch-size 1, N = 1",
-                "! never reached the loss of one worker, and is compared at its own last loss",
-            ])
-        #expect(StalenessSpeedUps([other]).table.isEmpty)
+        // The seeds of batch size 1 have the speed-ups 2 and 4.
+        #expect(table(speedUps)[1...2] == ["asgd, batch-size 1|1.00|2.8 ± 1.0", "asgd, batch-size 8|1.00|1.50"])
+        #expect(table(StalenessSpeedUps([other])).isEmpty)
     }
 }

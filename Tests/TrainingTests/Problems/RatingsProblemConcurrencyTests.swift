@@ -30,7 +30,8 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `a monitored step changes the model like any other, and finds no lost update`(keepsRows: Bool) throws {
+    func `an atomic step changes the model like any other, and a counted step counts its writes`(keepsRows: Bool) throws
+    {
         let data = try MadeUpRatings(users: 4, items: 5, rank: 2, ratings: 20, noise: 0.3).sets(seed: 5).train
         let shape = try MatrixFactorisation(factors: 9, l2: 0.1, fitting: data)
         let start = (0..<shape.parameterCount).map { Float($0 % 9) / 8 - 0.5 }
@@ -49,12 +50,10 @@ import Testing
         }
         let moved = step { $0.apply(5, $1, stepSize: 0.5) }
         #expect(moved != start)
-        for coordinate in 0..<18 {
-            let watched = step {
-                #expect($0.checkableCoordinates(5) == 18)
-                #expect($0.applyCheckingLostWrite(5, $1, stepSize: 0.5, coordinate: coordinate) == nil)
-            }
-            #expect(watched == moved)
-        }
+        let atomic = step { $0.applyAtomically(5, $1, stepSize: 0.5) }
+        #expect(zip(atomic, moved).allSatisfy { abs($0 - $1) < 1e-6 })
+        var writes = 0
+        let counted = step { step, _ in writes = step.addCountedWrites(5, ones: [Float](repeating: 1, count: 64)) }
+        #expect(writes == zip(start, counted).count { $0 != $1 } && writes >= 18)
     }
 }

@@ -37,28 +37,27 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `a monitored step changes the model like any other, and finds no lost update`(
+    func `an atomic step changes the model like any other, and a counted step counts its writes`(
         isDense: Bool
     ) throws {
         let start = (0..<84).map { Float($0 % 9) / 8 - 0.5 }
-        func check(_ step: (ParameterPointer) -> some RowStep) throws {
-            var model = start
-            var outputs = [Float](repeating: 0, count: 64)
-            let count = model.withUnsafeMutableBufferPointer { memory in
-                let step = step(atomics(memory.baseAddress!))
-                #expect(step.outputCount <= 64 && step.read(5, into: &outputs))
-                step.apply(5, outputs, stepSize: 0.5)
-                return step.checkableCoordinates(5)
-            }
-            #expect(model != start && count > 0)
-            for coordinate in 0..<count {
-                var watched = start
-                let overwritten = watched.withUnsafeMutableBufferPointer { memory in
-                    step(atomics(memory.baseAddress!))
-                        .applyCheckingLostWrite(5, outputs, stepSize: 0.5, coordinate: coordinate)
+        func check<Step: SharedRowStep>(_ makeStep: (ParameterPointer) -> Step) throws {
+            func model(after body: (Step, [Float]) -> Void) -> [Float] {
+                var model = start
+                var outputs = [Float](repeating: 0, count: 64)
+                model.withUnsafeMutableBufferPointer { memory in
+                    let step = makeStep(atomics(memory.baseAddress!))
+                    #expect(step.outputCount <= 64 && step.read(5, into: &outputs))
+                    body(step, outputs)
                 }
-                #expect(watched == model && overwritten == nil)
+                return model
             }
+            let plain = model { $0.apply(5, $1, stepSize: 0.5) }
+            let atomic = model { $0.applyAtomically(5, $1, stepSize: 0.5) }
+            #expect(plain != start && zip(plain, atomic).allSatisfy { abs($0 - $1) < 1e-6 })
+            var writes = 0
+            let counted = model { step, _ in writes = step.addCountedWrites(5, ones: start.map { _ in 1 }) }
+            #expect(writes > 0 && zip(counted, start).reduce(0) { $0 + ($1.0 - $1.1) } == Float(writes) * countedWrite)
         }
         if isDense {
             let data = try pictures(10)

@@ -38,18 +38,18 @@ import Testing
         #expect(found.samples == updates.count)
     }
 
+    @Test func `the standard error of a sampled gradient error is its scatter over seeds`() throws {
+        let problem = try PlainLinearModel(.logistic, rows: 3_000).problem
+        let errors = try (1...12).map { seed in
+            try #require(try studiedError(problem, "delayed-sgd:law=constant:4") { $0.seed = UInt64(seed) })
+        }
+        let scatter = try #require(SampleMean(errors.map(\.value))?.standardError) * 12.0.squareRoot()
+        #expect((0.3...3).contains(Double.mean(of: errors.compactMap(\.standardError)) / scatter))
+    }
+
     @Test(arguments: ["delayed-sgd:law=constant:0", "asgd", "hogwild"], [1, 3])
     func `the error is 0 if tau is 0`(algorithm: String, batchSize: Int) throws {
-        let ratings = try RatingsDataset(
-            (0..<30).map { (user: "u\($0 % 4)", item: "i\($0 % 7)", value: Float(1 + $0 % 5)) })
-        let problems: [any MinibatchProblem] =
-            try PlainLinearModel.Kind.allCases.map { try PlainLinearModel($0).problem } + [
-                try RatingsProblem(factors: 3, l2: 0.1, train: ratings),
-                try DenseProblem(
-                    network: MultilayerPerceptron(inputs: 3, hidden: [4], outputs: 3, loss: .softmax),
-                    train: denseRows(24)),
-            ]
-        for problem in problems {
+        for problem in try builtInProblems() {
             let error = try studiedError(problem, algorithm) { $0.batchSize = batchSize }
             #expect(error?.value == 0 && error?.samples == problem.rowCount / batchSize, "\(problem.summary.objective)")
         }
@@ -59,10 +59,7 @@ import Testing
     func `rows that share no feature have an error only through the intercept`(algorithm: String, workers: Int) throws {
         func error(intercept: Bool) throws -> Double? {
             let problem = LinearProblem(objective: LinearObjective(intercept: intercept), train: try disjointRows(80))
-            return try studiedError(problem, algorithm, workers: workers) {
-                $0.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
-                $0.clock.computeSeconds = 1e-3
-            }?.value
+            return try studiedError(problem, algorithm, workers: workers) { try $0.useFreeNetwork() }?.value
         }
         #expect(try error(intercept: false) == 0 && error(intercept: true) ?? 0 > 0.01)
     }
@@ -81,10 +78,6 @@ import Testing
         var l2: Float { 0 }
         func predict(_ row: Int, into outputs: UnsafeMutablePointer<Float>) { step.predict(row, into: outputs) }
         func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) { model[model.count - 1] = 0 }
-        func checkableCoordinates(_ row: Int) -> Int { 0 }
-        func applyCheckingLostWrite(_ row: Int, _: UnsafePointer<Float>, stepSize: Float, coordinate: Int) -> Float? {
-            nil
-        }
         func mark(_ row: Int, in marks: LineMarks) {}
         func shrink(by share: Float) {}
         func prefetchRowOffset(of row: Int) {}

@@ -70,12 +70,41 @@ import Testing
         run.seconds = 1e6
         let study = try StalenessStudy(problem, workers: 2, options, team: team(2), ranks: nil, stop: StopRequest())
         var record = run
-        study.explain(&record)
+        var scope = StudyScope()
+        scope.explainsRun = true
+        study.explain(&record, scope)
         #expect(record.controls?.runSeconds == 2 / run.updatesPerSecond)
         #expect(record.staleness == run.staleness && record.points == run.points)
 
-        let remedy = try #require(study.remedy(for: RunPlan(problem: problem, workers: 2, options: options), run))
-        #expect(remedy.algorithm == "hogwild:layout=\(layout)")
+        var controls = try #require(record.controls)
+        let plan = RunPlan(problem: problem, workers: 2, options: options)
+        let remedies = try #require(ResolvedPlan.resolve(problem, workers: 2, options).sharingOneModel).remedies(
+            for: plan)
+        try SpeedControls(
+            passes: StudyPasses(team: team(2), ranks: nil, stop: StopRequest()), run: plan, stepSize: options.stepSize,
+            record: run, remedies: remedies, mostSeconds: .infinity
+        ).addTrials(to: &controls)
+        let remedy = try #require(controls.remedy)
+        #expect(remedy.algorithm == "hogwild:layout=\(layout)" && remedy.gains?.count == 3)
         #expect(try #require(remedy.loss) < run.points[0].loss)
+    }
+
+    @Test(arguments: ["hogwild", "hogwild:atomic=yes", "asgd"], [1, 3])
+    func `staleness costs threads nothing on rows that share no feature`(algorithm: String, batchSize: Int) throws {
+        let problem = LinearProblem(objective: LinearObjective(intercept: false), train: try disjointRows(576))
+        let pairs = try studiedPairs(problem, algorithm, workers: 3, count: 3) { $0.batchSize = batchSize }
+        #expect(pairs.count == 3)
+        for pair in pairs {
+            let (stale, twin) = (try #require(pair.stale.loss), try #require(pair.twin.loss))
+            #expect(stale < 0.69 && abs(stale - twin) < 1e-6)
+        }
+    }
+
+    @Test(arguments: ["hogwild", "asgd"]) func `every built-in model has twins on threads`(algorithm: String) throws {
+        for problem in try builtInProblems() {
+            let pairs = try studiedPairs(problem, algorithm, workers: 2) { $0.stepSize = StepSize(0.01) }
+            let ratio = try #require(pairs.cost?.ratio.value, "\(problem.summary.objective)")
+            #expect(pairs.count == 2 && (0.5...2).contains(ratio))
+        }
     }
 }

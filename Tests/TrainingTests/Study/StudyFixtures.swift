@@ -4,6 +4,7 @@ import Measurement
 import Messaging
 import Objectives
 import Platform
+import SwitchModel
 
 @testable import Training
 
@@ -12,19 +13,59 @@ func studiedError(
     _ problem: any MinibatchProblem, _ algorithm: String, workers: Int = 1,
     _ change: (inout TrainingOptions) throws -> Void = { _ in }
 ) throws -> RunRecord.GradientError? {
+    var scope = StudyScope()
+    scope.explainsRun = true
+    return try studied(problem, algorithm, workers: workers, scope, change).gradientError
+}
+
+/// The `count` pairs that the study makes for a run.
+func studiedPairs(
+    _ problem: any MinibatchProblem, _ algorithm: String, workers: Int = 1, count: Int = 2,
+    _ change: (inout TrainingOptions) throws -> Void = { _ in }
+) throws -> [RunRecord.Pair] {
+    var scope = StudyScope()
+    scope.pairCounts = [count]
+    return try studied(problem, algorithm, workers: workers, scope, change).pairs
+}
+
+/// The record of a run of two epochs, after its study.
+func studied(
+    _ problem: any MinibatchProblem, _ algorithm: String, workers: Int, _ scope: StudyScope,
+    _ change: (inout TrainingOptions) throws -> Void
+) throws -> RunRecord {
     var options = TrainingOptions(try Algorithm(parsing: algorithm))
     options.epochs = 2
     options.order = .shuffled
     options.stepSize = StepSize(0.1, decay: 0.5)
     options.needsStaleness = true
+    options.appliedOrder = scope.pairCounts.isEmpty ? nil : AppliedOrder()
     try change(&options)
     var record = try trainingRun(problem, workers: workers, options).run().record
     let ranks = try TrainingRun.rankCount(problem: problem, workers: workers, options: options)
     try StalenessStudy(
         problem, workers: workers, options, team: team(workers), ranks: ranks.map(team), stop: StopRequest()
     )
-    .explain(&record)
-    return record.gradientError
+    .explain(&record, scope)
+    return record
+}
+
+extension TrainingOptions {
+    /// Virtual time in which each gradient takes a millisecond, and messages take no time.
+    mutating func useFreeNetwork() throws {
+        clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
+        clock.computeSeconds = 1e-3
+    }
+}
+
+/// One problem of each built-in kind.
+func builtInProblems() throws -> [any MinibatchProblem] {
+    let ratings = try RatingsDataset(
+        (0..<30).map { (user: "u\($0 % 4)", item: "i\($0 % 7)", value: Float(1 + $0 % 5)) })
+    let network = try MultilayerPerceptron(inputs: 3, hidden: [4], outputs: 3, loss: .softmax)
+    return try PlainLinearModel.Kind.allCases.map { try PlainLinearModel($0).problem } + [
+        try RatingsProblem(factors: 3, l2: 0.1, train: ratings),
+        try DenseProblem(network: network, train: denseRows(24)),
+    ]
 }
 
 extension PlainLinearModel {

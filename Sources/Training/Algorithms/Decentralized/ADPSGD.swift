@@ -3,6 +3,7 @@
 internal import Collectives
 internal import Graphs
 internal import Kernels
+public import Measurement
 public import Messaging
 public import Platform
 
@@ -39,6 +40,10 @@ public struct ADPSGD: MessageAlgorithm {
         var shape = ExchangeShape(name: "pairwise average", bytes: 4 * plan.problem.parameterCount)
         shape.isAsynchronous = true
         return shape
+    }
+
+    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
+        [.delayUnit("averagings of a worker's own model")]
     }
 
     /// The neighbour with which worker `rank` averages after computing its gradient number `step`. `neighbours` must

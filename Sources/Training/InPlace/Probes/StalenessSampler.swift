@@ -18,8 +18,6 @@ final class StalenessSampler {
     private static let minSampledUpdates = 100_000
     /// The length of a window in which updates are stamped, in seconds.
     private static let windowSeconds = 40e-6
-    /// If all updates are stamped, one in this many is also checked for updates that it overwrites.
-    private static let lostWriteCheckPeriod = 32
     /// Extra room in a log. A segment can only be divided between blocks of rows, so the longest stretch is slightly
     /// longer than the mean.
     private static let spareEntries = 256
@@ -73,7 +71,6 @@ final class StalenessSampler {
             let probe = try UpdateProbe(capacity: capacity, thresholds: thresholds)
             probe.notesAbsences = period > 1 || comparison != nil
             worker.probe = probe
-            worker.lostWriteCheckPeriod = period == 1 ? Self.lostWriteCheckPeriod : nil
         }
     }
 

@@ -28,6 +28,8 @@ public struct DelayedStep: Sendable {
 
     private init(law: Law) { self.law = law }
 
+    var isConstant: Bool { if case .constant = law { true } else { false } }
+
     /// Reads the setting; `workers` is N.
     ///
     /// A table has a line for each tau at which the factor changes, in ascending order from 0. The factor of a line applies up to the next line.

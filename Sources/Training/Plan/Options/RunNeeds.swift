@@ -21,6 +21,9 @@ package struct RunNeeds: Sendable {
     package private(set) var updates: Int?
     /// Whether the workers change one model in shared memory.
     package private(set) var isInPlace = false
+    /// Whether a `StalenessStudy` can time this run, and whether it can train a twin of it.
+    package let mayBeStudied: Bool
+    package let hasTwin: Bool
 
     /// Throws the same errors as `TrainingRun.init`, without touching any memory. `evaluators` is the number of threads
     /// that evaluate.
@@ -29,6 +32,8 @@ package struct RunNeeds: Sendable {
     {
         let plan = try ResolvedPlan.check(problem, workers: workers, options)
         (epochs, stepSize) = (plan.run.options.epochs, plan.step.size.start ?? 1)
+        mayBeStudied = plan.mayBeStudied
+        hasTwin = plan.hasTwin
         switch plan.workers {
         case .inPlace:
             ranks = plan.run.workers

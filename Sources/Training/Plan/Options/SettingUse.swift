@@ -87,7 +87,7 @@ extension AlgorithmFacts {
     }
 
     /// Whether the length of a run can be given in rounds.
-    var takesRounds: Bool { averaged == .rounds || ownSettings.contains(.rounds) }
+    package var takesRounds: Bool { averaged == .rounds || ownSettings.contains(.rounds) }
 
     /// Whether `setting` applies to this algorithm in a comparison. A setting applies only to the compared algorithms
     /// that depend on it most. The other algorithms ignore it and serve as baselines.

@@ -56,7 +56,14 @@ extension TrainingOptions {
         pass.keepsComputeTrace = false
         pass.keptEvents = 0
         pass.isOnlyRun = false
+        pass.appliedOrder = nil
         return pass
+    }
+
+    /// Replaces the step size with the one that a run has derived from it.
+    mutating func use(_ resolved: StepSize) {
+        stepSize = resolved
+        epochsOfStepSize = nil
     }
 
     /// The options for a pilot on a sample of the rows. The pilot makes the same kind of steps as the run, for at most

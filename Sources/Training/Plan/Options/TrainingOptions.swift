@@ -15,8 +15,7 @@ public enum StalenessRecording: Sendable, Equatable {
     /// Records every update. Under Hogwild, all updates then take longer by the same amount.
     case exact
 
-    /// The default period. With a period of 127, workers stamp their updates in 1/127 of the time, and check them for
-    /// lost updates in another 1/127.
+    /// The default period. With a period of 127, workers stamp their updates in 1/127 of the time.
     static let defaultPeriod = 127
 }
 
@@ -149,6 +148,8 @@ public struct TrainingOptions: Sendable {
     var chosenLayout: ChosenLayout?
     /// Receives the gradients of sampled updates, when `StalenessStudy` measures the gradient error.
     var gradientProbe: GradientProbe?
+    /// Receives the order of the updates, so that a twin can follow it.
+    package var appliedOrder: AppliedOrder?
     /// The models that the workers of `hogwild` train in a control run of `StalenessStudy`; nil in other runs.
     var controlModels: ControlModels?
     /// With `staleness == .exact`, whether to also apply the default method to the same updates, for comparison.
@@ -191,6 +192,13 @@ public struct TrainingOptions: Sendable {
         batchSize = algorithm.facts.batchSize
         order = algorithm.facts.order
         stepSize = algorithm.facts.stepSize
+    }
+
+    /// Replaces all seeds, including those of the faults and the stragglers.
+    package mutating func reseed(_ seed: UInt64) {
+        self.seed = seed
+        faults = faults.seeded(seed)
+        clock.straggler = clock.straggler.seeded(seed)
     }
 
     /// Whether a host program's code applies the step size, and so might ignore it.

@@ -19,18 +19,28 @@ final class StalenessTally {
         self.ranks = ranks
         computing = ranks.computing
         recording = ranks.plan.recording
-        let windows = recording.traceCapacity > 0 ? ranks.plan.chunks : []
+        let hasOrders = recording.traceCapacity > 0 && ranks.plan.run.workers <= UpdateOrder.mostWorkers
+        let windows = hasOrders ? ranks.plan.chunks : []
         orders = windows.map { _ in UpdateOrder(workers: ranks.plan.run.workers) }
     }
 
     /// Adds the updates of a segment to `orders` and to the staleness over time.
     func note(updates: UInt64) {
+        if let order = ranks.plan.run.options.appliedOrder, recording.traceCapacity > 0 { append(to: order) }
         for (index, order) in orders.enumerated() {
             order.merge(computing.compactMap { $0.observers[index].trace }, end: ranks.version(ofChunk: index))
         }
         if recording.isOn && recording.unused == nil {
             overTime.note(updates: updates, computing.flatMap { $0.observers.map(\.staleness) })
         }
+    }
+
+    /// Appends the segment's updates, in the order in which they reached the first window.
+    private func append(to order: AppliedOrder) {
+        let (traces, end) = (computing.compactMap { $0.observers[0].trace }, ranks.version(ofChunk: 0))
+        order.append(traces, end: end, withStaleness: ranks.plan.gradientServer?.delayed.isConstant == false)
+        // `UpdateOrder.merge` begins the traces' next segment, if there is such an order.
+        if orders.isEmpty { for trace in traces { trace.begin(at: end) } }
     }
 
     /// Summarises the staleness after `updates` steps. `isMean` is true if each worker has its own model, so that the

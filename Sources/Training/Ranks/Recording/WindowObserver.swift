@@ -26,12 +26,14 @@ final class WindowObserver: @unchecked Sendable {
         trace = capacity > 0 ? try UpdateTrace(capacity: capacity) : nil
     }
 
-    /// The trace capacity for each worker and window, if a segment has `steps` updates.
-    static func capacity(steps: Int, workers: Int, windows: Int) -> Int {
-        guard workers <= UpdateOrder.mostWorkers else { return 0 }
+    /// The trace capacity for each worker and window, if a segment has `steps` updates. With `needsAll`, the traces must
+    /// hold all updates, so only their addresses are limited: to 16 GiB together.
+    static func capacity(steps: Int, workers: Int, windows: Int, needsAll: Bool = false) -> Int {
         // If possible, give each worker room for all updates, because a few workers may make nearly all of them. Unused
         // room takes no memory.
         let (room, all) = (UpdateOrder.mostBytes / 8 / windows, steps + 2 * workers + 64)
+        if needsAll { return min(all, (1 << 31) / workers / windows) }
+        guard workers <= UpdateOrder.mostWorkers else { return 0 }
         return all <= room ? all : room / workers
     }
 }

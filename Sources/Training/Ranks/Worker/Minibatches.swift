@@ -53,15 +53,22 @@ final class Minibatches {
     func gradient(at x: Vector, into g: Vector) -> Bool {
         var isFinite = true
         for (i, sampler) in samplers.enumerated() {
-            isFinite = nextGradient(of: sampler, at: x, into: g) && isFinite
-            clip(g)
-            // Weight by partition size, so that the mean over the workers equals the mean over the rows.
-            let weight = Float(sampler.weight) * (factors.isEmpty ? 1 : factors[i])
-            if weight != 1 { g.scale(by: weight) }
+            isFinite =
+                weightedGradient(of: sampler, factor: factors.isEmpty ? 1 : factors[i], at: x, into: g) && isFinite
             if samplers.count == 1 { return isFinite }
             if i == 0 { sum.copy(from: g) } else { sum.add(times: g) }
         }
         g.copy(from: sum)
+        return isFinite
+    }
+
+    /// Computes the contribution of one sampler to `gradient`. Returns whether it is finite.
+    func weightedGradient(of sampler: RowSampler, factor: Float = 1, at x: Vector, into g: Vector) -> Bool {
+        let isFinite = nextGradient(of: sampler, at: x, into: g)
+        clip(g)
+        // Weight by partition size, so that the mean over the workers equals the mean over the rows.
+        let weight = Float(sampler.weight) * factor
+        if weight != 1 { g.scale(by: weight) }
         return isFinite
     }
 

@@ -217,14 +217,6 @@ extension LowPrecisionStep: @unsafe RowStep {
         unsafe apply(row, derivative: derivatives.pointee, stepSize: stepSize)
     }
 
-    func checkableCoordinates(_ row: Int) -> Int { 0 }
-
-    func applyCheckingLostWrite(
-        _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
-    ) -> Float? {
-        preconditionFailure("low-precision coordinates cannot be watched")
-    }
-
     func mark(_ row: Int, in marks: LineMarks) { preconditionFailure("low-precision models have no replicas") }
     func shrink(by share: Float) { preconditionFailure("each row's step applies its share of the penalty") }
 

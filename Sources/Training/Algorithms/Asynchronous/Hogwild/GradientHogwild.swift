@@ -11,6 +11,7 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
     /// Whether a speed trial may choose the number of workers. False for a model in C or Python, because the trial
     /// would call the user's code outside of any run.
     let triesWorkerCounts: Bool
+    private let isAtomic: Bool
 
     init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let layout: HogwildLayout = try settings.choice("layout")
@@ -22,18 +23,25 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
                 at: settings.place, found: "\(found) for \(run.problem.summary.objective)",
                 expected: "layout=shared: only linear models and ratings have replicas")
         }
+        isAtomic = try Hogwild.isAtomic(&settings)
         try run.requireNativeClock(for: Self.facts)
         triesWorkerCounts = !run.capabilities.isHosted
     }
 
     func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: Double(workers - 1)) }
 
-    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try GradientHogwildTrainer(run) }
+    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer {
+        try GradientHogwildTrainer(run, isAtomic: isAtomic)
+    }
 }
 
-extension GradientHogwild: GradientComparing, SharingOneModel {
+extension GradientHogwild: GradientComparing, SharingOneModel, TwinnedInPlace {
     /// Suggests no other layouts, because only linear models and matrix factorisations can be replicated.
-    func remedies(for run: RunPlan) -> [Algorithm] { [] }
+    func remedies(for run: RunPlan) -> [SharingRemedy] { [] }
+
+    func makeTwin(for run: InPlaceSetup) throws(InputError) -> any Twin {
+        try GradientHogwildTrainer(run, isAtomic: isAtomic).asTwin()
+    }
 }
 
 extension Hogwild {

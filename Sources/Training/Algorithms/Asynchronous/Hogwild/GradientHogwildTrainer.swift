@@ -11,12 +11,21 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
     // Sendable: each loop is used only by its worker's thread, and the array does not change after `init`.
 
     private var loops: [GradientLoop] = []
+    private let isAtomic: Bool
 
-    init(_ run: InPlaceSetup) throws(InputError) {
+    init(_ run: InPlaceSetup, isAtomic: Bool) throws(InputError) {
+        self.isAtomic = isAtomic
         // By default every update gets time stamps, because reading the clock three times costs little compared to a
         // dense gradient.
         try super.init(nil, run, recording: run.plan.options.staleness == .sampled(every: nil) ? .exact : nil)
-        for worker in workers { loops.append(try GradientLoop(worker, run)) }
+        for worker in workers { loops.append(try GradientLoop(worker, run, isAtomic: isAtomic)) }
+    }
+
+    /// Makes a twin that drives these workers from one thread.
+    func asTwin() throws(InputError) -> any Twin {
+        try InPlaceTwin(
+            self, beginEpoch: { [loops] in loops[$0.rank].begin(0..<$0.schedule.blockCount) },
+            step: { [loops] worker, stepSize in loops[worker.rank].update(stepSize, .best, nil) != nil })
     }
 
     /// A gradient can take seconds, so the worker checks the clock and the stop request after each update.
@@ -70,6 +79,13 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
 
     override func complete(_ result: inout RunnerResult, seconds: Double, status: RunStatus) throws(InputError) {
         try super.complete(&result, seconds: seconds, status: status)
+        let watched = loops.reduce(0) { $0 + $1.watched.writes }
+        if watched > 0 {
+            result.staleness.lostUpdateSamples = watched
+            result.staleness.lostUpdateRate = Double(loops.reduce(0) { $0 + $1.watched.lost }) / Double(watched)
+        } else if !isAtomic && !run.plan.capabilities.isHosted {
+            try countLostWrites(&result, seconds: seconds, status: status)
+        }
         result.figures.insert(RunRecord.Layout(name: "shared", reason: nil).figure, at: 0)
         if workers.count > 1 { result.figures += RunRecord.CacheLines(of: run.problem).figures }
     }
@@ -97,8 +113,12 @@ private final class GradientLoop {
     private let xAtWrite: PageBuffer<Float>
     /// The blocks of rows that the worker has not started yet, and the remaining rows of the current block.
     private var (blocks, rows) = (0..<0, 0..<0)
+    private let isAtomic: Bool
+    /// For a host program's model: the writes that were watched, and how many of them overwrote another worker's.
+    private(set) var watched: (writes: UInt64, lost: UInt64) = (0, 0)
 
-    init(_ worker: SharedWorker, _ run: InPlaceSetup) throws(InputError) {
+    init(_ worker: SharedWorker, _ run: InPlaceSetup, isAtomic: Bool) throws(InputError) {
+        self.isAtomic = isAtomic
         self.worker = worker
         model = run.model(of: worker.rank)
         gradientProbe = run.plan.options.gradientProbe
@@ -116,7 +136,9 @@ private final class GradientLoop {
         let count = fillBatch()
         if count == 0 { return nil }
         interruption?.set()
-        unsafe copyParameters(model.pointer, isShared: !worker.isAlone, into: x.pointer, count: x.count)
+        // While writes are counted, the shared model holds counts. The worker still reads it, but keeps the trained x.
+        let copy = unsafe worker.isCountingWrites ? gradient.pointer : x.pointer
+        unsafe copyParameters(model.pointer, isShared: !worker.isAlone, into: copy, count: x.count)
         let readEnd = clock.now()
         let isFinite = computeGradient(rows: count)
         worker.slowdown?.stall(step: worker.updates)
@@ -170,25 +192,53 @@ private final class GradientLoop {
             chosen: Span(_unsafeStart: worker.batchRows.pointer, count: isRepeated ? 2 : count), into: &target)
     }
 
-    /// x -= gamma g. If staleness is measured, also checks one random coordinate for updates that this one overwrites.
+    /// x -= gamma g.
     private func descend(_ gamma: Float) {
-        func add(_ range: Range<Int>) {
-            unsafe addNonzeroSteps(
-                gradient.pointer + range.lowerBound, scale: -gamma, to: model.pointer + range.lowerBound,
-                isShared: !worker.isAlone, count: range.count)
+        if worker.isCountingWrites {
+            addCountedWrites()
+        } else if isAtomic {
+            for j in 0..<model.count where unsafe gradient.pointer[j] != 0 {
+                unsafe addProductAtomically(-gamma, gradient.pointer[j], to: model.pointer + j)
+            }
+        } else if hosted != nil && worker.probe != nil {
+            descendWatchingOneWrite(gamma)
+        } else {
+            add(-gamma, in: 0..<model.count)
         }
-        guard worker.probe != nil else { return add(0..<model.count) }
+    }
+
+    private func add(_ scale: Float, in range: Range<Int>) {
+        unsafe addNonzeroSteps(
+            gradient.pointer + range.lowerBound, scale: scale, to: model.pointer + range.lowerBound,
+            isShared: !worker.isAlone, count: range.count)
+    }
+
+    /// Adds `countedWrite` to each coordinate that the gradient would change.
+    private func addCountedWrites() {
+        let values = unsafe gradient.pointer
+        var writes: UInt64 = 0
+        for j in 0..<gradient.count {
+            let isWritten = unsafe values[j] != 0
+            unsafe values[j] = isWritten ? 1 : 0
+            writes &+= isWritten ? 1 : 0
+        }
+        worker.countedWrites += writes
+        add(countedWrite, in: 0..<model.count)
+    }
+
+    /// Also checks whether the write to one random coordinate overwrites another worker's. This finds fewer losses than
+    /// there are. It serves only a host program's model, which must not be called outside its run to count them.
+    private func descendWatchingOneWrite(_ gamma: Float) {
         var random = RandomStream(
             seed: worker.seed, for: .stalenessSample, rank: UInt32(worker.rank), step: worker.updates)
         let checked = Int(random.next(upperBound: UInt64(model.count)))
-        add(0..<checked)
+        add(-gamma, in: 0..<checked)
         if unsafe gradient.pointer[checked] != 0 {
-            worker.checkedCoordinates += 1
-            if let lost = unsafe addWatching(-gamma, gradient.pointer[checked], to: model.pointer + checked) {
-                worker.lostCoordinates += 1
-                worker.overwritten += Double(lost)
+            watched.writes += 1
+            if unsafe addWatching(-gamma, gradient.pointer[checked], to: model.pointer + checked) != nil {
+                watched.lost += 1
             }
         }
-        add(checked + 1..<model.count)
+        add(-gamma, in: checked + 1..<model.count)
     }
 }

@@ -1,4 +1,4 @@
-// Holds the loops in which hogwild measures tau, lost updates and the gradient error. Runs on every worker's thread.
+// Holds the loops in which hogwild measures tau and the gradient error. Runs on every worker's thread.
 
 internal import Kernels
 internal import Measurement
@@ -6,8 +6,8 @@ internal import Platform
 
 // MARK: Staleness
 
-/// Trains while measuring staleness. The probe's mode selects one of three loops: plain updates, updates with time
-/// stamps, or updates that check for lost writes.
+/// Trains while measuring staleness. The probe's mode selects one of two loops: plain updates, or updates with time
+/// stamps.
 func runMeasuringStaleness(
     _ worker: SharedWorker, _ step: some RowStep, _ cursor: inout RowCursor, _ stepSize: EpochStepSize,
     _ probe: UpdateProbe
@@ -16,38 +16,17 @@ func runMeasuringStaleness(
     let interruption = InterruptionMark()
     var hasRows = true
     while hasRows {
-        let untilClockCheck = probe.updatesUntilLook(completed: worker.updates)
-        switch probe.mode {
-        case .watching where !step.isSingleRowOnly:
-            hasRows = updateCheckingLostWrites(worker, step, &cursor, stepSize, atMost: untilClockCheck, interruption)
-        case .away, .watching:
-            hasRows = runUpdates(worker, step, &cursor, stepSize, atMost: untilClockCheck, interruption: interruption)
-        case .stamping:
+        if probe.mode == .stamping {
             hasRows = updateWithTimestamps(worker, step, &cursor, stepSize, probe, clock, interruption)
             continue
         }
+        let untilClockCheck = probe.updatesUntilLook(completed: worker.updates)
+        hasRows = runUpdates(worker, step, &cursor, stepSize, atMost: untilClockCheck, interruption: interruption)
         probe.look(
             at: clock.aboutNow(), completed: worker.updates,
             interrupted: interruption == nil ? nil : worker.interruptionBits == 0)
         worker.interruptionBits = .max
     }
-}
-
-/// Like `runUpdates`, but also checks whether each update overwrites an update by another worker.
-@inline(never) private func updateCheckingLostWrites(
-    _ worker: SharedWorker, _ step: some RowStep, _ rows: inout RowCursor, _ stepSize: EpochStepSize,
-    atMost limit: Int, _ interruption: InterruptionMark?
-) -> Bool {
-    for _ in 0..<limit {
-        interruption?.set()
-        let count = readBatch(worker, step, &rows)
-        if count == 0 { return false }
-        if let interruption { worker.interruptionBits &= interruption.bits }
-        let gamma = stepSize.value(worker.updates &* UInt64(worker.workers))
-        applyBatchCheckingLostWrites(worker, step, count: count, stepSize: gamma)
-        worker.updates &+= 1
-    }
-    return true
 }
 
 /// Makes updates and records when each read and wrote the model, until the sampling window closes. `UpdateMerge` later
@@ -74,7 +53,7 @@ func runMeasuringStaleness(
         let gamma = stepSize.value(updates &* workers)
         let (readEnd, write): (UInt64, UInt64)
         var interruptionBits: UInt64?
-        if step.isSingleRowOnly || isSingleRow && worker.updatesUntilLostWriteCheck != 1 {
+        if step.isSingleRowOnly || isSingleRow {
             guard let row = cursor.next(step) else {
                 hasRows = false
                 break
@@ -96,13 +75,8 @@ func runMeasuringStaleness(
             interruptionBits = interruption?.bits
             readEnd = clock.now()
             write = readEnd
-            if worker.updatesUntilLostWriteCheck == 1 {
-                applyBatchCheckingLostWrites(worker, step, count: count, stepSize: gamma)
-            } else {
-                applyBatch(worker, step, count: count, stepSize: gamma)
-            }
+            applyBatch(worker, step, count: count, stepSize: gamma)
         }
-        worker.countDownToLostWriteCheck()
         interruption?.set()
         let end = clock.now()
         window.record(begin: begin, readEnd: readEnd, write: write, completed: updates)
@@ -118,32 +92,6 @@ func runMeasuringStaleness(
     if !areAllFinite { worker.sawNonFinite = true }
     probe.leave(window, at: begin, completed: updates)
     return hasRows
-}
-
-/// Like `applyBatch`, but also checks whether the write to one random coordinate overwrites an update by another
-/// worker.
-private func applyBatchCheckingLostWrites(_ worker: SharedWorker, _ step: some RowStep, count: Int, stepSize: Float) {
-    var random = RandomStream(
-        seed: worker.seed, for: .stalenessSample, rank: UInt32(worker.rank), step: worker.checkedCoordinates)
-    let checkedRow = Int(random.next(upperBound: UInt64(count)))
-    let rowStepSize = stepSize / worker.fullBatch
-    for i in 0..<count {
-        let row = unsafe worker.batchRows.pointer[i]
-        let derivatives = unsafe worker.derivatives(i, step)
-        let coordinates = i == checkedRow ? step.checkableCoordinates(row) : 0
-        if coordinates > 0 {
-            let coordinate = Int(random.next(upperBound: UInt64(coordinates)))
-            let overwritten = unsafe step.applyCheckingLostWrite(
-                row, derivatives, stepSize: rowStepSize, coordinate: coordinate)
-            worker.checkedCoordinates &+= 1
-            if let overwritten {
-                worker.lostCoordinates &+= 1
-                worker.overwritten += Double(overwritten)
-            }
-        } else {
-            unsafe step.apply(row, derivatives, stepSize: rowStepSize)
-        }
-    }
 }
 
 // MARK: The gradient error

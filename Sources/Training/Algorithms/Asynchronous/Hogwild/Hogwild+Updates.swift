@@ -1,7 +1,9 @@
-// Holds the general form of Hogwild's loop, for minibatches, copies of the model and measurements. Runs on every
-// worker's thread.
+// Holds the general form of Hogwild's loop, for minibatches, copies of the model, measurements and twins. Runs on
+// every worker's thread.
 
+internal import Datasets
 internal import Kernels
+internal import Objectives
 internal import Platform
 
 /// Makes up to `limit` updates. Returns false when no row is left.
@@ -70,5 +72,26 @@ func runOnCopy(
         if copy.updatesUntilMerge <= 0 {
             copy.merge(updates: worker.updates, stepSize: worker.stepSizePerRow(stepSize))
         }
+    }
+}
+
+extension Hogwild: TwinnedInPlace {
+    func makeTwin(for run: InPlaceSetup) throws(InputError) -> any Twin {
+        let trainer = try RowStepTrainer(self, run)
+        var cursors = trainer.workers.map { $0.cursor(0..<0) }
+        return try InPlaceTwin(
+            trainer, beginEpoch: { cursors[$0.rank] = $0.cursor(0..<$0.schedule.blockCount) },
+            step: { worker, stepSize in
+                @inline(__always) func update(_ step: some RowStep) -> Bool {
+                    runUpdates(worker, step, &cursors[worker.rank], stepSize, atMost: 1)
+                }
+                switch worker.step! {
+                case .linear(let step): return unsafe update(step)
+                case .softmax(let step): return update(step)
+                case .dense(let step): return update(step)
+                case .rating(let step): return update(step)
+                case .weighted(let step): return update(step)
+                }
+            })
     }
 }

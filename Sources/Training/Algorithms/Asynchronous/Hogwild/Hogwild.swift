@@ -46,6 +46,9 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
                 "merge", default: nil,
                 "rows between two merges; by default `adaptive`: as often as the loss needs it"
             ),
+            SettingFacts(
+                "atomic", default: "no",
+                "with `yes`, each addition to a coordinate is atomic, as the paper assumes, so no write is lost"),
         ], options: [.batchSize, .stalenessEvery, .stalenessOut], isRacing: true, automaticStep: .forRows, batchSize: 1,
         order: .shuffleOnce,
         stepSize: StepSize(nil, decay: 0.3)
@@ -55,10 +58,18 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
     /// The number of rows that a worker trains on between two merges of its copy of the model. Nil to let the layout
     /// choose that number.
     let mergeRows: Int?
+    /// Whether each coordinate is changed with one atomic operation.
+    let isAtomic: Bool
     private let gradientProbe: GradientProbe?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        layout = try settings.choice("layout")
+        let asked: HogwildLayout = try settings.choice("layout")
+        isAtomic = try Self.isAtomic(&settings)
+        if isAtomic && asked != .shared && asked != .auto {
+            throw InputError(
+                at: settings.place, found: "atomic=yes with layout=\(asked.rawValue)", expected: "layout=shared")
+        }
+        layout = isAtomic ? .shared : asked
         let isGiven = !settings.word("merge", "adaptive")
         let rows = isGiven ? try settings.integer("merge", default: 0, in: 1...1_000_000_000) : 0
         mergeRows = rows > 0 ? rows : nil
@@ -69,6 +80,12 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
                 expected: "a layout with copies: frequent, per-core, per-cache or per-node")
         }
         try run.requireSharedMemory(for: Self.facts)
+    }
+
+    /// Reads the setting `atomic`.
+    static func isAtomic(_ settings: inout NamedSettings) throws(InputError) -> Bool {
+        enum Answer: String, CaseIterable { case no, yes }
+        return try settings.choice("atomic", Answer.self) == .yes
     }
 
     var triesWorkerCounts: Bool { true }
@@ -100,11 +117,16 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
 
 extension Hogwild: GradientComparing, SharingOneModel {
     /// The layouts to suggest if sharing one model is slow. Copying only the frequent features is cheapest. Replicating
-    /// the whole model helps even if no feature is frequent.
-    func remedies(for run: RunPlan) -> [Algorithm] {
-        guard let problem = run.capabilities.inPlace else { return [] }
-        var layouts: [HogwildLayout] = problem.sparseFeatures == nil ? [] : [.frequent]
-        if LayoutEstimate.suitsReplicas(problem, workers: run.workers) { layouts.append(.perCore) }
-        return layouts.map { Algorithm(Self.self, settings: "layout=\($0.rawValue)") }
+    /// the whole model helps even if no feature is frequent. There are none for atomic additions, which copies lack.
+    func remedies(for run: RunPlan) -> [SharingRemedy] {
+        guard let problem = run.capabilities.inPlace, !isAtomic else { return [] }
+        func remedy(_ layout: HogwildLayout, unshared: String?) -> SharingRemedy {
+            SharingRemedy(algorithm: Algorithm(Self.self, settings: "layout=\(layout.rawValue)"), unshared: unshared)
+        }
+        var remedies = problem.sparseFeatures == nil ? [] : [remedy(.frequent, unshared: "frequent features")]
+        if LayoutEstimate.suitsReplicas(problem, workers: run.workers) {
+            remedies.append(remedy(.perCore, unshared: nil))
+        }
+        return remedies
     }
 }

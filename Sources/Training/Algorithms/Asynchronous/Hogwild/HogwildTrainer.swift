@@ -67,11 +67,6 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
         }
     }
 
-    override func train(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize) {
-        guard let slowdown = worker.slowdown else { return super.train(worker, blocks: blocks, stepSize: stepSize) }
-        hogwild.run(worker, blocks: blocks, stepSize: stepSize, slowedBy: slowdown)
-    }
-
     /// Creates the replicas and sets the step size for them. Returns nil if the layout is `auto` and replicas would
     /// have to merge too often.
     private func replicas(_ plan: ReplicaPlan) throws(InputError) -> Replicas? {
@@ -90,6 +85,7 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
 
     override func complete(_ result: inout RunnerResult, seconds: Double, status: RunStatus) throws(InputError) {
         try super.complete(&result, seconds: seconds, status: status)
+        if !hogwild.isAtomic { try countLostWrites(&result, seconds: seconds, status: status) }
         let tallies = workers.compactMap { $0.copy?.tally }
         if !tallies.isEmpty {
             layoutRecord?.note(

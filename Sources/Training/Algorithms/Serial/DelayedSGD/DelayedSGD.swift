@@ -195,3 +195,26 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
         var nextReader = -1
     }
 }
+
+extension DelayedSGD: TwinnedByRanks {
+    var delayed: DelayedStep { .constant }
+
+    func freshUpdate(of x: Vector, _ samplers: [RowSampler], _ ranks: RankPlan) throws(InputError) -> FreshUpdate {
+        switch store {
+        case .derivatives(let problem):
+            return try FreshUpdate(of: x, samplers) { _ throws(InputError) in
+                try LinearRowGradients(problem, x: x, slots: 1)
+            }
+        case .coordinates(let problem):
+            return try FreshUpdate(of: x, samplers) { rows throws(InputError) in
+                try SparseGradients(problem, plan, rows)
+            }
+        case .vectors:
+            let optimizer = try plan.options.stepRule.makeOptimizer(
+                for: 0..<x.count, keepsRoundingErrors: plan.keepsRoundingErrors)
+            return try FreshUpdate(of: x, samplers, ranks) {
+                optimizer.descend(x, along: $0, $1, share: 1, in: 0..<x.count)
+            }
+        }
+    }
+}

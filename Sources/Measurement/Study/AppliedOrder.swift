@@ -1,0 +1,107 @@
+// Collects the order in which the workers of a run applied their updates, so that a twin run can follow it. The
+// coordinator's thread appends to it while the workers pause.
+
+internal import HeapModule
+
+/// The worker that made each update of a run. A worker's k-th update uses its k-th minibatch, so this also determines
+/// the order of the rows. An update takes 2 bytes.
+package final class AppliedOrder: @unchecked Sendable {
+    // Sendable: only the coordinator writes, and other threads read only after the run has ended.
+
+    package private(set) var ranks: [UInt16] = []
+    /// The tau of each update, if the step sizes depend on it. Otherwise empty.
+    package private(set) var staleness: [UInt32] = []
+    /// Whether the workers' logs had room for all updates.
+    package private(set) var isComplete = true
+
+    package init() {}
+
+    /// Appends `count` updates of a run that has only one worker.
+    package func appendUpdatesOfOneWorker(_ count: Int) { ranks += repeatElement(0, count: count) }
+
+    /// The same updates with the same step sizes, but all made by one worker.
+    package var byOneWorker: AppliedOrder {
+        let order = AppliedOrder()
+        order.appendUpdatesOfOneWorker(ranks.count)
+        order.staleness = staleness
+        return order
+    }
+
+    /// Appends the updates that a server has numbered, up to version `end`. `traces` has one element for each worker.
+    package func append(_ traces: [UpdateTrace], end: UInt64, withStaleness: Bool) {
+        let first = ranks.count
+        let count = Int(end - (traces.first?.start ?? end))
+        ranks += repeatElement(0, count: count)
+        if withStaleness { staleness += repeatElement(0, count: count) }
+        var found = 0
+        for (rank, trace) in traces.enumerated() {
+            let own = trace.part(from: 0, before: count).count
+            found += own
+            for index in 0..<own {
+                let update = trace[index]
+                ranks[first + Int(update.t)] = UInt16(rank)
+                if withStaleness { staleness[first + Int(update.t)] = update.tau }
+            }
+        }
+        if found != count { isComplete = false }
+    }
+
+    /// Appends the updates of a stretch of Hogwild, in the order of their write times. `logs` has one element for each
+    /// worker.
+    package func append(_ logs: [UpdateProbe]) {
+        var times = logs.map(WriteTimes.init)
+        var next = Heap(times.indices.compactMap { rank in times[rank].next().map { Write(time: $0, rank: rank) } })
+        while let first = next.min {
+            ranks.append(UInt16(first.rank))
+            if let time = times[first.rank].next() {
+                next.replaceMin(with: Write(time: time, rank: first.rank))
+            } else {
+                next.removeMin()
+            }
+        }
+    }
+
+    private struct Write: Comparable {
+        let time: UInt64
+        let rank: Int
+
+        static func < (a: Write, b: Write) -> Bool { (a.time, a.rank) < (b.time, b.rank) }
+    }
+}
+
+/// The times at which one worker wrote its updates. An update without a time stamp is placed as in
+/// `UpdateCountCursor`: the updates between two log entries are evenly spread, and a pause lies in their middle.
+private struct WriteTimes {
+    private let log: UpdateProbe
+    private var index = -1
+    /// The updates between the log entries `index` and `index + 1`, and how many of them `next` has returned.
+    private var updates: UInt64 = 0
+    private var done: UInt64 = 0
+    /// The time of the first of these updates, the ticks between two of them, and the ticks of a pause among them.
+    private var firstTime: UInt64 = 0
+    private var spacing = 0.0
+    private var pause = 0.0
+
+    init(_ log: UpdateProbe) { self.log = log }
+
+    mutating func next() -> UInt64? {
+        while done == updates {
+            guard index + 2 < log.count else { return nil }
+            advance()
+        }
+        defer { done += 1 }
+        return firstTime &+ UInt64(Double(done) * spacing + (2 * done >= updates ? pause : 0))
+    }
+
+    private mutating func advance() {
+        index += 1
+        let (entry, following) = (log[index], log[index + 1])
+        updates = following.completed &- entry.completed
+        done = 0
+        let length = Double(following.begin - min(following.begin, entry.begin))
+        let work = following.absence == nil ? length : min(length, Double(updates) * log.usualUpdateTicks)
+        spacing = work / Double(max(1, updates))
+        pause = length - work
+        firstTime = entry.write != 0 ? entry.write : entry.begin &+ UInt64(spacing / 2)
+    }
+}

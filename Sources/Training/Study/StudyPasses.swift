@@ -1,0 +1,115 @@
+// Makes the extra passes of a staleness study, and evaluates their models. Runs on the coordinator's thread.
+
+internal import Datasets
+internal import Measurement
+internal import Messaging
+internal import Objectives
+internal import Platform
+
+/// Trains variations of one run, on its threads and without evaluations.
+struct StudyPasses {
+    /// The evaluating threads, which are also the workers in shared memory.
+    let team: WorkerTeam
+    /// The threads of the ranks, if they have their own.
+    let ranks: WorkerTeam?
+    let stop: StopRequest
+
+    struct Pass {
+        /// The updates and the seconds until the end of each epoch, or until the time limit.
+        let totals: [(updates: UInt64, seconds: Double)]
+        /// The part of the time in which workers ordered their rows, or filled their copies of the model.
+        let setUpSeconds: Double
+        /// How the last epoch ended.
+        let end: SegmentEnd
+        /// The final loss, if it was requested and all gradients were finite.
+        let loss: Double?
+        let result: RunnerResult
+
+        var updates: UInt64 { totals.last?.updates ?? 0 }
+        var seconds: Double { totals.last?.seconds ?? 0 }
+        var rowsPerSecond: Double? { seconds > 0 ? Double(result.samples) / seconds : nil }
+
+        /// The time of an update without the first epoch, which warms the caches. If too few updates followed that
+        /// epoch, all of them count.
+        var warmSecondsPerUpdate: Double {
+            guard let first = totals.first, 5 * updates > 6 * first.updates else {
+                return (seconds - setUpSeconds) / Double(updates)
+            }
+            return (seconds - first.seconds) / Double(updates - first.updates)
+        }
+    }
+
+    /// Trains for the first `epochs` of `run`. `evaluates` says whether the loss is needed, given how the pass ended.
+    /// Throws if a stop is requested, or if no update is made.
+    func make(_ run: RunPlan, epochs: Int = .max, evaluates: (SegmentEnd) -> Bool = { _ in false }) throws -> Pass {
+        let threads = try threads(for: run)
+        let plan = try ResolvedPlan.resolve(run.problem, workers: run.workers, run.options, team: threads.team)
+        let runner = try plan.layOut(team: threads.team, ranks: threads.ranks, stop: stop).runner
+        try runner.fill()
+        var state = try TrainingState(options: run.options, hasHeldOutRows: false) { _, _ in ModelFigures(penalty: 0) }
+        var end = SegmentEnd.goesOn
+        var totals: [(updates: UInt64, seconds: Double)] = []
+        for epoch in 0..<min(epochs, runner.segmentCount(perEpoch: 1, epochs: plan.run.options.epochs))
+        where end == .goesOn {
+            end = try runner.train(segment: epoch, of: 1, &state) { _ in }
+            totals.append((state.updates, state.seconds))
+        }
+        let needsLoss = end != .notFinite && evaluates(end) && !stop.isRequested
+        let figures = needsLoss ? try runner.figures(run.rowsOfLoss, ofKept: false) : nil
+        runner.keep()
+        let result = try runner.finish(state, .interrupted)
+        if stop.isRequested || state.updates == 0 { throw CancellationError() }
+        return Pass(
+            totals: totals, setUpSeconds: state.orderSeconds, end: end, loss: (figures?.test ?? figures?.train)?.loss,
+            result: result)
+    }
+
+    /// The twin of `run`, and the bytes that it reserves.
+    func makeTwin(of run: RunPlan) throws(InputError) -> (twin: any Twin, bytes: Int) {
+        try run.makeTwin(team: threads(for: run).team, stop: stop)
+    }
+
+    /// The threads for `run`. A single worker gets the CPUs of the first threads.
+    private func threads(for run: RunPlan) throws(InputError) -> (team: WorkerTeam, ranks: WorkerTeam?) {
+        guard run.workers == 1, team.count > 1, !run.options.clock.kind.isVirtual else { return (team, ranks) }
+        let count = try TrainingRun.rankCount(problem: run.problem, workers: 1, options: run.options)
+        return (try team.firstThreads(1), try count.map { n throws(InputError) in try (ranks ?? team).firstThreads(n) })
+    }
+}
+
+extension WorkerTeam {
+    /// A new team on the CPUs of this team's first `count` threads. It is not pinned if these have no CPUs of their own.
+    fileprivate func firstThreads(_ count: Int) throws(InputError) -> WorkerTeam {
+        let cpus = placement.workers.prefix(count).compactMap(\.cpu)
+        guard Set(cpus).count == count else { return try WorkerTeam(placement: .unpinned(workers: count)) }
+        return try WorkerTeam(placement: Placement(.explicit(cpus), workers: count, on: .ofThisMachine()))
+    }
+}
+
+extension RunPlan {
+    /// The rows on which a record reports the loss.
+    var rowsOfLoss: EvaluationFigures { problem.summary.test == nil ? .training : .heldOut }
+
+    /// The memory that a study may spend on extra models. It is of the order of what the training itself takes.
+    var spareModelBytes: Int { max(64 << 20, 16 * problem.parameterCount, 4 * problem.summary.train.nonzeros) }
+
+    /// The same run with changed options.
+    func changing(_ change: (inout TrainingOptions) -> Void) -> RunPlan {
+        var options = options
+        change(&options)
+        return with(options)
+    }
+
+    /// The run with one worker that is no straggler.
+    var alone: RunPlan {
+        var options = options
+        options.clock.straggler = .none
+        return RunPlan(problem: problem, workers: 1, options: options)
+    }
+
+    /// Repetition `number` of the run. Number 0 is the run itself. The other seeds are far from those that people
+    /// choose, so that the repetitions of different runs differ, too.
+    func repetition(_ number: Int) -> RunPlan {
+        changing { $0.reseed($0.seed &+ UInt64(number) &* 0x9E37_79B9_7F4A_7C15) }
+    }
+}

@@ -1,0 +1,57 @@
+// Builds updates without delay from the parts with which ranks compute their gradients. One thread at a time uses them.
+
+internal import Messaging
+internal import Platform
+
+/// Computes the gradient of a worker's next minibatch at the current model, and applies it at once. There is an
+/// initialiser for each way to store a gradient, so that a twin has the arithmetic of its run.
+struct FreshUpdate {
+    /// Returns whether the gradient was finite.
+    let apply: (_ rank: Int, _ stepSize: Float) -> Bool
+
+    /// With one derivative for each row of a linear model.
+    init(of x: Vector, _ samplers: [RowSampler], _ problem: LinearProblem, _ run: RunPlan) throws(InputError) {
+        let whole = ModelServers().chunks(parameters: x.count)
+        let steps = try samplers.indices.map { rank throws(InputError) in
+            try SparseSteps(problem, run, samplers[rank], rank: rank, chunks: whole, pipelined: 1)
+        }
+        for own in steps { own.bind(to: x, chunk: 0) }
+        apply = { rank, stepSize in
+            let own = steps[rank]
+            own.chooseNext(samplers[rank])
+            own.readNext(0)
+            let isFinite = own.computeDerivatives()
+            own.descend(stepSize, 0)
+            return isFinite
+        }
+    }
+
+    /// With sparse gradients. `make` creates those of a worker, with one slot.
+    init(
+        of x: Vector, _ samplers: [RowSampler], make: (RowSampler) throws(InputError) -> any PendingGradients
+    ) throws(InputError) {
+        let gradients = try samplers.map(make)
+        let zeros = try Vector(count: x.count)
+        apply = { rank, stepSize in
+            let own = gradients[rank]
+            own.choose(samplers[rank], 0)
+            let isFinite = own.compute(0, at: x, zeros)
+            own.descend(x, stepSize, 0)
+            return isFinite
+        }
+    }
+
+    /// With dense gradients, which `descend` applies to x.
+    init(
+        of x: Vector, _ samplers: [RowSampler], _ plan: RankPlan,
+        descend: @escaping (_ gradient: Vector, _ stepSize: Float) -> Void
+    ) throws(InputError) {
+        let minibatches = try Minibatches([samplers[0]], plan)
+        let gradient = try Vector(count: x.count)
+        apply = { rank, stepSize in
+            let isFinite = minibatches.weightedGradient(of: samplers[rank], at: x, into: gradient)
+            descend(gradient, stepSize)
+            return isFinite
+        }
+    }
+}

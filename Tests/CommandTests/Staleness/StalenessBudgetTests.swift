@@ -1,0 +1,35 @@
+import Foundation
+import Testing
+
+/// How `--budget` shortens a study. No machine can make these runs within a millisecond.
+@Suite struct StalenessBudgetTests {
+    private let workspace = try! Workspace()
+    private let study = "staleness data --algorithm asgd --workers 1,2 --step-size 0.1"
+
+    init() throws { try workspace.write("data", sampleRows(3_000)) }
+
+    @Test func `a small budget shortens the default length, and says so`() throws {
+        let outcome = try workspace.relaxed("\(study) --budget 1ms --json record")
+        #expect(outcome.errors.contains("to fit --budget, each run trains for at most"))
+        #expect(try StoredRun.all(in: workspace.text("record")).map { $0["settings.epochs"] } == [1, 1])
+    }
+
+    @Test func `the user's epochs and pairs are not shortened`() throws {
+        let runs = try workspace.runs("\(study) --budget 1ms --epochs 3 --pairs 3")
+        #expect(runs.map { $0["settings.epochs"] } == [3, 3] && runs.allSatisfy { $0.text("status") == "completed" })
+        #expect((runs[1].json["pairs"] as? [Any])?.count == 3)
+    }
+
+    @Test func `fewer pairs are announced`() throws {
+        let outcome = try workspace.relaxed("\(study) --budget 1ms --epochs 1")
+        #expect(outcome.errors.contains("--budget left time for only 2 pairs of asgd"))
+    }
+
+    @Test func `a resumed study keeps its length`() throws {
+        _ = try workspace.relaxed("\(study) --budget 1ms --json record")
+        let before = try StoredRun.all(in: workspace.text("record")).map { try $0.results() }
+        let outcome = try workspace.relaxed("\(study) --json record --resume")
+        try #require(outcome.code == 0, "\(outcome.errors)")
+        #expect(try StoredRun.all(in: workspace.text("record")).map { try $0.results() } == before)
+    }
+}

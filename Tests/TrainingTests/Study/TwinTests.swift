@@ -1,0 +1,107 @@
+import Datasets
+import Foundation
+import Measurement
+import Messaging
+import Objectives
+import Platform
+import Testing
+
+@testable import Training
+
+/// The twin of a run, where the run is deterministic.
+@Suite struct TwinTests {
+    @Test(arguments: ["hogwild", "asgd", "delayed-sgd:law=constant:0"], [1, 3])
+    func `the twin of one worker has that worker's bits`(algorithm: String, batchSize: Int) throws {
+        for problem in try builtInProblems() {
+            var options = TrainingOptions(try Algorithm(parsing: algorithm))
+            options.epochs = 3
+            options.batchSize = batchSize
+            options.order = .shuffled
+            options.stepSize = StepSize(0.1, decay: 0.5)
+            options.needsStaleness = true
+            let result = try trainingRun(problem, workers: 1, options).run()
+            let order = AppliedOrder()
+            order.appendUpdatesOfOneWorker(Int(result.record.updates))
+            let twin = try RunPlan(problem: problem, workers: 1, options: options)
+                .makeTwin(team: team(1), stop: StopRequest()).twin
+            #expect(twin.follow(order, stop: StopRequest()))
+            #expect(twin.parameters == result.parameters, "\(problem.summary.objective)")
+        }
+    }
+
+    @Test(arguments: [("delayed-sgd:law=constant:7", 1), ("asgd", 4)])
+    func `rows that share no feature have a cost only through the intercept`(algorithm: String, workers: Int) throws {
+        func cost(intercept: Bool) throws -> Double {
+            let problem = LinearProblem(objective: LinearObjective(intercept: intercept), train: try disjointRows(80))
+            let pairs = try studiedPairs(problem, algorithm, workers: workers) {
+                try $0.useFreeNetwork()
+                $0.epochs = 1
+            }
+            return abs(try #require(pairs.cost).difference.value)
+        }
+        #expect(try cost(intercept: false) < 1e-7 && cost(intercept: true) > 1e-5)
+    }
+
+    @Test(arguments: ["constant:5", "uniform:0-9"], [1, 2])
+    func `delayed-sgd has the cost of a plain loop`(law: String, batchSize: Int) throws {
+        let model = try PlainLinearModel(.squared, rows: 60, l2: 0)
+        let delays = try DelayLaw(parsing: law, at: "here")
+        func loss(isDelayed: Bool) throws -> Double {
+            let sampler = try model.samplers(workers: 1, batchSize: batchSize)[0]
+            var models = [model.zeros]
+            for t in 0..<2 * 60 / batchSize {
+                sampler.advance()
+                let read = isDelayed ? max(0, t - delays.delay(UInt64(t), seed: 1)) : t
+                models.append(models[t].plus(-0.05, model.gradient(models[read], of: sampler.chosen)))
+            }
+            // For the squared loss, the gradient of the intercept is the residual.
+            let residuals = model.rows.indices.map { model.lossGradient($0, models[models.count - 1])[model.features] }
+            return .mean(of: residuals.map { $0 * $0 / 2 })
+        }
+        let pairs = try studiedPairs(model.problem, "delayed-sgd:law=\(law)", count: 1) {
+            $0.batchSize = batchSize
+            $0.stepSize = StepSize(0.05)
+        }
+        let expected = try loss(isDelayed: true) - loss(isDelayed: false)
+        #expect(try abs(expected) > 1e-4 && abs(try #require(pairs.cost).difference.value - expected) < 1e-6)
+    }
+
+    @Test func `each pair has its own seed, and the first has the run itself`() throws {
+        var scope = StudyScope()
+        scope.pairCounts = [3]
+        let record = try studied(PlainLinearModel(.logistic).problem, "asgd", workers: 4, scope) {
+            try $0.useFreeNetwork()
+        }
+        #expect(record.pairs[0].stale.loss == record.points.last?.loss)
+        #expect(Set(record.pairs.map(\.twin.loss)).count == 3)
+    }
+
+    @Test(arguments: [(0.001, 4), (0.3, 8)]) func `more pairs follow only while the cost is imprecise`(
+        stepSize: Double, count: Int
+    ) throws {
+        var scope = StudyScope()
+        scope.pairCounts = [4, 8]
+        let problem = try PlainLinearModel(.logistic, rows: 60, l2: 0).problem
+        let record = try studied(problem, "delayed-sgd:law=constant:9", workers: 1, scope) {
+            $0.stepSize = StepSize(stepSize)
+        }
+        #expect(record.pairs.count == count)
+    }
+
+    @Test(arguments: [false, true]) func `a spent budget leaves two pairs, unless their number was given`(isGiven: Bool)
+        throws
+    {
+        var scope = StudyScope()
+        scope.pairCounts = [5]
+        scope.seconds = 0
+        scope.hasGivenPairs = isGiven
+        let record = try studied(PlainLinearModel(.logistic).problem, "delayed-sgd", workers: 1, scope) { _ in }
+        #expect(record.pairs.count == (isGiven ? 5 : 2))
+    }
+
+    @Test(arguments: ["dc-asgd", "ssp", "gradient-aggregation"])
+    func `other algorithms get no twin`(algorithm: String) throws {
+        let problem = try PlainLinearModel(.logistic).problem
+        #expect(try studiedPairs(problem, algorithm, workers: 2) { try $0.useFreeNetwork() }.isEmpty)
+    }
+}
