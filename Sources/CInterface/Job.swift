@@ -42,8 +42,8 @@ final class Job: Sendable {
         _ = relaxed_begin_work()
         var started = pthread_t()
         let job = unsafe Unmanaged.passRetained(self)
-        let failure = unsafe pthread_create(
-            &started, nil,
+        let failure = unsafe startThread(
+            &started,
             { job in
                 unsafe Unmanaged<Job>.fromOpaque(job!).takeRetainedValue().run()
                 relaxed_end_work()

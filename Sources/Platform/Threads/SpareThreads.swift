@@ -79,7 +79,7 @@ internal import Synchronization
         if existing > 0 { unsafe Futex.wake(helpers, on: generation.word) }
         for _ in min(existing, helpers)..<helpers {
             var thread = pthread_t()
-            guard unsafe pthread_create(&thread, nil, Self.main, nil) == 0 else { return }
+            guard unsafe startThread(&thread, Self.main, nil) == 0 else { return }
             pthread_detach(thread)
             liveThreadCount.add(1, ordering: .relaxed)
         }

@@ -40,8 +40,8 @@ public final class WorkerTeam: Sendable {
         for worker in placement.workers {
             var thread = pthread_t()
             let argument = unsafe Unmanaged.passRetained(ThreadArgument(state: state, rank: worker.rank))
-            let failure = unsafe pthread_create(
-                &thread, nil,
+            let failure = unsafe startThread(
+                &thread,
                 { pointer in
                     let argument = unsafe Unmanaged<ThreadArgument>.fromOpaque(pointer!).takeRetainedValue()
                     argument.state.work(rank: argument.rank)

@@ -13,4 +13,13 @@ struct AddressLimitTests {
         #expect(outcome.errorLines.count == 1)
         #expect(outcome.errors.contains("of address space") && outcome.errors.contains("ulimit -v"))
     }
+
+    @Test(arguments: ["train data --workers 2", "bench collectives --workers 8 -b 16 -e 16 -n 1 --rounds 2"])
+    func `threads start although the stack limit is as large as the address limit`(line: String) throws {
+        let workspace = try Workspace()
+        try workspace.write("data", sampleRows(64))
+        // If the hard limit is lower, the stack limit stays as it is.
+        let outcome = try workspace.shell("ulimit -s 4000000; ulimit -v 4000000; relaxed \(line) --quiet")
+        #expect(outcome.code == 0, "\(outcome.errors)")
+    }
 }
