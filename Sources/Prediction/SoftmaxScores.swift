@@ -3,6 +3,7 @@
 
 package import Datasets
 import Glibc
+import Kernels
 package import Objectives
 package import Platform
 
@@ -23,7 +24,7 @@ package struct SoftmaxScores {
     /// For a softmax, that is the score itself. For a one-versus-rest model, LIBLINEAR uses 1 / (1 + exp(-score)) as
     /// the unnormalised probability.
     private func logarithm(_ place: Int) -> Double {
-        isJoint ? Double(scores[place]) : -log1p(exp(-Double(scores[place])))
+        isJoint ? Double(scores[place]) : -softplus(-Double(scores[place]))
     }
 
     /// The lines of `--out`, with these names for the classes.

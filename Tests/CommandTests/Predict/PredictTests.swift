@@ -145,4 +145,17 @@ struct PredictTests {
         // The labels have the probabilities 1/3 and 1/15.
         try expectNumbers(workspace.text("record"), ["evaluation.loss": 1.903331])
     }
+
+    /// The sigmoids of the scores -2000, -2001 and -4000 underflow. Their ratios are 1, 1/e and 0.
+    @Test func `one-versus-rest probabilities and losses stay finite if all scores are very low`() throws {
+        let workspace = try Workspace()
+        try workspace.write(
+            "model", "solver_type L2R_LR\nnr_class 3\nlabel 5 2 7\nnr_feature 1\nbias -1\nw\n-2000 -2001 -4000\n")
+        try workspace.write("rows", "2 1:1\n")
+        #expect(try workspace.relaxed("predict model rows --write probabilities --out p --json record").code == 0)
+        let found = try workspace.text("p").split(whereSeparator: \.isWhitespace).compactMap { Double($0) }
+        #expect(found.count == 3)
+        for (a, b) in zip(found, [0.7310586, 0.2689414, 0]) { #expect(abs(a - b) < 1e-6) }
+        try expectNumbers(workspace.text("record"), ["evaluation.loss": 1.313262])
+    }
 }
