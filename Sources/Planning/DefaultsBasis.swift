@@ -11,9 +11,17 @@ struct DefaultsBasis {
     /// Whether to use the defaults of version 0.3: one worker per core on every clock, and no `AutomaticDefaults`.
     var isVersion03 = false
 
-    /// Whether version 0.4 made these runs. That version did not turn weight decay into an L2 penalty, and it continued
-    /// a saved model without a pilot search for the step size.
-    static func wereMadeByVersion04(_ stored: [RunRecord]) -> Bool {
+    /// The name of version 0.4 in records.
+    static let version04 = "0.4.0"
+
+    /// Whether these runs record that they have the defaults of version 0.4.
+    static func nameVersion04(_ stored: [RunRecord]) -> Bool {
+        stored.contains { $0.defaults?.version == version04 }
+    }
+
+    /// Whether these runs look like those of version 0.4, which did not turn weight decay into an L2 penalty, and
+    /// continued a saved model without a pilot search. Version 0.5.0 put its own name on the sweeps that it resumed.
+    static func resembleVersion04(_ stored: [RunRecord]) -> Bool {
         let automatic = stored.filter { $0.defaults?.hasAutomaticAlgorithm == true && $0.status != .interrupted }
         let keptDecay =
             automatic.contains { $0.exchange?.weightDecay ?? 0 > 0 } && automatic.allSatisfy { $0.exchange != nil }

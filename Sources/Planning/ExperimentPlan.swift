@@ -32,16 +32,19 @@ package struct ExperimentPlan {
         let stored = try resumed.map { try RunRecords.contents(of: $0) }
         var bases = DefaultsBasis.candidates(
             for: stored?.runs ?? [], cpus: stored?.cpus, purpose: first.purpose, on: machine)
-        var isVersion04 = DefaultsBasis.wereMadeByVersion04(stored?.runs ?? [])
+        var isVersion04 = bases[0].isVersion03 || DefaultsBasis.nameVersion04(stored?.runs ?? [])
+        var resemblesVersion04 = isVersion04 || DefaultsBasis.resembleVersion04(stored?.runs ?? [])
         // Only process 0 has the record.
         if let group = first.processes?.group {
             bases[0].isVersion03 = try group.share(ControlMessage(bases[0].isVersion03))[0].first(Bool.self)
             isVersion04 = try group.share(ControlMessage(isVersion04))[0].first(Bool.self)
+            resemblesVersion04 = try group.share(ControlMessage(resemblesVersion04))[0].first(Bool.self)
         }
         var requests = requests
         for index in requests.indices {
             requests[index].data.hasVersion03Defaults = bases[0].isVersion03
-            requests[index].hasVersion04Defaults = isVersion04
+            requests[index].data.hasVersion04Defaults = isVersion04
+            requests[index].resemblesVersion04 = resemblesVersion04
         }
         (self.machine, team) = (machine, try WorkerTeam(placement: Self.readerPlacement(of: first, on: machine)))
         variants = try LoadedVariant.all(of: requests, on: machine, team: team)

@@ -6,6 +6,7 @@ internal import Measurement
 internal import Messaging
 package import Platform
 package import Preparation
+internal import Reporting
 internal import Theory
 internal import Training
 
@@ -124,7 +125,7 @@ package struct LoadedVariant {
 
     var hasPilot: Bool {
         if case .pilot = request.stepSizeChoice { return true }
-        if start != nil && request.hasVersion04Defaults { return false }
+        if start != nil && request.resemblesVersion04 { return false }
         return request.stepSizeChoice == nil && automatic != nil && request.tuning == nil && request.parts.isEmpty
     }
 
@@ -226,7 +227,8 @@ package struct LoadedVariant {
         run.origin.dataName = rowsByProcess == nil ? nil : request.data.path
         if basis.isVersion03 { return }
         run.origin.defaults = ChosenDefaults(
-            cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, hasAutomaticAlgorithm: automatic != nil)
+            cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, hasAutomaticAlgorithm: automatic != nil,
+            version: request.data.hasVersion04Defaults ? DefaultsBasis.version04 : RunEnvironment.version)
         guard automatic != nil else { return }
         if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs
         {

@@ -79,8 +79,8 @@ package struct VariantRequest {
 
     /// Whether `withWeightDecayAsPenalty` has moved a weight decay into the L2 penalty.
     private(set) var hasWeightDecayAsPenalty = false
-    /// Whether the variant resumes a sweep of version 0.4. See `DefaultsBasis.wereMadeByVersion04`.
-    var hasVersion04Defaults = false
+    /// Whether the variant may resume a sweep of version 0.4 or earlier. See `DefaultsBasis.resembleVersion04`.
+    var resemblesVersion04 = false
 
     package init(_ data: DataPlan, _ algorithms: AlgorithmChoice, seeds: [UInt64], purpose: RunPurpose) {
         self.purpose = purpose
@@ -105,9 +105,7 @@ package struct VariantRequest {
     /// Weight decay changes all parameters in every step. For plain SGD it is equivalent to the L2 penalty, which
     /// `hogwild` applies only to the features of a row.
     var withWeightDecayAsPenalty: VariantRequest? {
-        guard algorithms.onlyWeightDecayExcludesHogwild, purpose == .training, !data.hasVersion03Defaults,
-            !hasVersion04Defaults
-        else {
+        guard algorithms.onlyWeightDecayExcludesHogwild, purpose == .training, !resemblesVersion04 else {
             return nil
         }
         var request = self
@@ -124,7 +122,10 @@ package struct VariantRequest {
     }
 
     func defaults(on kind: RowKind) -> RunDefaults {
-        var defaults = RunDefaults(on: kind, comparing: algorithms.compared(on: kind))
+        var compared = algorithms.compared(on: kind)
+        // Up to version 0.4, the first data-parallel algorithm decided the batch size of all.
+        if data.hasVersion04Defaults { compared = Array(compared.filter(\.facts.isDataParallel).prefix(1)) }
+        var defaults = RunDefaults(on: kind, comparing: compared)
         defaults.batchSize = batchSize
         defaults.epochs = epochs
         defaults.order = order
@@ -142,6 +143,7 @@ package struct VariantRequest {
         options.algorithm = algorithm
         options.seed = seeds[0]
         options.partition = data.partition
+        options.hasVersion04Defaults = data.hasVersion04Defaults
         options.stepSize = schedule ?? algorithm.facts.stepSize
         if purpose == .staleness {
             options.needsStaleness = !algorithm.asksForFastestLayout

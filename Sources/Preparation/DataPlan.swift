@@ -50,6 +50,8 @@ public struct DataPlan: Sendable {
 
     /// Whether to use the default scaling of version 0.3, in order to resume a sweep that was begun with version 0.3.
     package var hasVersion03Defaults = false
+    /// Whether the plan resumes a sweep that was begun with version 0.4 or earlier, and keeps its defaults.
+    package var hasVersion04Defaults = false
 
     public init(path: String?) { self.path = path }
 

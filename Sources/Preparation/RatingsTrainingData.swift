@@ -68,7 +68,7 @@ struct RatingsTrainingData: TrainingRows {
         if let model { problem = try problem.keepingScale(of: model) }
         // Adapt the problem to the scale of the ratings only if the penalty is the default. Rescaling changes the
         // penalty, and an explicit `l2` must be kept.
-        return plan.l2 == nil && !plan.hasVersion03Defaults ? problem.followingScale(within: range) : problem
+        return plan.l2 == nil && !plan.hasVersion04Defaults ? problem.followingScale(within: range) : problem
     }
 
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {

@@ -29,7 +29,7 @@ import Training
         let exchange: Figures?
         let workerChoice: RunRecord.WorkerChoice?
         let stepLimit: RunRecord.StepLimit?
-        let replayedRun, witness: String?
+        let replayedRun, witness, fingerprintVersion: String?
         let savedIdentity: [String: String]?
         let layout: RunRecord.Layout?
         let mostUsefulWorkers, varsigmaSampledRows: Int?

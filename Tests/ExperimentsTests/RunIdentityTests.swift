@@ -57,7 +57,7 @@ import Testing
         "comparesStalenessMethods", "gradientProbe", "controlModels", "chosenLayout", "isCheck",
         "recordingCost", "keepsUpdateLog", "recordsOrder", "keepsComputeTrace", "keptEvents", "files", "isOnlyRun",
         "former", "allowsBias", "computeWasMeasured", "messageScale", "processes", "exchange", "stepRule", "clock",
-        "optimizerKinds", "isStrict",
+        "optimizerKinds", "isStrict", "hasVersion04Defaults",
     ]
 
     private func identity(_ change: Change) throws -> RunIdentity {

@@ -6,16 +6,20 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
     package let cores: Int?
     /// Whether the run used the default training: `relaxed train` on a built-in model, without `--algorithm`.
     package let hasAutomaticAlgorithm: Bool
+    /// The version whose defaults the run has. If it is nil, that is the version which wrote the file.
+    package var version: String?
 
     /// The keys must not change, because records of released versions use them.
     private enum CodingKeys: String, CodingKey {
         case cores
         case hasAutomaticAlgorithm = "isPlain"
+        case version
     }
 
-    package init(cores: Int?, hasAutomaticAlgorithm: Bool) {
+    package init(cores: Int?, hasAutomaticAlgorithm: Bool, version: String) {
         self.cores = cores
         self.hasAutomaticAlgorithm = hasAutomaticAlgorithm
+        self.version = version
     }
 }
 

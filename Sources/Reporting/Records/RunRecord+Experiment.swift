@@ -46,9 +46,13 @@ extension RunRecords {
     /// The runs in the record at `path`, and the number of CPUs of the machine that wrote it.
     package static func contents(of path: String) throws(InputError) -> (runs: [RunRecord], cpus: Int?) {
         let record = try StoredRecord(readingFrom: path)
-        let runs = record.runs
+        var runs = record.runs
         guard !runs.isEmpty, runs.allSatisfy({ $0.points.indices.contains($0.keptPoint) }) else {
             throw InputError(at: path, found: "a record without complete runs", expected: "a record of training runs")
+        }
+        // A resumed file gets the current version, so its runs must remember the one that they began with.
+        for index in runs.indices where runs[index].defaults?.version == nil {
+            runs[index].defaults?.version = record.content.version
         }
         return (runs, record.content.machine?.onlineCPUs)
     }

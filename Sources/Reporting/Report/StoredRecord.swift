@@ -45,6 +45,7 @@ public struct StoredRecord: Decodable, Sendable {
 
     /// The keys at the top level, without those of a single run. Each verb writes only some of them.
     struct Content: Decodable {
+        let version: String?
         let commandLine: [String]?
         let machine: RunEnvironment.Machine?
         let toolchain: RunEnvironment.Toolchain?

@@ -23,7 +23,8 @@ public struct BackupWorkers: StatefulAlgorithm {
     private let fastest: FastestWorkers
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let standard = max(1, run.workers - max(1, run.workers / 10))
+        let fewestBackups = run.options.hasVersion04Defaults ? 0 : 1
+        let standard = max(1, run.workers - max(fewestBackups, run.workers / 10))
         take = try settings.integer("take", default: standard, in: 1...run.workers)
         fastest = FastestWorkers(run)
     }

@@ -86,6 +86,8 @@ public struct TrainingOptions: Sendable {
     package var epochsOfStepSize: Int?
     /// The default step size that `RunDefaults` chose; nil if it chose none.
     package var usualStepSize: StepSize?
+    /// Whether the run continues a sweep of version 0.4 or earlier, and so needs that version's default settings.
+    package var hasVersion04Defaults = false
     /// The initial parameters, with the intercept of a linear model last; nil for the problem's own.
     public var startParameters: [Float]?
     /// For dsgd: gives each worker a random initial model at this distance from the mean model. The distance must be
