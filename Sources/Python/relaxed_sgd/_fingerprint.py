@@ -25,7 +25,15 @@ import numpy as np
 from ._inspection import bytecode, checksum
 from ._inspection.packages import is_own, version_at, version_of
 
+# Fingerprints can be compared only if their versions are equal. Raise the number
+# whenever a value gets another hash. The bytecode changes with the version of Python.
+VERSION = f"2 {sys.implementation.cache_tag}"
+
 _PLAIN = (type(None), bool, int, float, complex, str, range, type(...))
+# Types whose hash depends only on their contents.
+_DATA = ("list", "dict", "ndarray", "memmap", "Tensor", "Parameter")
+# Begins the name of a package's version, which an upgrade of Python usually changes, too.
+_OF_PACKAGE = "the version of"
 # Once this many names are recorded, only whole variables get a name, and their items do
 # not.
 _MOST_NAMES = 512
@@ -89,6 +97,7 @@ class Reading:
     Attributes:
         values: By name, the inner ones first: a number, or # and a hash. Texts may be secret.
         imported: The names of the values that belong to modules.
+        portable: The names of plain data, whose hash is the same in any version of Python.
         start_times: Variables that are only subtracted from the time. They do not count.
         sampled: The names of the values of which only samples count.
         reached: The objects that the value's code reads.
@@ -99,6 +108,7 @@ class Reading:
     def __init__(self, value: Any) -> None:
         self.values: dict[str, str] = {}
         self.imported: set[str] = set()
+        self.portable: set[str] = set()
         self.start_times: dict[str, str] = {}
         self.sampled: set[str] = set()
         self.reached: list[Any] = []
@@ -107,6 +117,10 @@ class Reading:
         # The text of each object that was already read, by id. `reached` keeps these
         # objects alive, so that no id is reused.
         self._seen: dict[int, str] = {}
+        # The ids of the objects that hold more than plain data, and how often one was
+        # visited.
+        self._unportable: set[int] = set()
+        self._unportable_visits = 0
         self._files = functools.cache(checksum.mapped_files)
         # The name of the value that is being read, and whether it belongs to a module.
         self._path = ""
@@ -129,6 +143,7 @@ class Reading:
             self.reached.append(value)
             self._seen[id(value)] = f"cycle {self._depth}"
             self._depth += 1
+            visits = self._unportable_visits
             try:
                 self._seen[id(value)] = self._text((kind.__name__, self._parts(value)))
             except Exception as error:  # noqa: BLE001
@@ -137,6 +152,9 @@ class Reading:
                     del self._seen[id(value)]
                 self.failure = self.failure or f"{self._path or kind.__name__}: {error}"
             self._depth -= 1
+            if kind.__name__ not in _DATA or self._unportable_visits > visits:
+                self._unportable.add(id(value))
+        self._unportable_visits += id(value) in self._unportable
         return self._seen.get(id(value), "unread")
 
     def _of_named(self, name: str, value: Any, home: str | None) -> str:
@@ -148,12 +166,17 @@ class Reading:
                 home not in ("", "__main__", "__mp_main__") and "<" not in name
             )
             self._path = f"{home}.{name}" if self._is_imported else name
+        visits = self._unportable_visits
         text, path = self._text(value), self._path
         if path and (home is not None or len(self.values) < _MOST_NAMES):
             is_number = value is None or isinstance(value, (int, float, np.number))
             shown = str(value) if is_number else _hashed(text.encode())[:17]
+            is_data = self._unportable_visits == visits and _OF_PACKAGE not in name
+            if is_data and path not in self.values:
+                self.portable.add(path)
             # Different values can have the same name.
             if self.values.setdefault(path, shown) != shown:
+                self.portable.discard(path)
                 both = self.values.pop(path) + shown
                 self.values[path] = _hashed(both.encode())[:17]
             if self._is_imported:
@@ -295,7 +318,7 @@ def _package(module: str | None) -> tuple[Any, ...]:
     """Represents an installed module by its name and its package's version."""
     if not (module and (version := version_of(module))):
         return (module,)
-    return module, _Named(f"the version of {module.partition('.')[0]}", version, "")
+    return module, _Named(f"{_OF_PACKAGE} {module.partition('.')[0]}", version, "")
 
 
 def _of_code(value: Any) -> tuple[Any, ...] | None:

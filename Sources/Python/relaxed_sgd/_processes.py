@@ -46,6 +46,17 @@ def is_follower() -> bool:
     return _process.value > 0
 
 
+def place() -> tuple[int, int]:
+    """The number of this process and the count of all. Both are 0 until MPI starts."""
+    return _process.value, _count.value
+
+
+def act_as(number: int, count: int) -> None:
+    """Makes `process` return this number in a sandbox, which must not join MPI."""
+    _process.value = number
+    _count.value = count
+
+
 def warn_if_launched() -> None:
     """Warns if mpiexec has launched a call that names no clock.
 

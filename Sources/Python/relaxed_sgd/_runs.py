@@ -153,11 +153,13 @@ def add_notes(
             notes.append({"isWarning": are_warnings, "text": text})
 
 
-def warn(text: str) -> None:
+def warn(text: str, category: type[Warning] = UserWarning) -> None:
     """Shows a warning at the line of the user's script."""
     frames = (frame for frame, _ in traceback.walk_stack(inspect.currentframe()))
     own = (f.f_globals.get("__name__", "").startswith("relaxed_sgd.") for f in frames)
-    warnings.warn(text, stacklevel=1 + len(list(itertools.takewhile(bool, own))))
+    warnings.warn(
+        text, category, stacklevel=1 + len(list(itertools.takewhile(bool, own)))
+    )
 
 
 def _followed_by(text: str, notes: Sequence[str], kind: str = "note") -> str:

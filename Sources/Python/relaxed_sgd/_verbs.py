@@ -117,7 +117,9 @@ def _run_and_save(verb: str, data: Any, given: dict[str, Any]) -> Runs:
         raise ValueError(
             f"resume: found {path} without the folder {saved.folder.name}, expected both, or another name"
         )
-    archive = None if saved is None else Archive(saved, resumes=resumes)
+    archive = None
+    if saved is not None:
+        archive = Archive(saved, resumes=resumes, overrules=overrules)
     return _run_study(verb, data, _listed(given), Study(archive, overrules=overrules))
 
 
@@ -197,6 +199,8 @@ def _run_study(
         def words(named: dict[str, Any]) -> list[str]:
             return [verb, *_options.words(verb, {**named, **files}), *operands]
 
+        trials = Trials(problem, code, {**given, "clock": options.get("clock")}, words)
+        study.checker = Checker(trials)
         # Without any code of the user's, the library's own threads make the runs.
         if problem or parts.all:
             stack.enter_context(_randomness.preserved())
@@ -213,17 +217,12 @@ def _run_study(
                     )
             if caller is not None:
                 _check_modules(caller, code)
-            trials = Trials(
-                session, code, {**given, "clock": options.get("clock")}, words
-            )
             if parts.spans_processes:
                 study.warnings += require_agreement(
                     code, trials, is_overruled=study.overrules
                 )
             if study.archive or caller:
                 session.observer = study.watch = Watch(session, code, study.upcoming)
-            if study.processes or (study.archive and study.archive.entries):
-                study.checker = Checker(trials)
         return _runs_of(words(options), session, study, is_quiet, folder, advice)
 
 

@@ -5,7 +5,6 @@ import mmap
 import os
 import queue
 import random
-import sys
 import tempfile
 import threading
 import time
@@ -14,7 +13,6 @@ from pathlib import Path
 import joblib
 import numpy as np
 import pytest
-import relaxed_sgd as rs
 import torch
 from relaxed_sgd._inspection import sandbox
 from support import Logistic, native, train
@@ -140,6 +138,7 @@ def script(number, **options):
     return runs, (list(CALLS), bits, after), before == after
 
 
+@pytest.mark.filterwarnings("ignore:saved runs may have other code")
 @pytest.mark.parametrize("number", range(len(KINDS)))
 def test_a_first_call_does_the_same_and_a_check_leaves_the_state(number):
     _, plain, _ = script(number)
@@ -175,7 +174,8 @@ def test_a_check_that_waits_for_a_thread_is_skipped_and_says_so(monkeypatch):
 
     plain = study()[0].loss
     assert study(json="r.json")[0].loss == plain
-    resumed = study(json="r.json", resume=True)
+    with pytest.warns(UserWarning, match="could not run: your code stalls"):
+        resumed = study(json="r.json", resume=True)
     assert resumed[0].loss == plain
     assert "a check was skipped: your code stalls" in said(resumed)
 
@@ -185,21 +185,18 @@ def test_a_check_neither_moves_nor_writes_open_files(capfd):
 
     def study():
         with open("rows", "rb", 0) as rows, open("log", "ab", 0) as log:
-            os.dup2(rows.fileno(), 701)
-            os.dup2(log.fileno(), 702)
+
+            def gradient(x, indices):
+                log.write(b".")
+                os.write(2, b".")
+                return x + rows.read(1)[0]
+
+            problem = LOGISTIC.problem(gradient=gradient)
             runs = train(problem, json="r.json", resume=True)
             return said(runs), rows.tell(), log.tell()
 
-    def gradient(x, rows):
-        os.write(702, b".")
-        os.write(2, b".")
-        return x + os.read(701, 1)[0]
-
-    problem = LOGISTIC.problem(gradient=gradient)
     assert study()[1:] == (16, 16)
     note, *places = study()
-    os.close(701)
-    os.close(702)
     assert places == [0, 16] and "first evaluation and first steps" in note
     assert capfd.readouterr().err == "." * 16
 
@@ -233,14 +230,18 @@ def test_a_check_leaves_checkpoints_and_logs_as_they_are(write):
     problem = LOGISTIC.problem(gradient=gradient)
     train(problem, json="r.json")
     content = Path("kept").read_bytes()
-    note = said(train(problem, json="r.json", resume=True))
+    with pytest.warns(UserWarning, match="could not run: your code writes to kept"):
+        note = said(train(problem, json="r.json", resume=True))
     assert Path("kept").read_bytes() == content
     assert "resuming: 1 of 1" in note and "skipped: your code writes to kept" in note
 
 
 def test_the_checks_of_jobs_add_no_line_to_a_new_log():
     problem = LOGISTIC.problem(gradient=lambda x, rows, step: log(step) or x)
-    with joblib.parallel_config("threading"):
+    with (
+        joblib.parallel_config("threading"),
+        pytest.warns(UserWarning, match="jobs: a check was skipped"),
+    ):
         train(problem, seeds=2, jobs=2)
     lines = Path("kept").read_text()
     Path("kept").unlink()
@@ -266,7 +267,6 @@ def test_a_check_that_gets_no_core_is_not_skipped(monkeypatch):
 
     # The process uses no processor time, but the kernel lists its threads as runnable.
     readings = []
-    monkeypatch.delitem(sys.modules, "torch")
     monkeypatch.setattr(time, "process_time", lambda: readings.append(0) or 0)
     monkeypatch.setattr(Path, "read_text", lambda path: "1 (python) R 0")
     assert sandbox._outcome(work, (), 0.01) == (1, "")
@@ -287,9 +287,13 @@ def test_a_check_leaves_no_process_to_the_first_one_of_a_container():
     assert in_new_process(code) == "no children"
 
 
-def test_a_check_cannot_write_to_shared_memory():
+@pytest.mark.parametrize(
+    "shared",
+    [lambda: mmap.mmap(-1, 16), lambda: np.memmap("counts", mode="w+", shape=16)],
+)
+def test_a_check_cannot_write_to_shared_memory(shared):
     def study():
-        count = np.frombuffer(mmap.mmap(-1, 8), np.int64)
+        count = np.ndarray(1, np.int64, shared(), offset=8)
 
         def gradient(x, rows):
             count[0] += 1
@@ -300,52 +304,4 @@ def test_a_check_cannot_write_to_shared_memory():
 
     assert study()[1] == 16
     note, count = study()
-    assert count == 0 and "resuming: 1 of 1" in note and "shared memory" in note
-
-
-def test_a_process_that_cannot_fork_resumes_and_says_so(monkeypatch):
-    def fail():
-        raise OSError("no memory")
-
-    train(LOGISTIC.problem(), json="r.json")
-    monkeypatch.setattr(os, "fork", fail)
-    note = said(train(LOGISTIC.problem(), json="r.json", resume=True))
-    assert "same settings and fingerprint (a check was skipped" in note
-
-
-class Logged(torch.utils.data.TensorDataset):
-    def __getitem__(self, index):
-        with open("log", "a") as log:
-            print(os.getpid(), len(self), torch.get_num_threads(), file=log)
-        return super().__getitem__(index)
-
-
-def test_only_a_resumed_study_evaluates_once_more_and_with_all_threads(monkeypatch):
-    # The check reports to this test through the log.
-    monkeypatch.setattr(sandbox, "_protect_files", lambda: None)
-
-    def reads(**options):
-        open("log", "w").close()
-        with torch.autocast("cpu"):
-            runs = train(problem, step_size=[0.1, 0.2, 0.4], **options)
-        with open("log") as log:
-            return said(runs), [tuple(map(int, line.split())) for line in log]
-
-    x, y = torch.from_numpy(LOGISTIC.a), torch.from_numpy(LOGISTIC.y > 0).long()
-    model, loss = torch.nn.Linear(6, 2), torch.nn.CrossEntropyLoss()
-    problem = rs.TorchProblem(model, loss, (x, y), test=Logged(x[:40], y[:40]))
-    threads = torch.get_num_threads()
-    torch.set_num_threads(2)
-    try:
-        # This starts the threads of OpenMP, which a fork lacks.
-        torch.ones(1 << 20).exp()
-        _, plain = reads()
-        assert len(plain) == 3 * 2 * 40 and reads(json="r.json")[1] == plain
-        note, checked = reads(json="r.json", resume=True)
-    finally:
-        torch.set_num_threads(threads)
-    assert (
-        "3 had the same settings, fingerprint, first evaluation and first steps" in note
-    )
-    assert [own[1:] for own in checked] == [(40, 2)] * 40
-    assert os.getpid() not in {own[0] for own in checked}
+    assert count == 0 and "1 of 1" in note and "and first steps" in note

@@ -1,9 +1,7 @@
 """A saved study keeps all its runs, and opens without its script."""
 
 import fcntl
-import hashlib
 import json
-import shutil
 from pathlib import Path
 
 import numpy as np
@@ -11,8 +9,7 @@ import pandas
 import pytest
 import relaxed_sgd as rs
 from matplotlib.figure import Figure
-from relaxed_sgd import _wire
-from support import ROOT, Logistic, command, train
+from support import Logistic, command, train
 
 LOGISTIC = Logistic()
 PROBLEM = LOGISTIC.problem(owners=np.arange(64) % 2, client_loss=lambda x, k: k)
@@ -86,20 +83,6 @@ def test_a_command_on_another_machine_is_seen_without_the_lock_of_its_folder():
     assert not Path(".r.json.claim").exists()
 
 
-def test_a_run_that_was_saved_without_a_witness_opens_and_stays():
-    (run,) = train(PROBLEM)
-    run.record["identity"]["problem"] = "of another version"
-    name = hashlib.sha256(json.dumps(run.record["identity"], sort_keys=True).encode())
-    data = _wire.encoded((json.dumps([run.record, run.clients]), run.parameters, None))
-    path = Path("r.json.runs", f"{name.hexdigest()[:32]}.run")
-    path.parent.mkdir()
-    path.write_bytes(hashlib.sha256(data).digest() + data)
-    assert whole(rs.load("r.json")) == whole([run])
-    with pytest.warns(UserWarning, match="another version.*ignore_mismatch=True"):
-        assert "another version" in " ".join(str(resume()).split())
-    assert whole(rs.load("r.json")) == whole([run, run])
-
-
 def test_a_damaged_file_gives_no_model_and_is_made_again():
     runs, rng = resume(), np.random.default_rng(1)
     (path,) = Path("r.json.runs").iterdir()
@@ -142,21 +125,3 @@ def test_tables_and_plots_have_the_names_of_a_report(options):
     assert [text.get_text() for text in legend.texts] == names
     assert [line.split("  ")[0] for line in runs.table().splitlines()[2:]] == names
     assert "auto" not in runs.table()
-
-
-@pytest.mark.parametrize("name", ["0de659d4", "41dffe74"])
-def test_the_study_of_a_released_version_opens_whole_and_can_be_reused(name):
-    folder = ROOT / "Tests/Released" / name / "study"
-    shutil.copytree(folder, ".", copy_function=shutil.copyfile, dirs_exist_ok=True)
-    expected = sorted(json.loads(Path("parameters.json").read_text()))
-    assert sorted(run.parameters.tolist() for run in rs.load("runs.json")) == expected
-    script = (
-        Path("study.py.txt")
-        .read_text()
-        .replace("quiet=", "ignore_mismatch=True, quiet=")
-    )
-    exec(script, names := {"__name__": "__main__"})  # noqa: S102
-    assert "resuming: 4 of 4" in str(names["runs"])
-    loaded = rs.load("runs.json")
-    assert sorted(run.parameters.tolist() for run in loaded) == expected
-    assert all("another version" in run.notes[-1] for run in loaded)

@@ -117,9 +117,10 @@ def test_a_change_makes_only_its_own_series_again():
     [
         (LOGISTIC.problem(loss=lambda x: LOGISTIC.loss(x) + hidden()), {}),
         (LOGISTIC.problem(), {"step_size": lambda step: hidden() ** (step // 7)}),
+        (penalised(hidden), {}),
     ],
 )
-def test_seeds_with_another_first_loss_or_schedule_are_not_pooled(problem, options):
+def test_seeds_with_another_loss_schedule_or_gradient_are_not_pooled(problem, options):
     def study(seed, l2):
         hide(l2)
         return train(problem, seed=seed, json=f"{seed}.json", **options)
@@ -131,6 +132,14 @@ def test_seeds_with_another_first_loss_or_schedule_are_not_pooled(problem, optio
     )
     with open("r.csv") as table:
         assert len(table.readlines()) == 3
+
+
+def test_seeds_of_one_file_without_resume_are_pooled_by_their_first_steps():
+    for value, seed in [(1, 1), (0.5, 2), (1, 3)]:
+        hide(value)
+        runs = train(LOGISTIC.problem(), algorithm=rare, seed=seed, json="r.json")
+        assert ("not averaged" in said(runs)) == (seed == 2)
+    assert sorted(rs.load("r.json").to_pandas(summary=True)["runs"]) == [1, 2]
 
 
 def test_new_seeds_join_the_saved_ones_that_compute_the_same():
@@ -278,7 +287,8 @@ def test_a_trial_leaves_counters_generators_and_results_alone(capsys):
 
     plain = study()
     assert study(json="r.json") == plain
-    assert study(json="r.json", resume=True)[:3] == (plain[0], 0, [])
+    with pytest.warns(RuntimeWarning, match="keeps state"):
+        assert study(json="r.json", resume=True)[:3] == (plain[0], 0, [])
 
 
 @pytest.mark.parametrize("options", [{"seed": 2}, {"json": "r.json", "jobs": 1}])

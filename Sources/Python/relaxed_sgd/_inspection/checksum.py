@@ -56,22 +56,15 @@ def needs_sampling(array: Any, files: Callable[[], list[range]]) -> bool:
     return array.nbytes > MOST_BYTES or any(address in file for file in files())
 
 
-def mappings() -> list[tuple[range, str, str]]:
-    """The addresses, the permissions and the file of each mapping of this process."""
+def mapped_files() -> list[range]:
+    """The addresses at which this process has mapped files."""
     with open("/proc/self/maps", errors="replace") as file:
         lines = [line.split() for line in file]
-    return [
-        (range(*(int(end, 16) for end in ends.split("-"))), rights, " ".join(rest[3:]))
-        for ends, rights, *rest in lines
-    ]
-
-
-def mapped_files() -> list[range]:
     # Shared memory is listed as a deleted file.
     return [
-        addresses
-        for addresses, _, file in mappings()
-        if file.startswith("/") and not file.endswith("(deleted)")
+        range(*(int(end, 16) for end in words[0].split("-")))
+        for words in lines
+        if words[5:] and words[5].startswith("/") and words[-1] != "(deleted)"
     ]
 
 

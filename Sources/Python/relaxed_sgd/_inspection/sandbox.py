@@ -1,32 +1,43 @@
-"""Runs the methods of an object in forked processes, so they have no side effects."""
+"""Runs methods on copies of an object in a fresh process, so they have no side effects.
+
+As with `jobs`, a new interpreter gets the object from cloudpickle. A fork would be
+cheaper, but it can hang the threads of OpenBLAS and JAX, in both processes.
+"""
 
 from __future__ import annotations
 
 import contextlib
-import contextvars
-import ctypes
-import fcntl
 import gc
-import mmap
 import os
+import pickle
 import resource
 import signal
 import sys
+import tempfile
 import threading
 import time
-import warnings
 from collections.abc import Callable
 from multiprocessing.connection import Connection, Pipe
+from multiprocessing.reduction import recv_handle, send_handle
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
-from .checksum import mappings
+from . import settings
 
 _LEAST_PATIENCE_SECONDS = 2
-_STALLED = "your code stalls in a forked process, as when it waits for a thread"
-_CRASHED = "your code ends a forked process, as when it writes to shared memory"
+_STALLED = "your code stalls in another process, as when it waits for a thread"
+_CRASHED = "the process that runs a copy of your code has ended"
 # The audit events that change files, and how many of their first arguments are paths.
 _FILE_EVENTS = {"open": 1, "os.remove": 1, "os.rename": 2, "shutil.rmtree": 1}
+# With these variables, the new process would try to join its parent's MPI job.
+_OF_LAUNCHERS = ("PMI_", "PMIX_", "OMPI_")
+_PROGRAM = f"""
+import os, sys
+os.closerange(3, 1 << 16)
+sys.path[:] = sys.argv[1:]
+from {__name__} import serve
+serve()
+"""
 
 
 class Impossible(Exception):
@@ -34,104 +45,132 @@ class Impossible(Exception):
 
 
 class Sandbox:
-    """Keeps a fork of this process as it is now. Each call runs in a fresh fork of that one.
-
-    A child that is forked during a job cannot start jobs, so make the sandbox first.
-    """
+    """The first call copies the subject and starts the process. Each call gets a new copy."""
 
     def __init__(self, subject: object) -> None:
-        self._connection, theirs = Pipe()
+        self._subject = subject
+        self._connection: Connection | None = None
         self._process = 0
         # The reason why no call can succeed, or "" if calls can.
         self._failure = ""
-        # Python and JAX warn that the child of a process with threads may stall.
-        with theirs, warnings.catch_warnings():
-            warnings.simplefilter("ignore")
-            try:
-                self._process = os.fork()
-            except OSError as error:
-                self._failure = f"this process cannot fork: {error}"
-                return
-            if self._process == 0:
-                try:
-                    _isolate(theirs.fileno())
-                    _protect_files()
-                    _serve(theirs, subject)
-                finally:
-                    os._exit(0)
 
     def call(self, seconds: float, method: Callable[..., Any], *arguments: Any) -> Any:
         """Returns method(subject, *arguments), which is expected to take about `seconds`."""
         if self._failure:
             raise Impossible(self._failure)
         try:
+            connection = self._connection or self._start()
             patience = _LEAST_PATIENCE_SECONDS + 3 * seconds
-            self._connection.send((patience, method, arguments))
-            result, failure = self._receive()
-        except (OSError, EOFError):
-            result, failure = None, "the forked process has ended"
+            connection.send((patience, method, arguments))
+            result, failure = connection.recv()
+        except (Impossible, OSError, EOFError) as error:
+            self._failure = str(error) if isinstance(error, Impossible) else _CRASHED
+            raise Impossible(self._failure) from None
         if failure == _STALLED:
-            # Remember the failure, because further calls would wait just as long and
-            # then fail.
+            # Further calls would wait just as long, and then fail.
             self._failure = failure
         if failure:
             raise Impossible(failure)
         return result
 
-    def _receive(self) -> tuple[Any, str]:
-        """Receives the result of a call and its failure text.
-
-        The child's exit status follows the result, or arrives alone after a crash.
-        """
-        message = self._connection.recv()
-        if isinstance(message, int):
-            return None, _STALLED if message == signal.SIGALRM else _CRASHED
-        self._connection.recv()
-        result, failure = message
-        return result, failure
-
     def close(self) -> None:
-        self._connection.close()
+        if self._connection is not None:
+            self._connection.close()
+            self._connection = None
         if self._process:
-            for kill in (os.kill, os.killpg):
-                with contextlib.suppress(OSError):
-                    kill(self._process, signal.SIGKILL)
+            with contextlib.suppress(OSError):
+                os.killpg(self._process, signal.SIGKILL)
             with contextlib.suppress(OSError):
                 os.waitpid(self._process, 0)
             self._process = 0
+
+    def _start(self) -> Connection:
+        with contextlib.ExitStack() as stack:
+            try:
+                # Only checks need cloudpickle, so other calls do not import it.
+                from . import copying
+
+                file = stack.enter_context(tempfile.TemporaryFile())
+                packages = copying.dump(self._subject, file)
+                calls = pickle.dumps(settings.current(packages))
+            except Exception as error:  # noqa: BLE001
+                reason = f"your code cannot be copied to another process ({error})"
+                raise Impossible(reason) from None
+            self._connection, theirs = Pipe()
+            with theirs:
+                self._process = _spawn(theirs)
+            send_handle(self._connection, file.fileno(), self._process)
+        self._connection.send_bytes(calls)
+        return self._connection
+
+
+def _spawn(connection: Connection) -> int:
+    """Starts `serve` in a process group of its own, with the connection as its input.
+
+    The module subprocess would fork on some versions of Python.
+    """
+    if not sys.executable or getattr(sys, "frozen", False):
+        raise Impossible("this program has no Python interpreter to start")
+    try:
+        return os.posix_spawn(
+            sys.executable,
+            [sys.executable, "-c", _PROGRAM, *map(str, sys.path)],
+            {k: v for k, v in os.environ.items() if not k.startswith(_OF_LAUNCHERS)},
+            file_actions=[
+                (os.POSIX_SPAWN_DUP2, connection.fileno(), 0),
+                (os.POSIX_SPAWN_OPEN, 1, os.devnull, os.O_WRONLY, 0),
+                (os.POSIX_SPAWN_DUP2, 1, 2),
+            ],
+            setpgroup=0,
+            setsigmask=(),
+            setsigdef=(signal.SIGALRM, signal.SIGCHLD),
+        )
+    except OSError as error:
+        raise Impossible(f"no process could be started ({error})") from None
+
+
+def serve() -> None:
+    """The main function of the sandbox's process."""
+    try:
+        connection = Connection(os.dup(0))
+        os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+        file = os.fdopen(recv_handle(connection), "rb")
+        calls = connection.recv()
+        _protect_files()
+        while True:
+            patience, *task = connection.recv()
+            outcome = _outcome(_on_copy, (file, calls, patience, *task), patience)
+            signal.setitimer(signal.ITIMER_REAL, 0)
+            connection.send(outcome)
+    finally:
+        # Skip finalizers, because those of the copies could delete the user's files.
+        os._exit(0)
+
+
+def _on_copy(
+    file: IO[bytes],
+    calls: list[Callable[[], object]],
+    patience: float,
+    method: Callable[..., Any],
+    arguments: tuple[Any, ...],
+) -> Any:
+    from .copying import load
+
+    # Free the copy of the previous call first.
+    gc.collect()
+    for call in calls:
+        call()
+    subject = load(file)
+    # A hard time limit, for code that spins or that stalls while it holds the GIL.
+    signal.setitimer(signal.ITIMER_REAL, 30 * patience, 30 * patience)
+    return method(subject, *arguments)
 
 
 def note_progress() -> None:
     """Restarts the time limit of the function that runs in a sandbox."""
     limit = signal.getitimer(signal.ITIMER_REAL)[1]
     signal.setitimer(signal.ITIMER_REAL, limit, limit)
-
-
-def _isolate(kept: int) -> None:
-    """Detaches a fork from its parent's signals, open files and shared memory."""
-    os.setsid()
-    for number in (signal.SIGALRM, signal.SIGCHLD):
-        signal.signal(number, signal.SIG_DFL)
-    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    # Freeze the garbage collector, because finalizers of inherited objects could delete
-    # the parent's files.
-    gc.freeze()
-    for descriptor in set(map(int, os.listdir("/proc/self/fd"))) - {kept}:
-        with contextlib.suppress(OSError):
-            path = f"/proc/self/fd/{descriptor}"
-            mode = fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_ACCMODE
-            if descriptor > 2 and mode != os.O_WRONLY and os.path.isfile(path):
-                own = os.open(path, os.O_RDONLY)
-                os.lseek(own, os.lseek(descriptor, 0, os.SEEK_CUR), os.SEEK_SET)
-            else:
-                own = os.open(os.devnull, os.O_RDWR)
-            os.dup2(own, descriptor)
-            os.close(own)
-    sys.stdout = sys.stderr = open(os.devnull, "w")  # noqa: SIM115
-    for addresses, rights, _ in mappings():
-        if rights == "rw-s":
-            span = map(ctypes.c_size_t, (addresses.start, len(addresses)))
-            ctypes.CDLL(None).mprotect(*span, mmap.PROT_READ)
 
 
 def _protect_files() -> None:
@@ -166,39 +205,21 @@ def _protect_files() -> None:
         vars(torch)["save"] = checked_save
 
 
-def _serve(connection: Connection, subject: object) -> None:
-    while True:
-        patience, method, arguments = connection.recv()
-        if (child := os.fork()) == 0:
-            # A hard time limit, for code that spins or that stalls while it holds the
-            # GIL.
-            signal.setitimer(signal.ITIMER_REAL, 30 * patience, 30 * patience)
-            connection.send(_outcome(method, (subject, *arguments), patience))
-            os._exit(0)
-        # Send the exit status last. The caller waits for it, so it cannot end this
-        # process and orphan the child.
-        connection.send(os.waitpid(child, 0)[1])
-
-
 def _outcome(
     function: Callable[..., Any], arguments: Any, patience: float
 ) -> tuple[Any, str]:
     """Returns (result, "") if the function succeeds, and otherwise (None, reason)."""
     outcomes = [(None, _STALLED)]
-    autocast = _autocast()
 
     def work() -> None:
         try:
-            with autocast:
-                outcomes.append((function(*arguments), ""))
+            outcomes.append((function(*arguments), ""))
         except Impossible as reason:
             outcomes.append((None, str(reason)))
         except BaseException as error:  # noqa: BLE001
-            outcomes.append((None, f"a forked process raises {error!r}"))
+            outcomes.append((None, f"your code raises {error!r} in another process"))
 
-    # Run on a new thread. On the thread that forked, OpenMP would wait for the parent's
-    # thread pool, which does not exist here.
-    thread = threading.Thread(target=contextvars.copy_context().run, args=(work,))
+    thread = threading.Thread(target=work)
     thread.start()
     while thread.is_alive():
         before = time.process_time()
@@ -217,11 +238,3 @@ def _others_sleep() -> bool:
             if state in ("R", "D") and int(thread.name) != threading.get_native_id():
                 return False
     return True
-
-
-def _autocast() -> Any:
-    """Copies this thread's PyTorch autocast (mixed precision) to another thread."""
-    torch = sys.modules.get("torch")
-    if torch is None or not torch.is_autocast_cpu_enabled():
-        return contextlib.nullcontext()
-    return torch.autocast("cpu", torch.get_autocast_cpu_dtype(), cache_enabled=False)

@@ -4,62 +4,60 @@ from __future__ import annotations
 
 import uuid
 from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Any
 
-from .._fingerprint import fingerprint
+from .._fingerprint import VERSION
 from .._runs import Run, add_notes, warn
-from .checker import Checker, Verdict
-from .code import Code, all_differences, changes
-from .records import SAVED_AS, Identity, key_of, runs_in
+from .candidates import Candidates, has_former_default
+from .checker import KEEPS_STATE, Checker, Verdict
+from .code import Code
+from .labels import Labels
+from .records import RESUMED_BY, SAVED_AS, Identity, has_code, key_of, runs_in
 from .saved import Entry, SavedRuns
-from .witness import EVALUATION, SIZES, STEPS, Witness, first_difference
+from .witness import STEPS, Witness
 
 _NOT_RESUMED = (
     "saved runs are kept, but not resumed: {}; ignore_mismatch=True reuses them"
 )
+_NOT_POOLED = "the new seeds are not averaged with those of an earlier call: {}"
 _OVERRULED = "ignore_mismatch=True has reused saved runs, although {}"
 _POOLED = "ignore_mismatch=True has pooled runs of {} whose code or data may differ: {} of {} seeds are saved runs that failed a check"
-_OTHER_VERSION = "another version has saved them, whose checks cannot be compared"
+_UNCHECKED = (
+    "saved runs may have other code than this call, because a check could not run: {}"
+)
+_FORMER_DEFAULT = "backup-workers waited for all workers in the saved runs, but leaves one out in the new runs; set take to get comparable seeds"
+_OTHER_VERSION = "saved runs are reused without comparing their code, because another version of relaxed_sgd or Python may have saved them; if your code has changed, give json another name"
 
 
 class Archive:
-    """Saves and resumes the runs of one call.
+    """Saves and resumes the runs of one call."""
 
-    Each saved record gets a label under the key `witness`, derived from what the user's
-    code computed. Seeds are averaged together only if their labels are equal.
-    """
-
-    def __init__(self, saved: SavedRuns, *, resumes: bool) -> None:
+    def __init__(self, saved: SavedRuns, *, resumes: bool, overrules: bool) -> None:
         self._saved = saved
+        self._overrules = overrules
         self._call = uuid.uuid4().hex
         # Remember the earlier runs, because the library overwrites the record file with
         # only the runs of this call.
         self._earlier = runs_in(saved.content()) if resumes else None
-        # The saved runs, newest first.
-        self.entries = saved.entries()[::-1] if resumes else []
-        # For each series, `_labels` has the label of this call's runs, and `_refuted`
-        # has the labels of saved runs that failed a check.
-        self._labels: dict[object, str | None] = {}
-        self._refuted: dict[object, set[str | None]] = defaultdict(set)
-        # For each series, the warning for new runs that are averaged with runs that
-        # ignore_mismatch has reused.
-        self._pooled: dict[object, list[str]] = {}
+        self._candidates = None
+        if self._earlier is not None:
+            self._candidates = Candidates(saved, self._earlier)
+        self._labels = Labels(saved)
+        # For each series, the warnings for new runs that are averaged with runs that
+        # have not passed their checks.
+        self._pooled: dict[object, list[str]] = defaultdict(list)
+        self._notes: list[str] = []
+        # The number of reused runs, by the text that says what was compared.
+        self._compared: Counter[str] = Counter()
 
     def save(self, run: Run, witness: Witness, code: Code) -> None:
-        record = run.record
-        series = key_of(record["identity"], "seed")
-        add_notes(record, self._pooled.get(series, []), are_warnings=True)
-        if any(witness.trails.values()):
-            label = self._labels.get(series)
-            refuted = () if label else self._refuted[series]
-            record["witness"] = label or _label(witness)
-            # A run with different results needs a different label, so that it gets its
-            # own file.
-            while record["witness"] in refuted or self._is_taken(record, witness):
-                record["witness"] = fingerprint(record["witness"])
-            self._labels[series] = record["witness"]
-        values = code.values_of(record["identity"])
-        self._saved.save(run, Entry(record, values, witness, self._call))
+        identity = run.record["identity"]
+        add_notes(run.record, self._pooled[key_of(identity, "seed")], are_warnings=True)
+        entry = Entry(run.record, code.values_of(identity), witness, self._call)
+        self._labels.give(entry)
+        self._saved.save(run, entry)
 
     def close(self, runs: list[Run]) -> None:
         """Completes the record, after the library has written it."""
@@ -69,129 +67,152 @@ class Archive:
             warn(f"json: the record is incomplete, but load finds all runs: {error}")
 
     def resume(
-        self, plan: list[Any], code: Code, checker: Checker | None, *, overrules: bool
+        self, plan: list[Any], code: Code, checker: Checker
     ) -> tuple[dict[int, Run], list[str]]:
-        """Returns the saved runs to reuse, by their index in the plan, and notes."""
-        series = defaultdict(list)
+        """Returns the saved runs to reuse, by their index in the plan, and notes.
+
+        Without `resumes` it reuses none, and only decides which seeds are averaged.
+        """
+        series: dict[object, dict[int, Any]] = defaultdict(dict)
         for place, planned in enumerate(plan):
-            series[key_of(planned["identity"], "seed")].append(place)
+            series[key_of(planned["identity"], "seed")][place] = planned
         runs: dict[int, Run] = {}
-        compared: Counter[str] = Counter()
-        notes = []
-        for key, places in series.items():
-            entries = self._closest_first(plan[places[0]]["identity"], code)
-            overruled = {}
-            for place in places:
-                identity = plan[place]["identity"]
-                seed = identity["seed"]
-                own = [e for e in entries if e.record["identity"]["seed"] == seed]
-                mismatches: list[str] = []
-                # Check the saved runs of other seeds, too. That decides whether a new
-                # run is averaged with them.
-                for entry in own if overrules and own else own + entries:
-                    verdict = self._verdict(
-                        entry, plan[place], code, checker, overrules
-                    )
-                    if not verdict.mismatch:
-                        if entry in own and (run := self._saved.load(entry.record)):
-                            runs[place] = run
-                            compared[_compared(verdict, identity)] += 1
-                        mismatches = []
-                        break
-                    mismatches.append(verdict.mismatch)
-                if mismatches and not overrules:
-                    notes.append(_NOT_RESUMED.format(mismatches[0]))
-                elif mismatches and own and (run := self._saved.load(own[0].record)):
-                    notes.append(_OVERRULED.format(mismatches[0]))
-                    add_notes(run.record, notes[-1:], are_warnings=True)
-                    # Only this call's record changes. The saved file stays as it is.
-                    run.record[SAVED_AS] = run.record["identity"]
-                    overruled[place] = (
-                        key_of(run.record[SAVED_AS], "seed"),
-                        run.record.get("witness"),
-                    )
-                    run.record["identity"] = identity
-                    self._labels.setdefault(key, run.record.get("witness"))
-                    runs[place] = run
-            if len({overruled.get(place) for place in places}) > 1:
-                name = runs[min(overruled)].algorithm
-                notes.append(_POOLED.format(name, len(overruled), len(places)))
-                self._pooled[key] = notes[-1:]
-                for place in overruled:
-                    add_notes(runs[place].record, notes[-1:], are_warnings=True)
-                warn(notes[-1])
-        if (note := _NOT_RESUMED.format(_OTHER_VERSION)) in notes:
-            # Warn at once, so that the user can still stop before the runs are
-            # repeated.
-            warn(note)
-        if compared and code.sampled:
-            notes.append(f"the fingerprint only samples {', '.join(code.sampled[:4])}")
-        checks = "".join(f"; {count} had {text}" for text, count in compared.items())
-        return runs, [f"resuming: {len(runs)} of {len(plan)} runs{checks}", *notes]
+        for own in series.values():
+            if self._candidates is not None:
+                runs.update(self._resume_series(own, self._candidates, code, checker))
+            missing = [planned for place, planned in own.items() if place not in runs]
+            if missing and not self._overrules:
+                self._check_other_seeds(missing, checker)
+        if self._candidates is None or not self._candidates.entries:
+            return runs, self._notes
+        if self._compared and code.sampled:
+            names = ", ".join(code.sampled[:4])
+            self._notes.append(f"the fingerprint only samples {names}")
+        checks = "".join(f"; {n} had {text}" for text, n in self._compared.items())
+        return runs, [
+            f"resuming: {len(runs)} of {len(plan)} runs{checks}",
+            *self._notes,
+        ]
 
-    def _closest_first(self, identity: Identity, code: Code) -> list[Entry]:
-        """The saved runs with these settings, most similar code first, then newest first."""
-        values, settings = code.values_of(identity), _settings(identity)
-
-        def distance(entry: Entry) -> tuple[int, int, int]:
-            changed = changes(values, entry.values)
-            unknown = sum(not entry.values.get(part) for part in values)
-            return unknown, len(changed), sum(map(len, changed.values()))
-
-        alike = (e for e in self.entries if _settings(e.record["identity"]) == settings)
-        return sorted(alike, key=distance)
-
-    def _verdict(
-        self,
-        entry: Entry,
-        planned: Any,
-        code: Code,
-        checker: Checker | None,
-        overrules: bool,
-    ) -> Verdict:
-        series = key_of(planned["identity"], "seed")
-        if series != key_of(entry.record["identity"], "seed"):
-            values = code.values_of(planned["identity"])
-            form = "now {}, saved {}" if overrules else "{}, not {}"
-            if change := all_differences(values, entry.values, form):
-                return Verdict(
-                    mismatch=f"{change}, compared with the closest saved run"
-                )
-            return Verdict(
-                mismatch="a fingerprint is missing" if entry.call else _OTHER_VERSION
-            )
-        verdict = Verdict()
-        if checker is not None:
-            verdict = checker.verdict(planned, entry.record, entry.witness, entry.call)
-        if verdict.mismatch:
-            self._refuted[series].add(entry.record.get("witness"))
-            return Verdict(mismatch=f"{verdict.mismatch} than in the saved run")
-        self._labels.setdefault(series, entry.record.get("witness"))
-        return verdict
-
-    def _is_taken(self, record: Any, witness: Witness) -> bool:
-        """Whether saving would overwrite a run with other results."""
-        entry = self._saved.entry(self._saved.path(record))
-        return entry is not None and any(
-            first_difference(trail, entry.witness.trails.get(kind, [])) is not None
-            for kind, trail in witness.trails.items()
+    def _resume_series(
+        self, plan: dict[int, Any], candidates: Candidates, code: Code, checker: Checker
+    ) -> dict[int, Run]:
+        identity = next(iter(plan.values()))["identity"]
+        series = key_of(identity, "seed")
+        entries = candidates.closest_first(identity, code)
+        form = "now {}, saved {}" if self._overrules else "{}, not {}"
+        objection = partial(
+            candidates.objection, identity=identity, code=code, form=form
         )
+        runs: dict[int, Run] = {}
+        # The series and the label of each run that ignore_mismatch has reused.
+        overruled = {}
+        for place, planned in plan.items():
+            seed = planned["identity"]["seed"]
+            own = [e for e in entries if e.record["identity"]["seed"] == seed]
+            # Check the saved runs of other seeds, too. That decides whether a new run
+            # is averaged with them.
+            tried = own if self._overrules and own else own + entries
+            entry, verdict = self._first_match(tried, planned, objection, checker)
+            if entry is not None:
+                doubts = self._doubts(verdict, series)
+                if entry in own and (run := self._saved.load(entry.record)):
+                    add_notes(run.record, doubts, are_warnings=True)
+                    runs[place] = self._reused(run, planned["identity"], verdict)
+            elif tried and not self._overrules:
+                self._notes.append(_NOT_RESUMED.format(verdict.mismatch))
+            elif own and (run := self._saved.load(own[0].record)):
+                self._notes.append(_OVERRULED.format(verdict.mismatch))
+                add_notes(run.record, self._notes[-1:], are_warnings=True)
+                saved_series = key_of(run.record["identity"], "seed")
+                overruled[place] = saved_series, run.record.get("witness")
+                self._labels.join(series, run.record)
+                runs[place] = _renamed(run, planned["identity"])
+        if 0 < len(runs) < len(plan) and any(map(has_former_default, entries)):
+            self._pooled[series].append(_FORMER_DEFAULT)
+            self._warn(_FORMER_DEFAULT)
+        if len({overruled.get(place) for place in plan}) > 1:
+            name = runs[min(overruled)].algorithm
+            text = _POOLED.format(name, len(overruled), len(plan))
+            self._pooled[series].append(text)
+            for place in overruled:
+                add_notes(runs[place].record, [text], are_warnings=True)
+            self._warn(text)
+        return runs
+
+    def _check_other_seeds(self, missing: list[Any], checker: Checker) -> None:
+        verdicts = self._labels.check_other_seeds(missing, checker)
+        for verdict in verdicts[-1:]:
+            if verdict.mismatch:
+                self._notes.append(_NOT_POOLED.format(verdict.mismatch))
+            self._doubts(verdict, key_of(missing[0]["identity"], "seed"))
+
+    def _doubts(self, verdict: Verdict, series: object) -> list[str]:
+        """Warns if a check was skipped. Returns the warnings for the records."""
+        if not verdict.skipped:
+            return []
+        text = _UNCHECKED.format(verdict.skipped)
+        self._pooled[series].append(text)
+        # Code with state is valid, and no check can decide it. Its own category lets
+        # users silence this warning alone.
+        category = RuntimeWarning if verdict.skipped == KEEPS_STATE else UserWarning
+        self._warn(text, category, can_be_overruled=True)
+        return [text]
+
+    def _reused(self, run: Run, identity: Identity, verdict: Verdict) -> Run:
+        """Counts a run that no check has refuted, and gives it today's identity."""
+        is_same = run.record["identity"] == identity
+        self._compared[_compared(verdict, identity, has_same_code=is_same)] += 1
+        if is_same:
+            return run
+        add_notes(run.record, [_OTHER_VERSION], are_warnings=True)
+        self._warn(_OTHER_VERSION, can_be_overruled=True)
+        run.record[RESUMED_BY] = VERSION
+        return _renamed(run, identity)
+
+    def _warn(
+        self,
+        text: str,
+        category: type[Warning] = UserWarning,
+        *,
+        can_be_overruled: bool = False,
+    ) -> None:
+        """Warns at once, so that the user can still stop the call."""
+        if text not in self._notes:
+            self._notes.append(text)
+            if not (can_be_overruled and self._overrules):
+                warn(text, category)
+
+    def _first_match(
+        self,
+        entries: Iterable[Entry],
+        planned: Any,
+        objection: Callable[[Entry], str],
+        checker: Checker,
+    ) -> tuple[Entry | None, Verdict]:
+        """The first entry that no check refutes. Otherwise None, and the first mismatch."""
+        first = ""
+        for entry in entries:
+            if not (mismatch := objection(entry)):
+                verdict = self._labels.check(entry, planned, checker)
+                if not verdict.mismatch:
+                    return entry, verdict
+                mismatch = f"{verdict.mismatch} than in the saved run"
+            first = first or mismatch
+        return None, Verdict(mismatch=first)
 
 
-def _settings(identity: Identity) -> object:
-    return key_of(identity, "seed", "problem", "code", "version")
+def _renamed(run: Run, identity: Identity) -> Run:
+    """Gives a run another identity in this call's record. Its file stays as it is."""
+    run.record[SAVED_AS] = run.record["identity"]
+    run.record["identity"] = identity
+    return run
 
 
-def _label(witness: Witness) -> str:
-    """Hashes the results that all seeds share, ignoring run length and rounding."""
-    losses = [f"{loss:.3g}" for _, loss in witness.trails[EVALUATION]]
-    return fingerprint([losses, [block[1] for block in witness.trails[SIZES][:1]]])
-
-
-def _compared(verdict: Verdict, identity: Identity) -> str:
-    has_code = identity.keys() & {"problem", "code"}
-    *others, last = "settings", "fingerprint" if has_code else "data", *verdict.equal
-    text = f"the same {', '.join(others)} and {last}"
+def _compared(verdict: Verdict, identity: Identity, *, has_same_code: bool) -> str:
+    inputs = ["fingerprint" if has_code(identity) else "data"] if has_same_code else []
+    *others, last = "settings", *inputs, *verdict.equal
+    text = f"the same {', '.join(others)}{' and ' * bool(others)}{last}"
     if STEPS in verdict.equal:
         text += " (of one seed in each series)"
     if verdict.skipped:

@@ -9,6 +9,8 @@ from .._inspection.sandbox import Impossible, Sandbox
 from .trials import Trials
 from .witness import EVALUATION, SIZES, STEPS, Trail, Witness, first_difference
 
+KEEPS_STATE = "your code keeps state from one run to the next"
+
 
 class Verdict(NamedTuple):
     # The kinds of trails (see `Witness`) that were compared and found equal.
@@ -36,6 +38,9 @@ class Checker:
         The first steps are checked for only one seed of each series and `call`.
         """
         found, series = Verdict(), planned["series"]
+        # Another version may have saved the record, with other fingerprints.
+        identity = {**planned["identity"], "seed": record["identity"]["seed"]}
+        record = {**record, "identity": identity}
         for kind in filter(witness.trails.get, (SIZES, EVALUATION, STEPS)):
             key = repr((series, call) if kind == STEPS else witness.trails[kind])
             if key not in self._known:
@@ -75,7 +80,7 @@ class Checker:
         has_state = varies is not None and varies <= place
         has_changed = any(verdict.mismatch for verdict in self._known.values())
         if has_state and witness.follows_others and not has_changed:
-            return Verdict(skipped="your code keeps state from one run to the next")
+            return Verdict(skipped=KEEPS_STATE)
         return Verdict(mismatch=_blame(found[0], place, kind))
 
 

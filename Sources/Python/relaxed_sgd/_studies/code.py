@@ -5,10 +5,11 @@ from __future__ import annotations
 import uuid
 from collections.abc import Iterable
 
-from .._fingerprint import Reading, fingerprint
+from .._fingerprint import VERSION, Reading, fingerprint
 from . import callbacks
 
 PROBLEM, CALLBACK = "the problem", "the callback"
+_NO_CALLBACK = "none"
 # The maximum number of names in a note. A model with another seed differs in every
 # tensor.
 _MOST_SHOWN = 8
@@ -39,6 +40,7 @@ class Code:
         # `start_times` has values that do not affect results.
         self.imported: Values = {}
         self.start_times: Values = {}
+        self._portable = {name: read.portable for name, read in readings.items()}
         self.sampled = sorted({n for read in readings.values() for n in read.sampled})
         self.failures: list[str] = []
         # One fingerprint for the problem and the callback together, then one for each
@@ -67,7 +69,35 @@ class Code:
             if name in (PROBLEM, CALLBACK)
             or values.get("") in identity.get("code", "").split("+")
         }
-        return {CALLBACK: {"": "none"}, **used}
+        return {CALLBACK: {"": _NO_CALLBACK}, **used}
+
+    def comparable(
+        self, identity: dict[str, str], saved: Values, version: str
+    ) -> Values:
+        """Those values of a saved run that would be equal today if nothing had changed.
+
+        Numbers always are. Hashes of data also are after an upgrade of Python.
+        """
+        if version == VERSION:
+            return saved
+        now = self.values_of(identity)
+        has_same_rules = version.split()[0] == VERSION.split()[0]
+
+        def is_comparable(part: str, name: str) -> bool:
+            both = now[part][name], saved[part][name]
+            if not name:
+                return has_same_rules and _NO_CALLBACK in both
+            is_number = "#" not in "".join(both)
+            return is_number or (has_same_rules and name in self._portable[part])
+
+        return {
+            part: {
+                name: saved[part][name]
+                for name in now[part].keys() & saved[part].keys()
+                if is_comparable(part, name)
+            }
+            for part in now.keys() & saved.keys()
+        }
 
 
 def changes(here: Values, there: Values) -> dict[str, list[str]]:

@@ -11,9 +11,12 @@ from .._runs import add_notes
 
 Identity = dict[str, str]
 
-# A run that ignore_mismatch has reused gets the identity of the current call. This key
-# keeps its original identity.
+# A run that is reused despite another fingerprint gets the identity of the current call.
+# This key keeps its original identity.
 SAVED_AS = "savedIdentity"
+# The version of the fingerprints in that new identity, if the saved ones had another.
+RESUMED_BY = "fingerprintVersion"
+_OF_PYTHON = "witness", "deterministic", "variesBy", SAVED_AS, RESUMED_BY
 
 # The keys that describe the process that wrote the file.
 _HEAD = (
@@ -24,6 +27,11 @@ _HEAD = (
 
 def key_of(identity: Identity | None, *without: str) -> frozenset[tuple[str, str]]:
     return frozenset(i for i in (identity or {}).items() if i[0] not in without)
+
+
+def has_code(identity: Identity) -> bool:
+    """Whether the run has a problem or a part that the user has written."""
+    return "problem" in identity or "code" in identity
 
 
 def runs_in(content: dict[str, Any]) -> list[Record]:
@@ -39,8 +47,7 @@ def amend(records: Iterable[Record], known: Iterable[Record]) -> None:
     for record in records:
         if "witness" not in record:
             own = by_identity.get(key_of(record.get("identity")), {})
-            keys = own.keys() & {"witness", "deterministic", "variesBy", SAVED_AS}
-            record.update({key: own[key] for key in keys})
+            record.update({key: own[key] for key in _OF_PYTHON if key in own})
             for note in own.get("notes") or ():
                 add_notes(record, [note["text"]], are_warnings=note["isWarning"])
 

@@ -16,12 +16,14 @@ import numpy as np
 
 from .. import _comparison, _wire
 from .._comparison import Record
+from .._fingerprint import VERSION
 from .._runs import Run, Runs
 from .code import Values
-from .records import SAVED_AS, amend, runs_in, with_runs
-from .witness import Witness
+from .records import RESUMED_BY, SAVED_AS, amend, runs_in, with_runs
+from .witness import EVALUATION, LOSSES, Witness
 
 _CHECKSUM_BYTES = 32
+_MOST_NEARBY = 256
 
 
 def load(path: str | os.PathLike[str]) -> Runs:
@@ -60,6 +62,8 @@ class Entry(NamedTuple):
     witness: Witness
     # The id of the call that made the run. Empty if an older version saved it.
     call: str = ""
+    # The version of its fingerprints.
+    version: str = VERSION
 
 
 class SavedRuns:
@@ -96,6 +100,18 @@ class SavedRuns:
         paths = sorted(self._files(), key=lambda p: (p.stat().st_mtime_ns, p))
         return list(filter(None, map(self.entry, paths)))
 
+    def nearby_entries(self) -> list[Entry]:
+        """The latest runs of all studies in this study's directory, newest first.
+
+        A script that makes one seed often names its file after that seed.
+        """
+        times = {}
+        for path in self.folder.parent.glob("*.runs/*.run"):
+            with contextlib.suppress(OSError):
+                times[path] = path.stat().st_mtime_ns
+        paths = sorted(times, key=times.__getitem__, reverse=True)[:_MOST_NEARBY]
+        return list(filter(None, map(self.entry, paths)))
+
     def entry(self, path: Path) -> Entry | None:
         """Reads one entry. None if the file is missing, or its beginning is damaged."""
         errors = OSError, ValueError, LookupError, TypeError
@@ -103,12 +119,8 @@ class SavedRuns:
             file.seek(_CHECKSUM_BYTES)
             text, *more = _wire.texts_in(file)
             record = json.loads(text)[0]
-            own = json.loads(more[0]) if more else {}
-            if self.path(record) == path:
-                if "call" not in own:
-                    return Entry(record, {}, Witness())
-                own.update(record=record, witness=Witness(**own["witness"]))
-                return Entry(**own)
+            if self.path(record).name == path.name:
+                return _entry(record, json.loads(more[0]) if more else {})
         return None
 
     def content(self) -> dict[str, Any]:
@@ -126,7 +138,7 @@ class SavedRuns:
         saved, own = [entry.record for entry in self.entries()], runs_in(content)
         # ignore_mismatch lasts for one call. Afterwards the run is listed again as it
         # was saved.
-        earlier = [r for r in earlier if SAVED_AS not in r]
+        earlier = [r for r in earlier if SAVED_AS not in r or RESUMED_BY in r]
         earlier = [r for r in earlier if r["status"] != "interrupted"]
         # Amend old records, too, because a call that was killed could not do so.
         amend((r for r in [*own, *earlier] if not self.path(r).exists()), saved)
@@ -164,6 +176,24 @@ class SavedRuns:
         text = json.dumps(record.get(SAVED_AS, record.get("identity")), sort_keys=True)
         text += str(record.get("witness", ""))
         return self.folder / f"{hashlib.sha256(text.encode()).hexdigest()[:32]}.run"
+
+
+def _entry(record: Record, evidence: dict[str, Any]) -> Entry:
+    """Reads the evidence that any version has saved with a run."""
+    values = evidence.get("values", {})
+    if "call" in evidence:
+        witness = Witness(**evidence["witness"])
+        # The first release with these witnesses did not record the version of Python.
+        version = evidence.get("version", "2")
+        return Entry(record, values, witness, evidence["call"], version)
+    # Before that, witnesses were defined differently. The record has the first loss.
+    name = LOSSES[record.get("test") is not None]
+    losses = [
+        [name, float(point["loss"])]
+        for point in record["points"][:1]
+        if "problem" in record["identity"] and not point["updates"] and point["loss"]
+    ]
+    return Entry(record, values, Witness({EVALUATION: losses}), version="1")
 
 
 def _replace(path: Path, *pieces: bytes) -> None:

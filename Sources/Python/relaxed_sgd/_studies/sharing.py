@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import pickle
 import sys
 import warnings
 from collections.abc import Callable, Generator, Iterator
@@ -41,10 +42,15 @@ def made(
     except ValueError:
         # Some back ends return all results at the end.
         parallel = joblib.Parallel(count, **settings)
-    results = parallel(map(joblib.delayed(make), shares))
+    results = None
     try:
+        results = parallel(map(joblib.delayed(make), shares))
         for own in results:
             yield from own
+    except pickle.PicklingError:
+        raise Mismatch(
+            "your code cannot be pickled, as when it reads an iterator or an open file"
+        ) from None
     finally:
         # Suppress joblib's warning about unused results, which would follow a mismatch.
         with warnings.catch_warnings():

@@ -33,8 +33,8 @@ class Study:
         self.overrules = overrules
         self._share = share
         self.code = Code()
-        # `watch` is None unless witnesses are recorded, and `checker` unless they are
-        # checked.
+        # `watch` is None unless witnesses are recorded. `checker` is None before the
+        # call's options are known.
         self.watch: Watch | None = None
         self.checker: Checker | None = None
         self.plan: list[Any] = []
@@ -71,10 +71,8 @@ class Study:
     def answer(self, plan: list[Any]) -> str:
         """The reply to RELAXED_PLAN: the records of finished runs, and the runs to skip."""
         self.plan = plan
-        if self.archive is not None and self.archive.entries:
-            self.runs, notes = self.archive.resume(
-                plan, self.code, self.checker, overrules=self.overrules
-            )
+        if self.archive is not None and self.checker is not None:
+            self.runs, notes = self.archive.resume(plan, self.code, self.checker)
             self.notes += notes
             if self.runs:
                 self._note_callback("the callback has not seen the resumed runs")
@@ -119,11 +117,13 @@ class Study:
         if len(sharing.shares(plan, runs)) < 2:
             return
         checker = None if self.overrules else self.checker
+        repeated = Verdict()
         if checker is None:
             self.warnings.append("ignore_mismatch=True has skipped the checks of jobs")
         else:
-            self._require(
-                checker.verdict_when_repeated(),
+            repeated = checker.verdict_when_repeated()
+            _require(
+                repeated,
                 "{} of a repeated run, as when it reads an iterator or a generator of its own",
             )
         self._note_callback("jobs: what the callback collects stays in other processes")
@@ -134,13 +134,19 @@ class Study:
                 for place, run, witness in made:
                     if checker is not None:
                         verdict = checker.verdict(plan[place], run.record, witness)
-                        self._require(verdict, "in another process, {}")
+                        _require(verdict, "in another process, {}")
+                        self._warn_if_skipped(repeated.skipped or verdict.skipped)
                     self._keep(place, run, witness)
                     done = f"{len(runs)} of {len(plan)} runs done"
                     self.show_progress(len(runs) / len(plan), done)
 
-    def _require(self, verdict: Verdict, form: str) -> None:
-        if verdict.mismatch:
-            raise Mismatch(form.format(verdict.mismatch))
-        if verdict.skipped:
-            self.notes.append(f"jobs: a check was skipped: {verdict.skipped}")
+    def _warn_if_skipped(self, reason: str) -> None:
+        text = f"jobs: a check was skipped: {reason}"
+        if reason and text not in self.warnings:
+            self.warnings.append(text)
+            warn(text)
+
+
+def _require(verdict: Verdict, form: str) -> None:
+    if verdict.mismatch:
+        raise Mismatch(form.format(verdict.mismatch))

@@ -18,6 +18,7 @@ from .._inspection.checksum import crc
 from .._inspection.sandbox import Impossible, note_progress
 from .._job import Job
 from .._own.parts import Parts
+from .._problem import Problem
 from .._randomness import drawn_from
 from .._serving import serve
 from .._session import Session
@@ -36,18 +37,17 @@ class Trials:
     """Repeats the first steps of runs.
 
     `options` contains the user's objects. `words` turns the options into a command
-    line, once those objects have names.
+    line, once those objects have names. A sandbox pickles all of this.
     """
 
     def __init__(
         self,
-        session: Session,
+        problem: Problem | None,
         code: Code,
         options: dict[str, Any],
         words: Callable[[Any], list[str]],
     ) -> None:
-        self._problem = session.problem
-        self._parts = session.parts
+        self._problem = problem
         self._code = code
         self._words = words
         self._options = {k: v for k, v in options.items() if k not in _OUTPUTS}
@@ -97,7 +97,9 @@ class Trials:
         return list(found.values())
 
     def _sizes(self, name: str, _: int, first: int, count: int) -> int:
-        (schedule,) = (part for part in self._parts.all if part.name == name)
+        parts = Parts(self._problem, spans_processes=False)
+        parts.named(self._options)
+        (schedule,) = (part for part in parts.all if part.name == name)
         sizes = np.empty(count, np.float32)
         call = c.CCall(values=sizes.ctypes.data, first=first, count=count)
         if drawn_from(lambda: schedule.answer(call))[1]:
@@ -107,17 +109,21 @@ class Trials:
     def _loss(self, name: str, _: float) -> float:
         assert self._problem is not None
         x, computer = self._problem.x0.flatten(), self._problem._computer(is_alone=True)
+        is_test = name == LOSSES[1]
         with self._problem._during_job():
-            return computer.figures(x, RunState(), is_test=name == LOSSES[1])["loss"]
+            figures, generators = drawn_from(
+                lambda: computer.figures(x, RunState(), is_test=is_test)
+            )
+        if generators:
+            raise Impossible(f"{name} draws random numbers")
+        return figures["loss"]
 
     def _made(self, options: dict[str, Any], task: _Task) -> _Trial:
         parts = Parts(self._problem, spans_processes=False)
         words = self._words(parts.named(options))
         session = Session(self._problem, parts, None)
         session.follower = session.observer = trial = _Trial(session, self._code, task)
-        # The sandbox ends soon, so nothing waits for a cancelled job to release its memory.
-        job = Job()
-        with contextlib.closing(parts), contextlib.suppress(_Enough):
+        with Job() as job, contextlib.closing(parts), contextlib.suppress(_Enough):
             job.start(
                 words, self._problem, parts.all, fingerprints=self._code.fingerprints
             )
