@@ -23,15 +23,20 @@ struct HogwildSparsity: Encodable {
         let affordable = Self.mostNonzeros / (profile.nonzeroCount / profile.rowCount + 1)
         let count = min(profile.rowCount, Self.mostRows, max(64, affordable))
         let rows = unsafe dataset.rows
-        let sample = (0..<count).map { place in
+        var sample: [UInt64] = []
+        for place in 0..<count {
             let row = place * profile.rowCount / count
-            return unsafe (rows.rowOffsets[row]..<rows.rowOffsets[row + 1]).map { unsafe rows.indices[$0] }
+            for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
+                sample.append(unsafe UInt64(rows.indices[k]) << 32 | UInt64(place))
+            }
         }
+        sample.sort()
         withExtendedLifetime(dataset) {}
         omega = profile.mostNonzeros
         delta = Double(profile.features.first?.rows ?? 0) / Double(profile.rowCount)
         // Scale the number of overlapping rows up from the sample to the whole data set.
-        let others = Double(Self.mostNeighbours(in: sample)) * Double(profile.rowCount - 1) / Double(max(1, count - 1))
+        let neighbours = Self.mostNeighbours(in: sample, rowCount: count)
+        let others = Double(neighbours) * Double(profile.rowCount - 1) / Double(max(1, count - 1))
         // rho is at least delta, because all rows with the most frequent feature overlap each other.
         rho = omega == 0 ? 0 : max(delta, (1 + others) / Double(profile.rowCount))
         sampledRows = count
@@ -50,17 +55,26 @@ struct HogwildSparsity: Encodable {
     }
 
     /// The largest number of other rows with which any one row shares a feature.
-    private static func mostNeighbours(in rows: [[UInt32]]) -> Int {
+    ///
+    /// `nonzeros` are sorted, and each has its feature in the upper 32 bits and its row in the lower ones. So the
+    /// memory needed does not depend on the number of features.
+    private static func mostNeighbours(in nonzeros: [UInt64], rowCount: Int) -> Int {
         // One bit for each row of the sample.
         typealias RowSet = SIMD32<UInt64>
-        var rowsOfFeature: [UInt32: RowSet] = [:]
-        for (row, features) in rows.enumerated() {
-            for feature in features { rowsOfFeature[feature, default: .zero][row / 64] |= 1 << UInt64(row % 64) }
+        var met = [RowSet](repeating: .zero, count: rowCount)
+        var start = 0
+        while start < nonzeros.count {
+            var end = start + 1
+            while end < nonzeros.count && nonzeros[end] >> 32 == nonzeros[start] >> 32 { end += 1 }
+            if end - start > 1 {
+                let rows = nonzeros[start..<end].map { Int(UInt32(truncatingIfNeeded: $0)) }
+                var sharing = RowSet.zero
+                for row in rows { sharing[row / 64] |= 1 << UInt64(row % 64) }
+                for row in rows { met[row] |= sharing }
+            }
+            start = end
         }
-        return rows.reduce(0) { most, features in
-            let met = features.reduce(RowSet.zero) { $0 | rowsOfFeature[$1, default: .zero] }
-            return max(most, Int(met.nonzeroBitCount.wrappedSum()) - 1)
-        }
+        return met.reduce(0) { max($0, Int($1.nonzeroBitCount.wrappedSum()) - 1) }
     }
 
     /// The lines of `relaxed data info`.
