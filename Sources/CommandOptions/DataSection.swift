@@ -122,8 +122,7 @@ public final class DataSection: OptionSection {
     public var rules: [OptionRule] {
         [
             holdOut.excludes(test), testLabel.needs(test), testArray.needs(test), cache.excludes(cacheFile),
-            log.excludes(Options.output.resume), sparse.excludes(Options.files.modelIn),
-            hash.excludes(Options.files.modelIn),
+            log.excludes(Options.output.resume),
         ]
     }
 }

@@ -198,6 +198,7 @@ extension DenseModel {
         let columns: [DenseColumn]? = try file.metadata[Key.columns.rawValue].map { text throws(InputError) in
             try list(.columns, text, network.inputs)
         }
+        if let rules = file.metadata[ReadingRules.key] { _ = try ReadingRules(json: rules, at: name) }
         self.init(
             network: network, parameters: parameters, standardisation: inputs, targetStandardisation: targets,
             classNames: names, columns: columns, labelName: file.metadata[Key.label.rawValue],
@@ -240,6 +241,30 @@ extension DenseModel {
         if let index = values.firstIndex(where: { !$0.isFinite }) {
             throw InputError(at: place, found: "\(values[index]) at \(index)", expected: "finite numbers")
         }
+    }
+}
+
+extension DenseModel {
+    /// The inputs that do not affect any prediction, because all their weights are 0.
+    package var unusedInputs: Set<Int> {
+        let first = network.layers[0]
+        let unused = (0..<first.inputs).filter { input in
+            (0..<first.outputs).allSatisfy { parameters[$0 * first.inputs + input] == 0 }
+        }
+        return Set(unused)
+    }
+
+    /// The parameters that give the same predictions after the scales of the inputs have changed.
+    package func parameters(after changes: [ScaleChange]) -> [Float] {
+        let first = network.layers[0]
+        var changed = parameters
+        for change in changes {
+            for output in 0..<first.outputs {
+                change.compensate(
+                    in: &changed, weight: output * first.inputs + change.feature, bias: first.biases + output)
+            }
+        }
+        return changed
     }
 }
 

@@ -17,6 +17,8 @@ package struct ModelTrailer: Sendable, Equatable {
         package var isArray: Bool?
         /// The data that the model was trained on; nil for models of other programs and of earlier versions.
         package var history: TrainingHistory?
+        /// How these data were read; nil if there is nothing to remember, and for models of earlier versions.
+        package var reading: ReadingRules?
     }
 
     package var countsFromZero = false
@@ -35,7 +37,9 @@ package struct ModelTrailer: Sendable, Equatable {
         encoder.outputFormatting = .sortedKeys
         var text = ""
         if details != Details() {
-            text += Self.detailsPrefix + String(decoding: try encoder.encode(details), as: UTF8.self) + "\n"
+            // The line is read word by word, which would shorten runs of blanks in names.
+            let json = String(decoding: try encoder.encode(details), as: UTF8.self).replacing("  ", with: " \\u0020")
+            text += Self.detailsPrefix + json + "\n"
         }
         if countsFromZero { text += Self.zeroBasedLine + "\n" }
         if let table { text += Self.tablePrefix + String(decoding: try table.json(), as: UTF8.self) + "\n" }
@@ -52,7 +56,7 @@ package struct ModelTrailer: Sendable, Equatable {
         guard
             let found = try? JSONDecoder().decode(
                 Details.self, from: Data(line.trimmingPrefix(Self.detailsPrefix).utf8)),
-            found.history?.isValid != false
+            found.history?.isValid != false, found.reading?.isValid != false
         else { throw InputError(at: place, found: "a damaged preparation", expected: "the line that train wrote") }
         details = found
         return true

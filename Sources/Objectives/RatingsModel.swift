@@ -15,6 +15,8 @@ public struct RatingsModel: Sendable {
     /// The data that the model was trained on; nil for models of earlier versions, whose files also lack the deviation
     /// of the ratings.
     package var history: TrainingHistory?
+    /// How these data were read; nil for models of earlier versions.
+    package var reading: ReadingRules?
 
     public init(
         shape: MatrixFactorisation, parameters: [Float], users: NameTable, items: NameTable,
@@ -134,7 +136,7 @@ extension RatingsModel {
     ///   `users.bias` and `items.bias`.
     /// - Metadata: the format and its version, the kind, the mean of the ratings, their range if known, and the names
     ///   of `users` and `items`, one per line. For further training, it also has the deviation of the ratings and the
-    ///   model's history.
+    ///   model's history. The rules by which the ratings were read are under `reading`.
     public func safeTensors() -> SafeTensors {
         func tensor(_ shape: [Int], from start: Int) -> SafeTensors.Tensor {
             let end = start + shape.reduce(1, *)
@@ -145,6 +147,7 @@ extension RatingsModel {
             "users": users.lines, "items": items.lines,
         ]
         if let range { (metadata["least"], metadata["greatest"]) = ("\(range.lowerBound)", "\(range.upperBound)") }
+        metadata[ReadingRules.key] = reading?.json
         if let history {
             metadata[TrainingHistory.key] = history.json
             metadata["deviation"] = "\(shape.deviation)"
@@ -200,6 +203,7 @@ extension RatingsModel {
             shape: try MatrixFactorisation(
                 users: users.count, items: items.count, factors: factors, mean: mean, deviation: deviation ?? 1),
             parameters: Self.floats(of: parts), users: users, items: items, range: Self.range(in: file))
+        if let rules = file.metadata[ReadingRules.key] { reading = try ReadingRules(json: rules, at: name) }
         if deviation != nil { history = TrainingHistory(json: file.metadata[TrainingHistory.key]) }
     }
 

@@ -50,6 +50,16 @@ public enum SavedModel: Sendable {
         }
     }
 
+    /// How the model's training data were read, as far as its file says.
+    package var reading: ReadingRules {
+        switch self {
+        case .linear, .softmax: trailer?.details.reading ?? ReadingRules()
+        case .ratings(let model): model.reading ?? ReadingRules(format: .ratings)
+        case .dense(let model):
+            model.notes[ReadingRules.key].flatMap { try? ReadingRules(json: $0, at: "") } ?? ReadingRules()
+        }
+    }
+
     /// The equivalent model for scaled rows, and the scales to apply. It is needed only if scoring the unscaled rows in
     /// single precision would be too inaccurate, and is nil otherwise.
     package var onScaledRows: (model: SavedModel, scales: FeatureScales)? {

@@ -47,8 +47,9 @@ package struct LoadedVariant {
 
     /// Reads the rows with the threads of `team`. Checks that do not need the rows come first, because reading can take long.
     package init(_ request: VariantRequest, on machine: Topology, team: WorkerTeam) throws {
-        let input = try request.data.open()
-        let start = try request.modelIn.map { path throws(InputError) in try StartingModel(path, for: input) }
+        let start = try request.modelIn.map { path throws(InputError) in try StartingModel(path) }
+        let input = try request.data.open(after: start?.reading)
+        try start?.check(input)
         try start?.check(request.data)
         for algorithm in request.algorithms.running(on: RowKind(input.format)) {
             var options = try request.options(of: algorithm, on: RowKind(input.format))

@@ -102,23 +102,25 @@ public struct DataPlan: Sendable {
     // MARK: Formats
 
     /// Opens the data file. `format` or `kind` sets its format; by default, the format is detected from the first
-    /// bytes.
+    /// bytes and the `earlier` rules of a model.
     ///
     /// Throws if the plan has a setting that does not apply to this format.
-    package func open(as kind: DataFormat? = nil) throws(InputError) -> DataInput {
+    package func open(as kind: DataFormat? = nil, after earlier: ReadingRules? = nil) throws(InputError) -> DataInput {
         let path = if let path { ofThisProcess(path) } else { try BundledData.flightsLateTrain() }
-        let input = try openUnchecked(path, as: kind ?? (factors == nil ? nil : .ratings))
+        let input = try openUnchecked(path, as: kind ?? (factors == nil ? nil : .ratings), after: earlier)
         // The labels of a sparse matrix are in a separate file, which these settings name.
         try check(input.format, of: input.path, except: input.isSparseMatrix ? [.label, .testLabel] : [])
         return input
     }
 
     /// Like `open`, but accepts settings that this format cannot use.
-    package func openUnchecked(_ path: String, as kind: DataFormat? = nil) throws(InputError) -> DataInput {
+    package func openUnchecked(_ path: String, as kind: DataFormat? = nil, after earlier: ReadingRules? = nil)
+        throws(InputError) -> DataInput
+    {
         if let kind, let format, kind != format {
             throw InputError(at: .format, found: format.rawValue, expected: "\(kind.rawValue), which the model needs")
         }
-        return try DataInput(path, format: format ?? kind)
+        return try DataInput(path, format: format ?? kind, earlier: earlier ?? ReadingRules())
     }
 
     /// Throws if the plan has a setting that does not apply to `format` and is not in `allowed`. `name` is the file's

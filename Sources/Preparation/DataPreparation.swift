@@ -14,15 +14,41 @@ public struct DataPreparation: Sendable {
     var scales: Scales
     /// The data that the model was trained on; nil for models of other programs and of earlier versions.
     var history: TrainingHistory?
+    /// How the cells of these data were read.
+    package var reading: ReadingRules
 
     public var loss: ModelLoss { labels.loss }
     public var scaling: ColumnScaling { scales.scaling }
 
     /// Reads the labelled rows at `plan.path`, and prepares them like the training rows.
     public func rows(of plan: DataPlan, team: WorkerTeam) throws -> (rows: StoredRows, notes: [String]) {
-        let reader = DataReader(plan, team: team)
-        let file = try reader.read(plan.open(), like: columns, for: .training)
+        let reader = DataReader(plan, team: team, after: reading)
+        let file = try reader.read(plan.open(after: reading), like: columns, for: .training)
         return (try scales.applied(to: labels.applied(to: file.rows)), reader.notes)
+    }
+}
+
+extension DataPreparation {
+    /// The features whose scales differ from those of `old`, which this preparation continues.
+    func scaleChanges(since old: DataPreparation) -> [ScaleChange] {
+        if let new = columns.encoding, let old = old.columns.encoding { return new.changes(since: old) }
+        if let new = scales.inputs, let old = old.scales.inputs { return new.changes(since: old) }
+        if let new = scales.features, let old = old.scales.features { return new.changes(since: old) }
+        return []
+    }
+
+    /// A note that names the features of `rows` whose scales have changed; nil if there are none.
+    func note(on changes: [ScaleChange], of rows: StoredRows) -> String? {
+        if changes.isEmpty { return nil }
+        let numeric = columns.encoding?.numericColumns
+        let names = changes.prefix(5).map(\.feature).map { feature in
+            if let fromZero = columns.countsFromZero { return "feature \(feature + (fromZero ? 0 : 1))" }
+            return TextLines.shown(numeric?[feature] ?? rows.dense?.columns[feature].name ?? "\(feature + 1)")
+        }
+        let list = names.joined(separator: ", ") + (changes.count > 5 ? " and \(changes.count - 5) more" : "")
+        return "\(rows.name): outside the model's range, and rescaled without changing its predictions: \(list); "
+            + "if values keep drifting, as dates do, a new model may be better without them"
+            + (reading.table == nil ? "" : " (\(Setting.ignore))")
     }
 }
 
@@ -35,6 +61,7 @@ extension DataPreparation {
 
     /// The preparation that a model was saved with; nil for ratings.
     public init?(of model: SavedModel) {
+        let reading = model.reading
         switch model {
         case .ratings: return nil
         case .linear(let model):
@@ -52,14 +79,14 @@ extension DataPreparation {
             let positive = notes[Key.positive]?.split(separator: ",").map(String.init)
             self.init(
                 columns: notes[Key.firstFeature].map { .denseFeatures(fromZero: $0 == "0", count: network.inputs) }
-                    ?? .dense(columns: model.columns, inFile: nil, label: model.labelName),
+                    ?? .dense(columns: model.columns, inFile: reading.table?.columns, label: model.labelName),
                 labels: LabelMap(
                     loss: network.loss == .softmax ? .softmax : .squared, classes: model.classNames, positive: positive,
                     joinsLabels: notes[Key.joinsLabels].flatMap { Bool($0) } ?? model.formerlyJoined(positive)),
                 scales: Scales(
                     scaling: notes[Key.scaling].flatMap(ColumnScaling.init) ?? .byKind, inputs: model.standardisation,
                     targets: model.targetStandardisation),
-                history: TrainingHistory(json: notes[TrainingHistory.key]))
+                history: TrainingHistory(json: notes[TrainingHistory.key]), reading: reading)
         }
     }
 
@@ -69,7 +96,8 @@ extension DataPreparation {
             ? .sparseArray(count: features) : .features(fromZero: trailer.countsFromZero)
         self.init(
             columns: trailer.table.map { .sparseTable($0) } ?? plain, labels: labels,
-            scales: Scales(features: trailer.details.scales), history: trailer.details.history)
+            scales: Scales(features: trailer.details.scales), history: trailer.details.history,
+            reading: trailer.details.reading ?? ReadingRules())
     }
 
     /// The lines that follow the weights in the file of a sparse model.
@@ -78,6 +106,7 @@ extension DataPreparation {
         (trailer.countsFromZero, trailer.table) = (columns.countsFromZero ?? false, columns.encoding)
         (trailer.details.positive, trailer.details.scales) = (labels.positive, scales.features)
         trailer.details.history = history
+        trailer.details.reading = reading == ReadingRules() ? nil : reading
         if case .sparseArray = columns { trailer.details.isArray = true }
         return trailer
     }
@@ -94,6 +123,7 @@ extension DataPreparation {
         model.notes[Key.positive] = labels.positive?.joined(separator: ",")
         model.notes[Key.joinsLabels] = labels.positive == nil ? nil : "\(labels.joinsLabels)"
         model.notes[TrainingHistory.key] = history?.json
+        model.notes[ReadingRules.key] = reading.json
         return model
     }
 }

@@ -23,6 +23,8 @@ package final class DataReader {
         package var columns: ColumnMap
         package let hasLabels: Bool
         var groups: RowGroups?
+        /// Nil unless the file is a table.
+        var spelling: TableSpelling?
     }
 
     package let plan: DataPlan
@@ -30,19 +32,50 @@ package final class DataReader {
     /// Notes for the user about the files read so far.
     package var notes: [String] = []
 
-    package init(_ plan: DataPlan, team: WorkerTeam) { (self.plan, self.team) = (plan, team) }
+    /// How the training data were read; nil if there are none yet.
+    private(set) var earlier: ReadingRules?
+
+    package init(_ plan: DataPlan, team: WorkerTeam, after earlier: ReadingRules? = nil) {
+        self.plan = plan
+        self.team = team
+        self.earlier = earlier
+    }
+
+    /// Adds the plan's options and the spelling of a training file to the `earlier` rules, and returns the result. It
+    /// applies to all later files, and is saved with the model.
+    func remember(_ input: DataInput, _ spelling: TableSpelling?) -> ReadingRules {
+        func joined(_ old: [String]?, _ new: [String]?) -> [String]? { new.map { ((old ?? []) + $0).distinct } ?? old }
+        var rules = earlier ?? ReadingRules()
+        rules.addFormat(of: input)
+        rules.missing = joined(rules.missing, plan.missing)
+        rules.ignored = joined(rules.ignored, plan.ignored)
+        rules.categories = joined(rules.categories, plan.categories)
+        if input.format == .npz {
+            rules.array = plan.array ?? rules.array
+            rules.labelArray = plan.label ?? rules.labelArray
+        }
+        // A file that happens to have another spelling must not change what the model's earlier files mean.
+        let isGiven = plan.separator != nil || plan.decimal != nil || plan.header != nil || plan.ratingColumns != nil
+        rules.table = isGiven ? spelling ?? rules.table : rules.table ?? spelling
+        earlier = rules
+        return rules
+    }
 
     /// Reads rows, and maps their columns to features as `known` says. If it is nil, the plan and the file determine
-    /// the features, and whether rows are dense or sparse.
+    /// the features, and whether rows are dense or sparse. If the file trains `start` further, the scales of a sparse
+    /// table are widened to its values.
     ///
     /// - Precondition: if `known` is nil, the data are not ratings.
-    package func read(_ input: DataInput, like known: ColumnMap?, for purpose: Purpose) throws -> File {
+    package func read(
+        _ input: DataInput, like known: ColumnMap?, for purpose: Purpose, continuing start: StartingModel? = nil
+    ) throws -> File {
         if let known, !known.accepts(input.format) {
             throw InputError(
                 at: input.path, found: "data in the format \(input.format.rawValue)",
                 expected: "\(known.source), like the training data")
         }
-        let file = try input.format.isDense ? columns(of: input, known, purpose) : features(of: input, known, purpose)
+        let file =
+            try input.format.isDense ? columns(of: input, known, purpose, start) : features(of: input, known, purpose)
         if file.hasLabels || purpose == .inspecting || purpose == .predicting { return file }
         let setting: Setting = purpose == .testing ? .testLabel : .label
         throw InputError(
@@ -77,10 +110,19 @@ package final class DataReader {
     private func features(of input: DataInput, _ known: ColumnMap?, _ purpose: Purpose) throws -> File {
         let rows = try sparseFile(input, fromZero: known?.countsFromZero ?? false, for: purpose).dataset
         let hasLabels = !input.isSparseMatrix || label(of: input, for: purpose) != nil
+        if let known, rows.countsFromZero, known.countsFromZero != true, !plan.countsFromZero,
+            purpose == .inspecting || purpose == .predicting
+        {
+            // Counting the whole file from 0 would let one row change the predictions of all others.
+            throw InputError(
+                at: input.path, found: "a feature 0",
+                expected:
+                    "features from 1, as in the training data (\(Setting.zeroBased) says that all rows count from 0)")
+        }
         var columns = ColumnMap.features(fromZero: rows.countsFromZero)
         switch known ?? (plan.hidden == nil ? columns : .denseFeatures(fromZero: rows.countsFromZero, count: nil)) {
         case .denseFeatures(let fromZero, let count):
-            if rows.countsFromZero && !fromZero {
+            if rows.countsFromZero && !fromZero && !plan.countsFromZero {
                 throw InputError(
                     at: input.path, found: "a feature 0", expected: "features from 1, as in the training data")
             }
@@ -106,10 +148,13 @@ package final class DataReader {
 
     // MARK: Tables and arrays
 
-    package func table(_ input: DataInput, like known: ColumnMap? = nil, for purpose: Purpose) throws(InputError)
+    package func table(
+        _ input: DataInput, like known: ColumnMap? = nil, for purpose: Purpose, continuing start: StartingModel? = nil
+    ) throws(InputError)
         -> TableReader.Rows
     {
         var options = DenseReader.Options()
+        options.earlier = earlier
         options.label = label(of: input, for: purpose)
         options.array = (purpose == .testing ? plan.testArray : nil) ?? plan.array
         options.header = plan.header ?? .automatic
@@ -125,6 +170,8 @@ package final class DataReader {
             options.usualLabel = label
         }
         var reader = TableReader(team: team, options: options)
+        reader.widensScales = start != nil
+        reader.hasIntercept = start?.hasIntercept ?? true
         if let encoding = known?.encoding { return try reader.read(input, as: .like(encoding)) }
         if known != nil { return .dense(try DenseReader(team: team, options: options).read(input)) }
         (reader.scaling, reader.positive) = (
@@ -137,20 +184,22 @@ package final class DataReader {
         return try reader.read(input, as: isSparse ? .sparse(hashing: plan.hashedFeatures) : .automatic)
     }
 
-    private func columns(of input: DataInput, _ known: ColumnMap?, _ purpose: Purpose) throws -> File {
-        switch try Stage.reading.time({ try table(input, like: known, for: purpose) }) {
+    private func columns(of input: DataInput, _ known: ColumnMap?, _ purpose: Purpose, _ start: StartingModel?) throws
+        -> File
+    {
+        switch try Stage.reading.time({ try table(input, like: known, for: purpose, continuing: start) }) {
         case .sparse(let table, _, _, let found):
             add(found, on: table.dataset.name)
             return File(
                 rows: .sparse(table.dataset), columns: .sparseTable(table.encoding), hasLabels: table.hasLabels,
-                groups: table.groups)
+                groups: table.groups, spelling: table.spelling)
         case .dense(let loaded):
             let rows = loaded.dataset
             add(loaded.notes, on: rows.name)
             var file = File(
                 rows: .dense(rows),
                 columns: .dense(columns: rows.columns, inFile: rows.fileColumns, label: rows.labelName),
-                hasLabels: rows.labelName != nil, groups: rows.groups)
+                hasLabels: rows.labelName != nil, groups: rows.groups, spelling: loaded.spelling)
             // The hinge loss is implemented only for sparse rows, so it needs the array converted.
             let usual: ColumnMap? = plan.loss == .hinge ? .sparseArray(count: rows.columnCount) : nil
             guard case .sparseArray(let count) = known ?? usual else { return file }
@@ -178,6 +227,7 @@ package final class DataReader {
         options.decimal = plan.decimal
         options.columns = plan.ratingColumns
         options.like = known
+        options.earlier = earlier
         options.needsRatings = needsValues
         options.needsEveryRow = needsEveryRow
         let reader = RatingsReader(team: team, options: options)

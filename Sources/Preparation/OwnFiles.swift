@@ -26,12 +26,13 @@ struct OwnFiles {
 
     /// Reads this process's file, so that all processes get the same features. Process 0 determines the columns of
     /// tables and arrays.
-    func read(_ input: DataInput, like known: ColumnMap?) throws -> DataReader.File {
-        guard let group else { return try reader.read(input, like: known, for: .training) }
+    func read(_ input: DataInput, continuing start: StartingModel?) throws -> DataReader.File {
+        let known = start?.preparation?.columns
+        guard let group else { return try reader.read(input, like: known, for: .training, continuing: start) }
         if input.format.isDense {
             var own: DataReader.File?
             let columns = try agreed {
-                let file = try reader.read(input, like: known, for: .training)
+                let file = try reader.read(input, like: known, for: .training, continuing: start)
                 if known == nil, file.columns.encoding != nil, reader.plan.hashedFeatures == nil {
                     throw InputError(
                         at: input.path,
@@ -48,7 +49,8 @@ struct OwnFiles {
         if try group.share(ControlMessage(fromZero)).contains(where: { $0.first(Bool.self) }), !fromZero,
             file.rows.sparse != nil
         {
-            file = try reader.read(reader.plan.open(), like: .features(fromZero: true), for: .training)
+            file = try reader.read(
+                reader.plan.open(after: reader.earlier), like: .features(fromZero: true), for: .training)
         }
         guard let rows = file.rows.sparse else {
             throw InputError(at: .hidden, "cannot be combined with %d in the name of sparse data")

@@ -27,6 +27,8 @@ public struct PreparedData {
     package let readSeconds: Double
     /// How the test rows were split off the training file; nil if they were not.
     let holdOut: HoldOut?
+    /// The scales of a saved model that were widened for these rows.
+    let scaleChanges: [ScaleChange]
 
     /// Reads with the threads of `team`. Throws `InputError` if the plan does not suit the data, and for ratings.
     public init(_ plan: DataPlan, team: WorkerTeam) throws {
@@ -38,13 +40,14 @@ public struct PreparedData {
         try self.init(input, DataReader(plan, team: team), like: nil)
     }
 
-    /// If there is a model to `start` from, the rows are prepared as its training rows were, and nothing is fitted.
+    /// If there is a model to `start` from, the rows are prepared as its training rows were. Only its scales may widen.
     init(_ input: DataInput, _ reader: DataReader, like start: StartingModel?) throws {
         let begin = monotonicNanoseconds()
         let plan = reader.plan
         let known = start?.preparation
         let files = OwnFiles(reader)
-        var file = try files.read(input, like: known?.columns)
+        var file = try files.read(input, continuing: start)
+        var reading = reader.remember(input, file.spelling)
         try start?.giveFeatures(to: &file, of: input, reader)
         let union = try files.allLabels(of: file)
         let labels = try files.agreed {
@@ -57,7 +60,7 @@ public struct PreparedData {
         reader.notes += [train, test].compactMap { $0?.dense?.missingNote }
         holdOut = test == nil ? plan.holdOut : nil
         if let holdOut { (train, test) = try train.split(holdOut, seed: plan.seed, groups: &file.groups) }
-        try (union.map { try labels.applied(to: $0.rows) } ?? train).refuseOneClass()
+        if start == nil { try (union.map { try labels.applied(to: $0.rows) } ?? train).refuseOneClass() }
         if start != nil, union == nil, let note = train.absentClassesNote { reader.notes.append(note) }
         if let rows = train.dense {
             reader.notes += [rows.categoryNote, test?.dense.flatMap(rows.classMismatch)].compactMap(\.self)
@@ -68,15 +71,23 @@ public struct PreparedData {
         }
 
         let scales = try files.agreed {
-            try known?.scales ?? Scales(fitting: train, file.columns, loss: labels.loss, reader)
+            try known?.scales.widened(to: train, file.columns, unused: start?.unusedInputs ?? [], reader)
+                ?? Scales(fitting: train, file.columns, loss: labels.loss, reader)
+        }
+        if start == nil, train.sparse != nil {
+            let ofTable = file.columns.encoding.map { plan.scaling ?? ($0.hasLogarithms ? .logarithmic : .byKind) }
+            reading.scaling = ofTable ?? (scales.scaling == .unscaled ? nil : scales.scaling)
         }
         let own = try files.history(of: train)
         continuation = start.map {
             Continuation(on: own, after: known?.history, newShare: $0.newShare(of: train), isFactorisation: false)
         }
-        preparation = DataPreparation(
+        let preparation = DataPreparation(
             columns: file.columns, labels: labels, scales: scales,
-            history: start == nil ? own : own.following(known?.history))
+            history: start == nil ? own : own.following(known?.history), reading: reading)
+        self.preparation = preparation
+        scaleChanges = known.map(preparation.scaleChanges) ?? []
+        if let note = preparation.note(on: scaleChanges, of: train) { reader.notes.append(note) }
         (self.train, self.test) = try (scales.applied(to: train), test.map(scales.applied))
         problem = try Self.problem(self.train, self.test, preparation, plan, like: start)
         notes = try files.notes()
@@ -92,7 +103,8 @@ public struct PreparedData {
     {
         guard let path = try reader.plan.testPath() else { return nil }
         guard case .features = train.columns, let rows = train.rows.sparse else {
-            return try reader.read(reader.plan.openUnchecked(path), like: train.columns, for: .testing).rows
+            let input = try reader.plan.openUnchecked(path, after: reader.earlier)
+            return try reader.read(input, like: train.columns, for: .testing).rows
         }
         let test = try reader.read(DataInput(path, format: .libsvm), like: train.columns, for: .testing)
         if isNumbered { try test.rows.sparse?.requireNumbering(of: rows) } else { train.columns = test.columns }

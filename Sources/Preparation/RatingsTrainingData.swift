@@ -14,6 +14,7 @@ struct RatingsTrainingData: TrainingRows {
     /// The lowest and the highest rating of all files so far.
     private let range: ClosedRange<Float>?
     private let history: TrainingHistory
+    private let reading: ReadingRules
     /// The users and items that the file adds to a saved model; nil for a new model.
     private let growth: RatingsDataset.Growth?
     let continuation: Continuation?
@@ -31,7 +32,9 @@ struct RatingsTrainingData: TrainingRows {
         if let loss = plan.loss, loss != .squared {
             throw InputError(at: .objective, found: loss.rawValue, expected: "squared, the only loss for ratings")
         }
-        let (rest, held) = try reader.ratings(input).dataset.split(
+        let file = try reader.ratings(input)
+        reading = reader.remember(input, file.spelling)
+        let (rest, held) = try file.dataset.split(
             plan.test == nil ? plan.holdOut : nil, seed: plan.seed, after: model.map { ($0.users, $0.items) })
         train = rest
         if let path = plan.test {
@@ -83,6 +86,7 @@ struct RatingsTrainingData: TrainingRows {
             shape: savedShape, parameters: ratingsProblem.shape.converting(parameters, to: savedShape),
             users: train.users, items: train.items, range: range)
         model.history = history
+        model.reading = reading
         try model.write(to: path, option: option)
     }
 

@@ -51,6 +51,24 @@ extension Scales {
         }
     }
 
+    /// Returns the scales of a saved model, widened where `rows` are out of range. A model without scales gets none.
+    /// `unused` are the inputs that a network ignores so far.
+    func widened(to rows: StoredRows, _ columns: ColumnMap, unused: Set<Int>, _ reader: DataReader) throws -> Scales {
+        var widened = self
+        switch rows {
+        case .dense(let rows):
+            if scaling != .unscaled { widened.inputs = try inputs?.widened(to: rows, unused: unused) }
+        case .sparse(let rows) where columns.encoding == nil:
+            if features?.features.isEmpty == false {
+                widened.features = try features?.widened(to: rows)
+            } else if let warning = try rows.largeFeatureWarning() {
+                reader.notes.append(warning)
+            }
+        case .sparse: break
+        }
+        return widened
+    }
+
     /// The default scaling of a sparse file. It is usually none, because the file's author has probably scaled the
     /// features already.
     private static func usualScaling(of rows: SparseDataset, _ reader: DataReader) throws -> ColumnScaling {

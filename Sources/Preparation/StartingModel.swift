@@ -10,19 +10,26 @@ internal import Training
 
 /// A model that an earlier run or another program saved, in any format that `predict` reads.
 ///
-/// Further training keeps the model's feature numbers, classes, scales and hashing. New numbered features, users and
-/// items are added, because they can be appended without moving existing parameters.
+/// Further training keeps the model's feature numbers, classes and hashing. New numbered features, users and
+/// items are added, because they can be appended without moving existing parameters. Scales widen if values are out of
+/// range, and the parameters make up for that.
 package struct StartingModel {
     package let path: String
     private let model: SavedModel
     /// How the model's training rows were prepared; nil for ratings.
     let preparation: DataPreparation?
 
-    /// Reads the model. Throws if it is for another kind of data than `input`.
-    package init(_ path: String, for input: DataInput) throws(InputError) {
+    /// How the model's training data were read.
+    package var reading: ReadingRules { model.reading }
+
+    package init(_ path: String) throws(InputError) {
         self.path = path
         model = try SavedModel(contentsOf: path)
         preparation = DataPreparation(of: model)
+    }
+
+    /// Throws if the model is for another kind of data than `input`.
+    package func check(_ input: DataInput) throws(InputError) {
         guard preparation?.columns.accepts(input.format) ?? (input.format == .ratings) else {
             let own = ratings != nil ? "ratings" : network != nil ? "dense rows" : "sparse rows"
             let wanted = input.format == .ratings ? "ratings" : input.format.isDense ? "dense rows" : "sparse rows"
@@ -35,25 +42,28 @@ package struct StartingModel {
     private var place: String { "\(Setting.modelIn) \(path)" }
 
     var network: MultilayerPerceptron? { if case .dense(let model) = model { model.network } else { nil } }
+    var unusedInputs: Set<Int> { if case .dense(let model) = model { model.unusedInputs } else { [] } }
     var ratings: RatingsModel? { if case .ratings(let model) = model { model } else { nil } }
 
     /// Returns the initial parameters, in the order of the training problem. `seed` initialises the users and items
     /// that the model does not have.
     package func parameters(for rows: any TrainingRows, seed: UInt64) -> [Float] {
-        /// New features get weights of 0, which are inserted before the intercepts.
-        func scaled(_ saved: [Float], outputs: Int) -> [Float] {
-            var plain = saved
-            let added = repeatElement(Float(0), count: max(0, rows.problem.parameterCount - saved.count))
-            plain.insert(contentsOf: added, at: saved.count - (hasIntercept ? outputs : 0))
-            let remainders = model.trailer?.details.interceptRemainders
-            return preparation?.scales.features?.unfolded(plain, outputs: outputs, remainders: remainders) ?? plain
+        let changes = (rows as? PreparedData)?.scaleChanges ?? []
+        if case .dense(let model) = model { return model.parameters(after: changes) }
+        if let ratings { return (rows as? RatingsTrainingData)?.start(from: ratings, seed: seed) ?? [] }
+        guard let (saved, _, outputs) = sparseWeights else { return [] }
+        // New features get weights of 0, which are inserted before the intercepts.
+        let added = max(0, rows.problem.parameterCount - saved.count)
+        let plain = saved.inserting(zeros: added, beforeLast: hasIntercept ? outputs : 0)
+        let remainders = model.trailer?.details.interceptRemainders
+        var scaled = preparation?.scales.features?.unfolded(plain, outputs: outputs, remainders: remainders) ?? plain
+        let intercepts = scaled.count - outputs
+        for change in changes {
+            for output in 0..<outputs {
+                change.compensate(in: &scaled, weight: change.feature * outputs + output, bias: intercepts + output)
+            }
         }
-        return switch model {
-        case .linear(let model): scaled(model.weights + (model.intercept.map { [$0] } ?? []), outputs: 1)
-        case .softmax(let model): scaled(model.parameters, outputs: model.labels.count)
-        case .dense(let model): model.parameters
-        case .ratings(let model): (rows as? RatingsTrainingData)?.start(from: model, seed: seed) ?? []
-        }
+        return scaled
     }
 
     /// Whether a model of sparse rows has an intercept. Always true for other models.
@@ -65,6 +75,13 @@ package struct StartingModel {
         }
     }
 
+    /// The scaling that the model was first trained with; nil if its file does not say, as in earlier versions.
+    private var scaling: ColumnScaling? {
+        guard let preparation, network == nil else { return preparation?.scaling }
+        let hasScales = preparation.columns.encoding != nil || preparation.scales.features?.features.isEmpty == false
+        return reading.scaling ?? (hasScales ? nil : .unscaled)
+    }
+
     /// Throws if the options ask for another kind of model, such as another loss or other hidden layers.
     package func check(_ data: DataPlan) throws(InputError) {
         func require(_ condition: Bool, _ found: String, _ expected: String) throws(InputError) {
@@ -73,9 +90,18 @@ package struct StartingModel {
         if let own = preparation?.loss, let loss = network == nil ? data.loss : data.loss?.onDenseRows {
             try require(own == loss, "a model with \(own) loss", "\(loss), as \(Setting.objective) says")
         }
-        if data.scaling != nil {
+        if let asked = data.scaling, let scaling, asked != scaling {
             throw InputError(
-                at: .standardise, "cannot be combined with \(Setting.modelIn): the model has its own standardisation")
+                at: .standardise,
+                "cannot be combined with \(Setting.modelIn) unless it is \(scaling.rawValue), as in the model")
+        }
+        let table = preparation?.columns.encoding
+        try require(!data.isSparse || table != nil, "a model for dense rows", "sparse rows, as \(Setting.sparse) says")
+        if let asked = data.hashedFeatures {
+            try require(
+                table?.hashedFeatures == asked,
+                table?.hashedFeatures.map { "a model with \($0) hashed features" } ?? "a model without hashing",
+                "\(asked) hashed features, as \(Setting.hash) says")
         }
         switch model {
         case .linear, .softmax:
@@ -118,25 +144,35 @@ package struct StartingModel {
 
     // MARK: Features of sparse rows
 
-    /// The model's number of features; nil unless the model is for sparse rows.
-    private var featureCount: Int? {
+    /// The parameters of a model for sparse rows: `outputs` weights for each feature, and then the intercepts. Nil for
+    /// other models.
+    private var sparseWeights: (parameters: [Float], features: Int, outputs: Int)? {
         switch model {
-        case .linear(let model): model.weights.count
-        case .softmax(let model): model.features
+        case .linear(let model): (model.weights + (model.intercept.map { [$0] } ?? []), model.weights.count, 1)
+        case .softmax(let model): (model.parameters, model.features, model.labels.count)
         case .dense, .ratings: nil
         }
     }
 
-    /// The share of the nonzeros that belong to features which the model lacks.
+    /// The share of the nonzeros that belong to features which the model lacks or has never trained, such as the hashes
+    /// of new ids.
     func newShare(of rows: StoredRows) -> Double {
-        guard let rows = rows.sparse, let featureCount else { return 0 }
-        return Double(rows.nonzeroCount(beyond: featureCount)) / Double(max(1, rows.nonzeroCount))
+        guard let rows = rows.sparse, let (weights, features, outputs) = sparseWeights else { return 0 }
+        // Another program may have set trained weights to 0, as an L1 penalty does.
+        let isOwn = preparation?.history != nil && preparation?.history?.isPartial != true
+        let count = rows.nonzeroCount(beyond: features, orZeroIn: isOwn ? weights : nil, outputs: outputs)
+        return Double(count) / Double(max(1, rows.nonzeroCount))
     }
 
     /// Widens sparse rows to all features of the model, and adds notes on new and absent features. Throws if the file
-    /// numbers its features differently from the model.
+    /// numbers its features differently from the model, or if the grown model does not fit into memory.
     func giveFeatures(to file: inout DataReader.File, of input: DataInput, _ reader: DataReader) throws(InputError) {
-        guard let rows = file.rows.sparse, let count = featureCount, let columns = preparation?.columns else { return }
+        guard let rows = file.rows.sparse, let (_, count, outputs) = sparseWeights, let columns = preparation?.columns
+        else { return }
+        if reader.plan.scaling != nil && scaling == nil {
+            reader.notes.append(
+                "the model keeps its own scales, and its file is too old to compare them with \(Setting.standardise)")
+        }
         if case .features(let fromZero) = columns {
             if !input.isSparseMatrix { try checkNumbering(of: rows, fromZero: fromZero, count: count, reader) }
             // Reject a file that lacks a feature which was always far from 0 in the model's data. Reading it as 0 would
@@ -147,6 +183,10 @@ package struct StartingModel {
                     expected: "its values, because they were far from 0 in the rows of the model \(path)")
             }
             if rows.featureCount > count {
+                // The parameters exist as saved, as scaled and as trained.
+                var memory = MemoryEstimate()
+                memory.add(rows.featureCount * outputs, times: 3 * MemoryLayout<Float>.size)
+                try memory.requireFit(at: rows.name, "a model of \(rows.featureCount) features")
                 let (first, last) = (count + (fromZero ? 0 : 1), rows.featureCount - (fromZero ? 1 : 0))
                 let new = first == last ? "feature \(first)" : "features \(first) to \(last)"
                 reader.add(["new, and added to the model: \(new)"], on: rows.name)
@@ -162,10 +202,10 @@ package struct StartingModel {
         }
         if input.format == .csv, let hashed = columns.encoding?.hashedFeatures {
             let features = Quantity.plural(hashed, "feature")
-            reader.add(["any new codes are hashed into the model's \(features), and are learned there"], on: rows.name)
+            reader.add(["any new codes are hashed into the model's \(features)"], on: rows.name)
         }
         file.rows = .sparse(rows.widened(to: max(count, rows.featureCount)))
-        file.columns = columns
+        if file.columns.encoding == nil { file.columns = columns }
     }
 
     private func checkNumbering(of rows: SparseDataset, fromZero: Bool, count: Int, _ reader: DataReader)

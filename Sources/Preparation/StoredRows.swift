@@ -40,7 +40,7 @@ public enum StoredRows: Sendable {
 
     /// A note for the user if the rows lack some classes of the model that they continue to train; otherwise nil.
     var absentClassesNote: String? {
-        guard let all = sparse?.classLabels?.count ?? dense?.classNames?.count,
+        guard let all = sparse?.classes == nil ? sparse?.classLabels?.count ?? dense?.classNames?.count : 2,
             case .distinct(let own) = sparse?.labelSummary() ?? dense?.labelSummary(), own.count < all
         else { return nil }
         return

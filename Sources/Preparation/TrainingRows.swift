@@ -88,7 +88,7 @@ extension DataPlan {
         if let other = formats.firstIndex(where: { $0 != formats[0] }) {
             throw InputError(at: "process \(other)", found: formats[other], expected: "\(formats[0]), as in process 0")
         }
-        let reader = DataReader(self, team: team)
+        let reader = DataReader(self, team: team, after: start?.reading)
         guard input.format == .ratings else { return try PreparedData(input, reader, like: start) }
         if hasOwnFile { throw InputError(at: input.path, "has ratings, so its name cannot have %d") }
         return try RatingsTrainingData(input, reader, like: start?.ratings)

@@ -57,7 +57,7 @@ struct DataConvertCommand: VerbCommand {
     {
         var plan = plan
         let known = try given.like.map { try numbering(of: $0, for: input, &plan, team) }
-        let reader = DataReader(plan, team: team)
+        let reader = DataReader(plan, team: team, after: known?.reading)
         let file = try reader.read(input, like: known?.columns, for: .inspecting)
         for note in reader.notes { given.note(note) }
         switch file.rows {
@@ -80,7 +80,7 @@ struct DataConvertCommand: VerbCommand {
 
     /// Reads how the model or table at `path` numbers its columns and classes, so that the converted file can match it.
     private func numbering(of path: String, for input: DataInput, _ plan: inout DataPlan, _ team: WorkerTeam) throws
-        -> (columns: ColumnMap, labels: LabelMap?)
+        -> (columns: ColumnMap, labels: LabelMap?, reading: ReadingRules?)
     {
         guard input.format.isDense else {
             throw InputError(
@@ -91,7 +91,7 @@ struct DataConvertCommand: VerbCommand {
         if OutputPlan.isReplaceable(path), SavedModel.isModel(path),
             let saved = DataPreparation(of: try SavedModel(contentsOf: path))
         {
-            return (saved.columns, saved.labels.areTexts ? saved.labels : nil)
+            return (saved.columns, saved.labels.areTexts ? saved.labels : nil, saved.reading)
         }
         let other = try plan.openUnchecked(path)
         guard other.format.isDense else {
@@ -103,7 +103,7 @@ struct DataConvertCommand: VerbCommand {
         // Forget the label option, because the column map already names the label column, and new rows may lack it.
         if file.rows.sparse != nil || plan.label == file.rows.dense?.labelName { plan.label = nil }
         let hasTexts = file.rows.dense?.classNames != nil
-        return (file.columns, hasTexts ? try LabelMap(fitting: file, loss: .softmax, positive: nil) : nil)
+        return (file.columns, hasTexts ? try LabelMap(fitting: file, loss: .softmax, positive: nil) : nil, nil)
     }
 
     private var howToRepeat: String {

@@ -10,12 +10,12 @@ import Preparation
 import Reporting
 
 extension PredictCommand {
-    func predict(_ input: DataInput, by model: RatingsModel, _ plan: DataPlan, _ team: WorkerTeam) throws -> Prediction
-    {
-        let data = try read(input, for: model, plan, team)
+    func predict(_ input: DataInput, by model: RatingsModel, _ reader: DataReader) throws -> Prediction {
+        let data = try read(input, for: model, reader)
         let evaluation =
             data.hasValues
-            ? try RatingsEvaluator(data: data, shape: model.shape).evaluate(model.parameters.span, team: team) : nil
+            ? try RatingsEvaluator(data: data, shape: model.shape).evaluate(model.parameters.span, team: reader.team)
+            : nil
         let predictions = model.predictions(for: data)
         if let note = model.scaleNote(on: predictions) { given.note(note) }
         let lines = given.out == nil ? nil : PredictionForm.lines(ratings: predictions)
@@ -26,13 +26,12 @@ extension PredictCommand {
     /// Lists the `count` items with the highest predicted ratings for each user, without those that the user has rated
     /// in `input`. Prints a table, or with `--out` writes lines with user, item and rating, separated by tabs.
     func list(
-        _ count: Int, of input: DataInput, by model: RatingsModel, _ plan: DataPlan, _ output: OutputPlan,
-        _ team: WorkerTeam
+        _ count: Int, of input: DataInput, by model: RatingsModel, _ reader: DataReader, _ output: OutputPlan
     ) throws {
         guard count >= 1 else {
             throw InputError(at: "\(Options.tools.top)", found: "\(count)", expected: "at least 1")
         }
-        let data = try read(input, for: model, plan, team)
+        let data = try read(input, for: model, reader)
         let user = try given.user.map { user throws(InputError) in
             if let number = model.users.number(of: user) { return number }
             throw InputError(
@@ -48,12 +47,11 @@ extension PredictCommand {
     }
 
     private func read(
-        _ input: DataInput, for model: RatingsModel, _ plan: DataPlan, _ team: WorkerTeam
+        _ input: DataInput, for model: RatingsModel, _ reader: DataReader
     ) throws(InputError) -> RatingsDataset {
         if let write = given.write, write != PredictionForm.labels.rawValue {
             throw InputError(at: "\(Options.tools.write) \(write)", "cannot be used with a model of ratings")
         }
-        let reader = DataReader(plan, team: team)
         // No row may be skipped when predictions are written, because line k must belong to row k of the file.
         let needsEveryRow = given.out != nil && given.top == nil
         let known = (model.users, model.items)

@@ -18,7 +18,7 @@ extension PredictCommand {
         for note in reader.notes + [file.rows.dense?.missingNote].compactMap(\.self) { given.note(note) }
         if file.rows.sparse?.countsFromZero == true {
             let remark =
-                preparation.columns.countsFromZero == true ? "as in training" : "but the model counts them from 1"
+                preparation.columns.countsFromZero == true ? "as in training" : "and are moved up by one for the model"
             given.note("\(file.rows.name): features count from 0, \(remark)")
         }
         let labelled = try targets(of: file, for: model, preparation, positive: reader.plan.positive)

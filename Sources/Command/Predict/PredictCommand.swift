@@ -77,17 +77,17 @@ struct PredictCommand: VerbCommand {
         for option in [Options.tools.top.facts, Options.tools.user.facts] where given.has(option) && !isRatings {
             throw InputError(at: option.description, "needs a model of ratings")
         }
-        let input = try plan.open(as: isRatings ? .ratings : nil)
-        let team = try WorkerTeam(placement: placement)
+        let input = try plan.open(as: isRatings ? .ratings : nil, after: model.reading)
+        let reader = DataReader(plan, team: try WorkerTeam(placement: placement), after: model.reading)
         let found: Prediction
         if case .ratings(let model) = model {
             if let top = given.top {
-                try Stage.predicting.time { try list(top, of: input, by: model, plan, output, team) }
+                try Stage.predicting.time { try list(top, of: input, by: model, reader, output) }
                 return output.showStages()
             }
-            found = try Stage.predicting.time { try predict(input, by: model, plan, team) }
+            found = try Stage.predicting.time { try predict(input, by: model, reader) }
         } else {
-            found = try Stage.predicting.time { try predict(input, by: model, DataReader(plan, team: team)) }
+            found = try Stage.predicting.time { try predict(input, by: model, reader) }
         }
         if let out = given.out, var text = found.lines {
             text.head = head(of: found)

@@ -8,6 +8,8 @@ public final class DataInput {
     /// The path as the user gave it; `-` for standard input.
     public let path: String
     public let format: DataFormat
+    /// The format that the first bytes suggest. It differs from `format` if an option or a model has overruled it.
+    let recognisedFormat: DataFormat
     let file: TextFile
     /// Delivers all decompressed bytes, including those that were already examined to detect the format.
     let decoder: HeadDecoder
@@ -28,7 +30,12 @@ public final class DataInput {
     /// Opens `path`, or standard input for `-`. By default, the format is recognised from the first bytes.
     ///
     /// Throws if the file does not exist or is a directory, or if compressed data are damaged at the start.
-    public init(_ path: String, format: DataFormat? = nil) throws(InputError) {
+    public convenience init(_ path: String, format: DataFormat? = nil) throws(InputError) {
+        try self.init(path, format: format, earlier: nil)
+    }
+
+    /// Opens data for a model. The model's `earlier` rules decide the format if the first bytes leave a doubt.
+    package init(_ path: String, format: DataFormat?, earlier: ReadingRules?) throws(InputError) {
         self.path = path
         file = try TextFile(path, expected: "a data file")
         let (decoder, canBeMapped) = try file.decoder()
@@ -66,10 +73,14 @@ public final class DataInput {
             throw InputError(
                 at: file.name, found: other, expected: "CSV, LIBSVM or NumPy data; \(ForeignFormat.remedy)")
         }
-        if let known = format ?? (isSparseMatrix ? .libsvm : nil) {
+        if isSparseMatrix || format != nil && earlier == nil {
+            let known = format ?? .libsvm
+            recognisedFormat = known
             self.format = known
         } else {
-            self.format = try Self.format(of: &head, after: mark, name: name)
+            let found = try Self.format(of: &head, after: mark, name: name)
+            recognisedFormat = found
+            self.format = format ?? earlier?.format(recognised: found, head: head.head) ?? found
         }
         self.decoder = head
     }

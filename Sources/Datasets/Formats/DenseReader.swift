@@ -61,6 +61,8 @@ public struct DenseReader: Sendable {
         /// The column by which rows are grouped, by name or number; it may be an ignored column. For arrays, it can
         /// also name a file or an array with one number per row, as `label` does.
         package var groups: String?
+        /// How the training data were read. These rules apply where the other options and the file do not decide.
+        package var earlier: ReadingRules?
 
         public init() {}
     }
@@ -73,6 +75,8 @@ public struct DenseReader: Sendable {
         public let seconds: Double
         /// Notes for the user on how the file was read, a sentence each.
         public let notes: [String]
+        /// Nil unless the file is a table.
+        package let spelling: TableSpelling?
     }
 
     public var options: Options
@@ -92,17 +96,19 @@ public struct DenseReader: Sendable {
     /// - Precondition: the data are dense.
     public func read(_ input: DataInput) throws(InputError) -> Loaded {
         let start = monotonicNanoseconds()
-        let (dataset, textBytes, notes) = try input.unchanged { () throws(InputError) in try readDense(input) }
+        let (dataset, textBytes, notes, spelling) = try input.unchanged { () throws(InputError) in try readDense(input)
+        }
         if let like = options.like, like.count != dataset.columnCount {
             throw InputError(
                 at: input.name, found: "\(dataset.columnCount) columns",
                 expected: "\(like.count), as in the training data")
         }
         return Loaded(
-            dataset: dataset, textBytes: textBytes, seconds: Double(monotonicNanoseconds() - start) / 1e9, notes: notes)
+            dataset: dataset, textBytes: textBytes, seconds: Double(monotonicNanoseconds() - start) / 1e9, notes: notes,
+            spelling: spelling)
     }
 
-    private typealias Result = (dataset: DenseDataset, textBytes: Int, notes: [String])
+    private typealias Result = (dataset: DenseDataset, textBytes: Int, notes: [String], spelling: TableSpelling?)
 
     private func readDense(_ input: DataInput) throws(InputError) -> Result {
         switch input.format {
@@ -116,10 +122,10 @@ public struct DenseReader: Sendable {
     private func readCSV(_ input: DataInput) throws(InputError) -> Result {
         let text = try WholeText(input)
         let reader = CSVReader(name: input.name, options: options, team: team, chunkBytes: chunkBytes)
-        let (dataset, notes) = unsafe try reader.read(text.text) { fields throws(InputError) in
-            try fields.denseRows(isLikeOthers: options.like != nil)
+        let ((dataset, spelling), notes) = unsafe try reader.read(text.text) { fields throws(InputError) in
+            (try fields.denseRows(isLikeOthers: options.like != nil), fields.spelling)
         }
-        return (dataset, unsafe text.text.count, notes)
+        return (dataset, unsafe text.text.count, notes, spelling)
     }
 
     private func readArray(_ input: DataInput) throws(InputError) -> Result {
@@ -129,7 +135,7 @@ public struct DenseReader: Sendable {
         let groups = try options.groups.flatMap { path throws(InputError) in
             Int(path) == nil ? try Self.labels(at: path) : nil
         }
-        return (try dataset(rows, labels: labels, groups: groups), bytes.count, [])
+        return (try dataset(rows, labels: labels, groups: groups), bytes.count, [], nil)
     }
 
     /// The labels in an IDX or NPY file.
@@ -164,10 +170,23 @@ public struct DenseReader: Sendable {
             ?? IDXHeader.labelPaths(forImages: input.path).first { path in unsafe access(path, F_OK) == 0 }
     }
 
+    /// The names of the arrays with the rows and the labels; nil for the usual names. Without an option, they are the
+    /// names in the training file if this file has them, too.
+    private func arrays(in zip: ZipFile) throws(InputError) -> (rows: String?, labels: String?) {
+        guard let earlier = options.earlier, earlier.array != nil || earlier.labelArray != nil else {
+            return (options.array, options.label)
+        }
+        let names = try zip.arrayNames()
+        let rows = options.array ?? names.first { $0 == earlier.array }
+        // The earlier labels belong to the earlier rows, as `y_train` does to `x_train`.
+        return (rows, options.label ?? names.first { $0 == earlier.labelArray && rows == earlier.array })
+    }
+
     private func readArchive(_ input: DataInput) throws(InputError) -> Result {
         guard let zip = input.zip else {
             throw InputError(at: input.name, found: "another kind of file", expected: "a zip file of NumPy arrays")
         }
+        let wanted = try arrays(in: zip)
         let archive = try ZipArchive(zip)
         var names: [String] = []
         var rows: NumberArray?
@@ -179,8 +198,8 @@ public struct DenseReader: Sendable {
                 throw InputError(at: input.name, found: "two arrays \"\(name)\"", expected: "distinct names")
             }
             names.append(name)
-            let isRows = options.array.map { $0 == name } ?? (name == "x" || name == "X")
-            let isLabels = options.label.map { $0 == name } ?? (name == "y" || name == "Y")
+            let isRows = wanted.rows.map { $0 == name } ?? (name == "x" || name == "X")
+            let isLabels = wanted.labels.map { $0 == name } ?? (name == "y" || name == "Y")
             let isGroups = !isRows && options.groups == name
             if !isRows && !isLabels && !isGroups { continue }
             let bytes = try ByteReader(archive)
@@ -201,7 +220,7 @@ public struct DenseReader: Sendable {
         if let wanted = options.groups, groups == nil, Int(wanted) == nil {
             throw absent(wanted, option: "\(Setting.partition)")
         }
-        return (try dataset(rows, labels: labels, groups: groups), textBytes, [])
+        return (try dataset(rows, labels: labels, groups: groups), textBytes, [], nil)
     }
 
     private static func array(

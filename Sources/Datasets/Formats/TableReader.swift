@@ -30,6 +30,10 @@ package struct TableReader {
     /// Whether `1005` and `1005.0` are one category. With hashing, this also applies to `TRUE` and `True`. It is set to
     /// false only to resume a sweep that an earlier version began.
     package var joinsSpellings = true
+    /// Whether to widen the scales of `Form.like` for columns whose values are out of range.
+    package var widensScales = false
+    /// Whether the model has an intercept, without which widening cannot move the centre of a column.
+    package var hasIntercept = true
     var dense: DenseReader
     var mostCodes = TableEncoding.mostCodes
     private let team: WorkerTeam
@@ -49,7 +53,9 @@ package struct TableReader {
             options.like = encoding.columns.map {
                 $0.scale == nil
                     ? DenseColumn(column: $0.name, category: "", joinsWholeNumbers: $0.joinsWholeNumbers == true)
-                    : DenseColumn(name: $0.name, hasDates: $0.hasDates == true, isDayFirst: $0.isDayFirst)
+                    : DenseColumn(
+                        name: $0.name, hasDates: $0.hasDates == true, isDayFirst: $0.isDayFirst, firstYear: $0.firstYear
+                    )
             }
             (options.likeColumns, options.usualLabel) = (encoding.fileColumns, encoding.label)
         }
@@ -59,27 +65,30 @@ package struct TableReader {
             let (rows, notes) = unsafe try reader.read(text.text) { fields throws(InputError) -> Made in
                 if needsLabels && fields.labelName == nil { throw fields.lacksLabels(path: input.path) }
                 guard let encoding = try encoding(of: fields, as: form) else {
-                    return .dense(try fields.denseRows(isLikeOthers: false))
+                    return .dense(try fields.denseRows(isLikeOthers: false), fields.spelling)
                 }
                 return .sparse(try fields.sparseRows(encoding, needsEveryRow: options.needsEveryRow))
             }
             let (bytes, seconds) = unsafe (text.text.count, Double(monotonicNanoseconds() - start) / 1e9)
             withExtendedLifetime(text) {}
             return switch rows {
-            case .dense(let rows): .dense(.init(dataset: rows, textBytes: bytes, seconds: seconds, notes: notes))
+            case .dense(let rows, let spelling):
+                .dense(.init(dataset: rows, textBytes: bytes, seconds: seconds, notes: notes, spelling: spelling))
             case .sparse(let rows): .sparse(rows, textBytes: bytes, seconds: seconds, notes: notes)
             }
         }
     }
 
     private enum Made {
-        case dense(DenseDataset)
+        case dense(DenseDataset, TableSpelling)
         case sparse(SparseTable)
     }
 
     /// The encoding for sparse rows; nil if the rows should be dense.
     private func encoding(of fields: TableFields, as form: Form) throws(InputError) -> TableEncoding? {
-        if case .like(let encoding) = form { return encoding }
+        if case .like(let encoding) = form {
+            return widensScales ? encoding.widened(to: fields, hasIntercept: hasIntercept) : encoding
+        }
         fields.removeUniqueTexts()
         func fitted(hashing: Int? = nil, usual: ColumnScaling? = nil) throws(InputError) -> TableEncoding {
             let usual = usual ?? (hasClasses ?? fields.hasClassLabels ? .logarithmic : .byKind)

@@ -19,14 +19,17 @@ public struct DenseColumn: Codable, Sendable, Equatable {
     private(set) var isDayFirst: Bool?
     /// True if the numbers stand for dates or times.
     private(set) var hasDates: Bool?
+    /// The first of the 100 years for which years of two digits stand; nil for 1969.
+    private(set) var firstYear: Int?
     /// True if the category is a whole number such as `1005`, which also matches `1005.0`. If a saved model lacks this
     /// key, the two spellings are different categories.
     private(set) var joinsWholeNumbers: Bool?
 
-    init(name: String, hasDates: Bool, isDayFirst: Bool?) {
+    init(name: String, hasDates: Bool, isDayFirst: Bool?, firstYear: Int?) {
         self.init(name: name)
         self.hasDates = hasDates ? true : nil
         self.isDayFirst = isDayFirst
+        self.firstYear = firstYear
     }
 
     public init(name: String, kind: Kind = .numeric) {

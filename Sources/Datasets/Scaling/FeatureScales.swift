@@ -44,6 +44,48 @@ package struct FeatureScales: Codable, Sendable, Equatable {
             && (hasIntercept || !hasOffsets)
     }
 
+    // MARK: Later files
+
+    private var byFeature: [UInt32: FeatureScale] {
+        Dictionary(uniqueKeysWithValues: zip(features, zip(offsets, divisors).map(FeatureScale.init)))
+    }
+
+    /// Returns wider scales for the features whose values in `data` are out of range. This includes new features.
+    package func widened(to data: SparseDataset) throws(InputError) -> FeatureScales {
+        var all = byFeature
+        var isChanged = false
+        for own in try FeatureMoments.all(of: data) where !own.isIndicator {
+            let scale = all[own.feature] ?? FeatureScale()
+            let mean = (own.mean(rows: data.rowCount) - scale.offset) / scale.divisor
+            let deviation = (own.deviation(rows: data.rowCount) ?? 0) / scale.divisor
+            // A feature that is not centred must keep its zeros.
+            let wider = scale.widened(
+                count: data.rowCount, mean: scale.offset == 0 ? 0 : mean,
+                meanSquare: mean * mean + deviation * deviation)
+            guard let wider else { continue }
+            all[own.feature] = wider
+            isChanged = true
+        }
+        guard isChanged else { return self }
+        let sorted = all.sorted { $0.key < $1.key }
+        var widened = self
+        widened.features = sorted.map(\.key)
+        widened.offsets = sorted.map(\.value.offset)
+        widened.divisors = sorted.map(\.value.divisor)
+        return widened
+    }
+
+    /// The changes that `widened` has made to `old`.
+    package func changes(since old: FeatureScales) -> [ScaleChange] {
+        if self == old { return [] }
+        let before = old.byFeature
+        return features.indices.compactMap { k in
+            ScaleChange(
+                feature: Int(features[k]), from: before[features[k]] ?? FeatureScale(),
+                to: FeatureScale(offset: offsets[k], divisor: divisors[k]))
+        }
+    }
+
     // MARK: Rows
 
     package func applied(to data: SparseDataset) throws(InputError) -> SparseDataset {

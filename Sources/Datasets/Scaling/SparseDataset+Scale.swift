@@ -11,6 +11,11 @@ extension SparseDataset {
     ///
     /// Large values require a small step size. The weights of all other features then hardly change.
     public func scaleWarning() throws(InputError) -> String? {
+        try largeFeatureWarning().map { "\($0), or add \(Setting.standardise) by-kind" }
+    }
+
+    /// The `scaleWarning` without the advice to standardise, which a saved model cannot follow.
+    package func largeFeatureWarning() throws(InputError) -> String? {
         // With far more features than nonzeros, per-feature tables would cost more than the data set itself.
         guard featureCount > 1, featureCount / 16 <= nonzeroCount else { return nil }
         // In most data all magnitudes are within `largeRatio` of each other, so the per-feature pass can be skipped.
@@ -30,7 +35,7 @@ extension SparseDataset {
         return
             "feature \(largest + (countsFromZero ? 0 : 1)) reaches \(greatest.short), but most others at most \(usual.short); "
             + "a step size small enough for this feature hardly changes the other weights: "
-            + "divide its values by \(greatest.short), or add \(Setting.standardise) by-kind"
+            + "divide its values by \(greatest.short)"
     }
 
     /// Whether the features look like measurements in different units, judging by a sample of the rows.

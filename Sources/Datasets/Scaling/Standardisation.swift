@@ -191,6 +191,45 @@ public struct Standardisation: Codable, Sendable, Equatable {
     }
 }
 
+// MARK: Later files
+
+extension Standardisation {
+    private func scale(of column: Int) -> FeatureScale {
+        FeatureScale(offset: offsets[column], divisor: scales[column])
+    }
+
+    /// Returns a copy with wider scales for the numeric columns whose values in `dataset` are out of range.
+    ///
+    /// The `unused` columns do not affect the model, because they were constant or empty so far. They are fitted anew
+    /// as soon as they vary.
+    package func widened(to dataset: DenseDataset, unused: Set<Int>) throws(InputError) -> Standardisation {
+        guard dataset.columnCount == scales.count else { return self }
+        var (offsets, scales, fills) = (offsets, scales, fills)
+        let statistics = try dataset.takingLogarithms(of: logarithmicColumns).columnStatistics()
+        for (c, own) in statistics.enumerated() where dataset.columns[c].kind == .numeric {
+            let (mean, deviation) = ((own.mean - offsets[c]) / scales[c], own.deviation / scales[c])
+            if unused.contains(c) && own.deviation > 0 {
+                offsets[c] = own.mean
+                scales[c] = own.scale
+                fills[c] = own.mean
+            } else if let wider = scale(of: c).widened(
+                count: dataset.rowCount - own.missing, mean: mean, meanSquare: mean * mean + deviation * deviation)
+            {
+                offsets[c] = wider.offset
+                scales[c] = wider.divisor
+            }
+        }
+        var widened = Standardisation(offsets: offsets, scales: scales, fills: fills)
+        widened.logarithmicColumns = logarithmicColumns
+        return widened
+    }
+
+    /// The changes that `widened` has made to `old`.
+    package func changes(since old: Standardisation) -> [ScaleChange] {
+        scales.indices.compactMap { ScaleChange(feature: $0, from: old.scale(of: $0), to: scale(of: $0)) }
+    }
+}
+
 extension ColumnStatistics {
     /// The statistics that the column would have if its missing values were replaced with 0.
     fileprivate func fillingZeros(rowCount: Int) -> ColumnStatistics {

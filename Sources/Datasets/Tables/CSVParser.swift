@@ -171,7 +171,8 @@ internal import Glibc
                 }
                 let slot = slots[column]
                 if slot >= 0 {
-                    unsafe target.values[row * target.width + Int(slot)] = number.value
+                    let isMissing = unsafe syntax.missingNumbers.contains(number.value)
+                    unsafe target.values[row * target.width + Int(slot)] = isMissing ? .nan : number.value
                 } else {
                     unsafe target.labels[row] = number.value
                     guard let remainder = number.remainder else { throw unsafe fault(start, field, Label.expected) }

@@ -8,7 +8,11 @@ struct DateColumn {
     /// The strings converted to days, once with the month read first and once with the day read first. Placeholders
     /// such as `NaT` give nil elements. A whole array is nil if any string is invalid in that order.
     private let monthFirst, dayFirst: [Double?]?
+    /// The year of each string that has a year of two digits.
+    private let shortYears: [Int?]
     private let hasDate: Bool
+    /// Whether the dates recur and are at least a month apart, so that they can also be categories.
+    private let areMonths: Bool
     /// Whether the strings may be categories instead: there are only a few, and all have a short form such as `2003-04`
     /// or `10.11.11`.
     private let mayBeCodes: Bool
@@ -18,9 +22,14 @@ struct DateColumn {
     /// Whether both orders are possible, and give different days.
     var isAmbiguous: Bool { monthFirst != nil && dayFirst != nil && monthFirst != dayFirst }
 
-    /// Returns each string as days, whether the day comes first (nil if it does not matter), and a remark for the user.
-    /// `trained` is the order in the training rows, which decides ambiguous dates.
-    func read(dayFirst trained: Bool?) -> (days: [Double], isDayFirst: Bool?, remark: String) {
+    /// Returns each string as days, whether the day comes first (nil if it does not matter), the years for which two
+    /// digits stand, and a remark for the user.
+    ///
+    /// `trained` is the order in the training rows, which decides ambiguous dates. `known` is the window of the
+    /// training rows; nil if these are the training rows.
+    func read(dayFirst trained: Bool?, years known: YearWindow?)
+        -> (days: [Double], isDayFirst: Bool?, years: YearWindow, remark: String)
+    {
         let own = monthFirst == dayFirst ? nil : isAmbiguous ? trained ?? false : monthFirst == nil
         var remark = hasDate ? "has dates, read as days since 1970" : "has times, read as shares of a day"
         if let own, let trained {
@@ -28,13 +37,23 @@ struct DateColumn {
         } else if isAmbiguous {
             remark += "; the month is taken to come first, so write them as 2024-12-31 if it does not"
         }
-        if mayBeCodes { remark += "; if they are codes, \(Setting.category) reads them as categories" }
+        let days = (own == true ? dayFirst : monthFirst) ?? []
+        let short = Set(shortYears.lazy.compactMap(\.self))
+        let years = known ?? (short.isEmpty ? YearWindow(days: days.compactMap(\.self)) : YearWindow(shortYears: short))
+        if short.contains(where: { years != .usual || (30..<69).contains($0) }) {
+            remark += "; years of two digits are read as \(years.first) to \(years.first + 99)"
+        }
+        if known == nil && areMonths {
+            remark += "; to learn seasons, add a column with the names of the months, or use \(Setting.category)"
+        } else if known == nil && mayBeCodes {
+            remark += "; if they are codes, \(Setting.category) reads them as categories"
+        }
         if let (count, first) = placeholders {
             remark +=
                 count == 1 ? "; one field, \(first), is missing" : "; \(count) fields such as \(first) are missing"
         }
-        let days = (own == true ? dayFirst : monthFirst) ?? []
-        return (days.map { $0 ?? .nan }, trained ?? own, remark)
+        let shifted = zip(days, shortYears).map { ($0 ?? .nan) + ($1.map(years.shift) ?? 0) }
+        return (shifted, trained ?? own, years, remark)
     }
 
     init?(_ table: CategoryTable) {
@@ -42,7 +61,11 @@ struct DateColumn {
         guard table.count > 0, let first = readings[0] ?? readings[1] else { return nil }
         monthFirst = readings[0]?.days
         dayFirst = readings[1]?.days
+        shortYears = first.shortYears
         hasDate = first.hasDate ?? true
+        areMonths =
+            (2...CategoryTable.limit).contains(table.count) && table.counts.reduce(0, +) >= 2 * table.count
+            && readings.contains { $0?.areMonthsApart == true }
         mayBeCodes =
             table.count <= CategoryTable.mostDatesAsCategories
             && (0..<table.count).map { table.names[$0] }.allSatisfy {
@@ -57,10 +80,18 @@ struct DateColumn {
 private struct DateReading {
     /// Each string as days; nil if it is not a date.
     private(set) var days: [Double?] = []
+    /// The `WrittenDate.shortYear` of each string.
+    private(set) var shortYears: [Int?] = []
     /// The indices of the strings that are neither dates nor placeholders.
     private(set) var others: [Int] = []
     /// False for times of day; nil if there are neither dates nor times.
     private(set) var hasDate: Bool?
+
+    /// Whether there are several dates, and no two of them are closer than the shortest month.
+    var areMonthsApart: Bool {
+        let sorted = Set(days.compactMap(\.self)).sorted()
+        return sorted.count > 1 && zip(sorted, sorted.dropFirst()).allSatisfy { $1 - $0 >= 28 }
+    }
 
     /// Returns nil as soon as the strings are clearly not dates, so that a column of a million IDs costs almost
     /// nothing.
@@ -76,10 +107,12 @@ private struct DateReading {
             }
             if let date = round.dates[k - round.first], date.hasDate == hasDate ?? date.hasDate {
                 days.append(date.days)
+                shortYears.append(date.shortYear)
                 hasDate = date.hasDate
                 continue
             }
             days.append(nil)
+            shortYears.append(nil)
             if unsafe WrittenDate.isPlaceholder(Array(table.fields[k].text)) { continue }
             others.append(k)
             if !allowsOthers || others.count > 20 + k / 2 { return nil }

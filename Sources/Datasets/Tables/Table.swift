@@ -11,7 +11,11 @@ internal import Platform
     let head: TableHead
     /// Notes for the user on lines that were left out.
     let notes: [String]
-    private let name: String
+    let name: String
+    /// The spelling of the training file, if there is one.
+    let usual: TableSpelling?
+    /// The separator as the file has it, and whether the user has given it.
+    private let separator: (byte: UInt8, isGiven: Bool)
     /// Owns `text` if the separators had to be replaced.
     private let copy: BlankRuns?
 
@@ -19,6 +23,7 @@ internal import Platform
     init(_ file: UnsafeBufferPointer<UInt8>, name: String, options: TableOptions) throws(InputError) {
         guard !file.isEmpty else { throw InputError(at: name, found: "no text", expected: options.expected) }
         var form = unsafe try TableForm(file, name: name, options: options)
+        let separator = form.syntax.separator
         var copy: BlankRuns?
         if form.hasBlankRuns {
             copy = unsafe try BlankRuns(file)
@@ -31,6 +36,7 @@ internal import Platform
         if copy != nil {
             var tabs = options
             tabs.separator = UInt8(ascii: "\t")
+            if tabs.usual?.separator == separator { tabs.usual?.separator = UInt8(ascii: "\t") }
             form = unsafe try TableForm(whole, name: name, options: tabs)
         }
         guard form.sample.lines.contains(where: { !$0.isBare }) else {
@@ -56,6 +62,15 @@ internal import Platform
         self.head = head
         self.name = name
         self.copy = copy
+        self.separator = (separator, options.separator != nil)
+        usual = options.usual
+    }
+
+    /// The spelling of this table, given what its reader has decided.
+    func spelling(columns: [String], hasNames: Bool, decimal: DecimalMark?) -> TableSpelling {
+        TableSpelling(
+            separator: separator.byte, isSeparatorGiven: separator.isGiven, columns: columns, hasNames: hasNames,
+            hasDecimalComma: decimal == .comma)
     }
 
     /// Calls `read` on a file's text and returns its result. If the text is not UTF-8, it converts the text from
@@ -120,16 +135,9 @@ internal import Platform
     /// Detects the decimal mark from the first numbers of one column; see `TableForm.decimal`.
     func decimal(ofColumn column: Int) -> (mark: DecimalMark?, isDoubtful: Bool) {
         let found = unsafe TableForm.decimal(
-            in: text, form.sample, form.syntax.separator, onlyField: column * form.fieldsPerColumn)
+            in: text, form.sample, form.syntax.separator, onlyField: column * form.fieldsPerColumn,
+            earlier: form.earlierDecimal)
         return (found.mark, found.isDoubtful)
-    }
-
-    /// The index of the column named `wanted`. Case is ignored unless several names match, because spreadsheets and
-    /// people change it.
-    static func column(_ wanted: String, among names: [String]) -> Int? {
-        if let k = names.firstIndex(of: wanted) ?? names.firstIndex(of: wanted.withoutMargins) { return k }
-        let alike = names.indices.filter { names[$0].lowercased() == wanted.withoutMargins.lowercased() }
-        return alike.count == 1 ? alike[0] : nil
     }
 
     /// Whether the text has a colon that is not part of `::`, as in `Alien: Resurrection` or `12:30:00`.

@@ -14,6 +14,8 @@ struct TableForm {
     let sample: TextSample
     /// Whether the options or the first lines determine the decimal mark.
     let isDecimalKnown: Bool
+    /// The decimal mark of the training file; nil if that file had another separator, and so another origin.
+    let earlierDecimal: DecimalMark?
     /// Notes for the user on how numbers are read.
     private(set) var notes: [String] = []
 
@@ -33,6 +35,11 @@ struct TableForm {
         }
         sample = unsafe TextSample(text, from: start)
         let found = unsafe sample.separator(in: text)
+        if told == nil, let usual = options.usual,
+            unsafe usual.keepsSeparator(in: text, sample, detected: found?.separator.byte)
+        {
+            told = usual.separator
+        }
         let colon = FieldSeparator.colon.byte
         hasDoubleColons =
             unsafe options.pairsColons && (told ?? colon) == colon
@@ -47,13 +54,19 @@ struct TableForm {
                 unsafe Self.fieldCount(text, sample, separator)
             }
         fieldCount = hasDoubleColons ? (count + 1) / 2 : count
-        let evidence = unsafe Self.decimal(in: text, sample, separator)
+        earlierDecimal = options.usual?.separator == separator ? options.usual?.decimal : nil
+        // If the training file had both marks, then finding one of them here says nothing about the other columns.
+        let fixed = options.decimal ?? (options.usual?.otherDecimalColumns == nil ? nil : earlierDecimal)
+        let evidence = unsafe Self.decimal(in: text, sample, separator, earlier: earlierDecimal)
         let kept: EmptyRows = fieldCount == 1 ? .withEmptyLines : .withSeparator
         syntax = CSVSyntax(
-            separator: separator, decimal: options.decimal ?? evidence.mark, missing: options.missing,
+            separator: separator, decimal: fixed ?? evidence.mark, missing: options.missing,
             emptyRows: options.keepsEmptyRows ? kept : .skipped)
-        isDecimalKnown = options.decimal != nil || evidence.isKnown
-        if options.decimal == nil && evidence.mark == .comma {
+        isDecimalKnown = fixed != nil || evidence.isKnown
+        if fixed == nil && earlierDecimal == .comma && evidence.mark == .point {
+            notes.append("numbers are read with decimal points, unlike in training")
+        }
+        if fixed == nil && evidence.mark == .comma {
             notes.append(
                 "numbers are read with decimal commas; \(Setting.decimal) . reads commas as thousands separators")
         }
@@ -98,19 +111,21 @@ struct TableForm {
     /// Detects the decimal mark from the numbers in the first lines.
     ///
     /// The result is doubtful if both marks occur, or if all numbers with a comma are ambiguous, such as 1,036. The
-    /// mark is then a point if commas separate the fields, and otherwise nil.
+    /// mark is then a point if commas separate the fields, and otherwise nil. But if there is an `earlier` mark, it
+    /// stays unless the numbers show only the other one.
     static func decimal(
-        in text: UnsafeBufferPointer<UInt8>, _ sample: TextSample, _ separator: UInt8, onlyField: Int? = nil
+        in text: UnsafeBufferPointer<UInt8>, _ sample: TextSample, _ separator: UInt8, onlyField: Int? = nil,
+        earlier: DecimalMark? = nil
     ) -> (mark: DecimalMark?, isKnown: Bool, isDoubtful: Bool) {
         let usual: DecimalMark? = separator == UInt8(ascii: ",") ? .point : nil
         var found: Set<DecimalMark> = []
         var hasCommas = false
         for line in sample.lines.prefix(200) where line.range.lowerBound < text.count {
-            guard unsafe text[line.range].contains(UInt8(ascii: ",")) || found.contains(.comma),
+            guard unsafe text[line.range].contains(UInt8(ascii: ",")) || found.contains(.comma) || earlier == .comma,
                 let base = text.baseAddress
             else { continue }
             // If commas separate the fields, only commas inside quotes may be decimal marks.
-            if usual == .point, unsafe !text[line.range].contains(UInt8(ascii: "\"")) { continue }
+            if usual == .point, earlier != .comma, unsafe !text[line.range].contains(UInt8(ascii: "\"")) { continue }
             var cursor = unsafe CSVCursor(
                 base: base, end: base + line.range.upperBound, separator: separator, p: base + line.range.lowerBound)
             var place = -1
@@ -127,6 +142,7 @@ struct TableForm {
             } while unsafe !cursor.endRecord()
         }
         if found.count == 1 { return (found.first, true, false) }
+        if let earlier { return (earlier, hasCommas || earlier == .comma, false) }
         return hasCommas ? (usual, true, true) : (.point, false, false)
     }
 }

@@ -71,7 +71,7 @@ internal import Platform
         firstFields = try fields(of: lines[k])
         dataStart = lines[k].range.lowerBound
         number = firstFields.first(where: isNumber)
-        let known = options.areNames(firstFields)
+        let known = options.usual?.areNames(firstFields) == true ? true : options.areNames(firstFields)
         let isNamedAbove = known != true && number != nil && comment.flatMap(options.areNames) == true
         if !isNamedAbove && (options.hasNames ?? known ?? areNames(above: lines[(k + 1)...])) {
             (names, areNamesInComment) = (Self.trimming(firstFields), lines[k].isComment)
@@ -241,6 +241,12 @@ internal import Platform
         let (first, option) = (firstFields, Setting.header)
         func row(_ line: TextSample.Line) -> [String]? {
             (try? fields(of: line)).flatMap { $0.count == first.count && $0 != first ? $0 : nil }
+        }
+        if number == nil && options.usual?.hasNames == false {
+            let below = lines.first.flatMap(row) ?? []
+            if zip(first, below).contains(where: { !isMissing($0) && isNumber($1) }) { return true }
+            notes.append("the first line is read as data, as in training; \(option) yes changes that")
+            return false
         }
         guard let next = lines.first.flatMap(row) else { return number == nil }
         if number == nil {

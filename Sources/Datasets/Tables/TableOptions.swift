@@ -19,6 +19,9 @@ struct TableOptions {
     /// the end never count.
     var keepsEmptyRows = false
 
+    /// The spelling of the training file. It applies where neither the user nor the text decides.
+    var usual: TableSpelling?
+
     // MARK: Set by the format
 
     /// The number of lines at the top that the format has already read.

@@ -6,6 +6,8 @@ struct WrittenDate {
     /// Days since 1970 began, or since midnight. A time without a zone counts as UTC.
     private(set) var days = 0.0
     private(set) var hasDate = false
+    /// The year, if it is written with two digits. `days` then has it in `YearWindow.usual`.
+    private(set) var shortYear: Int?
     private var rest: ArraySlice<UInt8>
 
     /// `isDayFirst` says how to read ambiguous dates such as `1/2/2024`.
@@ -61,7 +63,7 @@ struct WrittenDate {
         // read as dates.
         let mayBeShort = mark == "/" || mark == "." && whole.count - rest.count == "29.02.".utf8.count
         guard let written = take(digits: 4...4) ?? (mayBeShort ? take(digits: 2...2) : nil) else { return nil }
-        let last = Self.year(written)
+        let last = fullYear(written)
         return isDayFirst || mark == "." ? Self.day(last, second, first) : Self.day(last, first, second)
     }
 
@@ -105,10 +107,15 @@ struct WrittenDate {
 
     private mutating func takeYear(mayBeShort: Bool) -> Int? {
         if let year = take(digits: 4...4) { return (1500...2200).contains(year) ? year : nil }
-        return mayBeShort ? take(digits: 2...2).map(Self.year) : nil
+        guard mayBeShort, let written = take(digits: 2...2) else { return nil }
+        return fullYear(written)
     }
 
-    private static func year(_ written: Int) -> Int { written + (written < 69 ? 2000 : written < 100 ? 1900 : 0) }
+    private mutating func fullYear(_ written: Int) -> Int {
+        if written >= 100 { return written }
+        shortYear = written
+        return YearWindow.usual.full(written)
+    }
 
     private static func day(_ year: Int, _ month: Int, _ day: Int) -> Int? {
         // Count years from March, so that the leap day comes last.

@@ -169,7 +169,8 @@ import Training
         for _ in 0..<400 {
             try workspace.write("other", model[..<start] + damaged(Array(model[start...]), &random))
             do {
-                let saved = try StartingModel(path + "/other", for: plan.open())
+                let saved = try StartingModel(path + "/other")
+                try saved.check(plan.open())
                 #expect(try saved.parameters(for: plan.read(plan.open(), like: saved, team: team), seed: 1).count == 8)
                 accepted += 1
             } catch is InputError {}

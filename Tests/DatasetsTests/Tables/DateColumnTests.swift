@@ -41,6 +41,31 @@ import Testing
         #expect(try read(Array(("season,y\n" + seasons).utf8)).columnCount == 6)
     }
 
+    private func loaded(_ dates: [String], like: [DenseColumn]? = nil) throws -> DenseReader.Loaded {
+        var options = DenseReader.Options()
+        options.like = like
+        let text = "day;n\n" + dates.map { "\($0);1\n" }.joined()
+        let reader = DenseReader(team: try WorkerTeam(placement: .unpinned(workers: 1)), options: options)
+        return try reader.read(DataInput(scratch.file("dates.csv", text)))
+    }
+
+    @Test(arguments: [1940...1999, 1925...2010, 1975...2040], ["3/14/", "14-Mar-"])
+    func `years of two digits keep their order, also alone in a later file`(years: ClosedRange<Int>, start: String) throws {
+        func days(_ data: DenseDataset) -> [Double] { (0..<data.rowCount).map { Double(data.values(ofRow: $0)[0]) } }
+        let short = years.map { start + String($0).suffix(2) }
+        let (full, found) = try (loaded(years.map { "\($0)-03-14" }).dataset, loaded(short))
+        #expect(days(found.dataset) == days(full) && found.notes[0].contains("years of two digits are read as"))
+        for trained in [full, found.dataset] {
+            #expect(try days(loaded([short[0]], like: trained.columns).dataset) == [days(full)[0]])
+        }
+    }
+
+    @Test(arguments: ["2021-08", "Aug 2021", "2021-08-01"])
+    func `a column of months gets a hint on seasons`(august: String) throws {
+        let months = (0..<60).map { august.replacing("2021", with: "\(1990 + $0 % 30)") }
+        #expect(try loaded(months).notes[0].contains("--category"))
+    }
+
     @Test func `a damaged date never makes categories`() throws {
         var random = SplitMix(seed: 2)
         var refused = 0

@@ -24,6 +24,10 @@ import Testing
         #expect(try hinted("a,b", categories: ["a"]) { "\(500 + $0 % 7),\(700 + $0 % 9)" } == "b")
     }
 
+    @Test(arguments: ["2024-03-01 10:0", "10:0"]) func `dates and times do not hide the note`(start: String) throws {
+        #expect(try hinted("when,role") { "\(start)\($0 % 10),\(100_000 + $0 % 7)" } == "role")
+    }
+
     @Test func `next to measurements, only the name makes a code`() throws {
         #expect(try hinted("ZIP,year,size") { "\($0 % 11),\(2_000 + $0 % 3),0.\($0)" } == "ZIP")
         #expect(

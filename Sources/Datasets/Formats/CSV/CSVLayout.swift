@@ -20,6 +20,12 @@ struct CSVLayout {
     private(set) var categories: [[String]?]
     /// For each date column whose order is known, whether the day comes before the month.
     var isDayFirst: [Int: Bool] = [:]
+    /// For each column, the years for which two digits stand; absent if this file determines them.
+    var years: [Int: YearWindow] = [:]
+    /// The columns that had another decimal mark than the rest of the training file.
+    let otherDecimalColumns: Set<Int>
+    /// Whether a saved model continues its training on this file.
+    let isContinuing: Bool
     /// The columns that have dates or times, here or in the training data.
     var dateColumns: Set<Int> = []
     /// The columns in which `1005.0` and `1005` are the same category.
@@ -70,10 +76,8 @@ struct CSVLayout {
         }
         self.headerHint = headerHint
         let known = names.prefix(100).joined(separator: ", ") + (names.count > 100 ? ", …" : "")
-        func named(_ wanted: String) -> Int? { Table.column(wanted, among: names) }
-        func column(_ wanted: String) -> Int? {
-            named(wanted) ?? Int(wanted).flatMap { names.indices.contains($0 - 1) ? $0 - 1 : nil }
-        }
+        let places = ColumnNames(names)
+        func column(_ wanted: String) -> Int? { places.place(ofNameOrNumber: wanted) }
         func index(of wanted: String, by option: String) throws(InputError) -> Int {
             if let k = column(wanted) { return k }
             throw InputError(
@@ -83,7 +87,7 @@ struct CSVLayout {
         }
         let label =
             try options.label.map { wanted throws(InputError) in try index(of: wanted, by: "\(Setting.label)") }
-            ?? options.usualLabel.flatMap(named)
+            ?? options.usualLabel.flatMap(places.place(of:))
         self.label = label
         group = try options.groups.map { wanted throws(InputError) in try index(of: wanted, by: "\(Setting.partition)")
         }
@@ -91,7 +95,12 @@ struct CSVLayout {
             try index(of: wanted, by: "\(Setting.category)")
         }
         // If `options.like` is set, the training data already say which features are categorical.
-        self.named = Set(options.like == nil ? categoryColumns : categoryColumns.filter { $0 == label })
+        let wasCategory = options.usualLabel.flatMap { options.earlier?.isCategory($0) } ?? false
+        let labels = [label].compactMap(\.self).filter { wasCategory || categoryColumns.contains($0) }
+        named = Set(options.like == nil ? categoryColumns : labels)
+        isContinuing = options.like != nil && options.notesUnusedColumns
+        let isSpelledAlike = table.form.earlierDecimal != nil && table.form.earlierDecimal == syntax.decimal
+        otherDecimalColumns = Set(isSpelledAlike ? table.usual?.otherDecimalColumns?.compactMap(column) ?? [] : [])
         if let like = options.like {
             let groups = Self.groups(like)
             let remedy = head.names == nil ? "; add a first line with the names of the columns" : ""
@@ -110,7 +119,9 @@ struct CSVLayout {
                     at: name, found: "one column that matches two columns of the training data",
                     expected: "distinct columns")
             }
-            let expected = Set(features + [label, group].compactMap(\.self) + options.ignored.compactMap(column))
+            try Self.refuseChanges(by: options, to: features, categories, column)
+            let passed = options.ignored.compactMap(column) + (table.usual?.columns ?? []).compactMap(places.place(of:))
+            let expected = Set(features + [label, group].compactMap(\.self) + passed)
             let unused = (head.names ?? []).enumerated().filter { !expected.contains($0) && !$1.isEmpty }.map(\.element)
             if options.notesUnusedColumns, !unused.isEmpty {
                 let list = unused.prefix(10).map { TextLines.shown($0) }.joined(separator: ", ")
@@ -122,7 +133,7 @@ struct CSVLayout {
                 try index(of: wanted, by: "\(Setting.ignore)")
             }
             let emptyEnd = head.hasEmptyEnd ? [names.count - 1] : []
-            let others = [label].compactMap { $0 } + ignored + emptyEnd
+            let others = Set([label].compactMap { $0 } + ignored + emptyEnd)
             features = names.indices.filter { !others.contains($0) }
             categories = features.map { _ in nil }
         }
@@ -149,11 +160,35 @@ struct CSVLayout {
             }
         }
         joiningWholeNumbers = Set(joining ?? (options.joinsWholeNumbers ? features : []))
-        for known in options.like ?? [] where known.isDayFirst != nil || known.hasDates == true {
+        for known in options.like ?? [] where known.kind == .numeric {
             guard let k = column(known.name) else { continue }
             isDayFirst[k] = known.isDayFirst
+            years[k] = known.firstYear.map(YearWindow.init(first:)) ?? .usual
             if known.hasDates == true { dateColumns.insert(k) }
         }
+    }
+
+    /// Throws if an option would change the `features` of a saved model. The options of its training may be repeated.
+    private static func refuseChanges(
+        by options: DenseReader.Options, to features: [Int], _ categories: [[String]?], _ column: (String) -> Int?
+    ) throws(InputError) {
+        guard let earlier = options.earlier else { return }
+        func refuse(
+            _ setting: Setting, _ given: [String], except repeated: [String]?, among used: Set<Int>, as use: String
+        )
+            throws(InputError)
+        {
+            let new = Set(given).subtracting(repeated ?? [])
+            guard let wanted = given.first(where: { new.contains($0) && column($0).map(used.contains) == true }) else {
+                return
+            }
+            throw InputError(
+                at: setting, found: "column \"\(wanted)\", which the model reads as \(use)",
+                expected: "another column; only a new model can change its columns")
+        }
+        let numeric = zip(features, categories).filter { $1 == nil }.map(\.0)
+        try refuse(.ignore, options.ignored, except: earlier.ignored, among: Set(features), as: "a feature")
+        try refuse(.category, options.categories, except: earlier.categories, among: Set(numeric), as: "numbers")
     }
 
     /// Common names of columns that number the rows.
@@ -178,8 +213,12 @@ struct CSVLayout {
     private static func names(like: [DenseColumn], in all: [String]?, count: Int, label: String?, usualLabel: String?)
         -> [String]?
     {
-        if let all, all.count == count { return all }
         var sources = groups(like).map(\.source)
+        if let all, all.count == count {
+            // The user may say that the label is where the training data have a feature.
+            let labelled = label.flatMap { Int($0) }.flatMap { $0 >= 1 && $0 <= count ? all[$0 - 1] : nil }
+            if labelled.map(sources.contains) != true { return all }
+        }
         if sources.allSatisfy({ Int($0) != nil }) {
             // This file has no label column, so the columns after it are shifted by one.
             let unlabelled = all?.filter { $0 != usualLabel }

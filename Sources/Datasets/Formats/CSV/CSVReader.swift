@@ -32,8 +32,8 @@ struct CSVReader {
     ) throws(InputError) -> (rows: Rows, notes: [String]) {
         let known = TableOptions(
             expected: "rows of fields separated by commas, semicolons or tabs", hasNames: options.header.hasNames,
-            separator: options.separator, decimal: decimal, missing: options.missing,
-            keepsEmptyRows: options.needsEveryRow)
+            separator: options.separator, decimal: decimal, missing: options.missing + (options.earlier?.missing ?? []),
+            keepsEmptyRows: options.needsEveryRow, usual: options.earlier?.table)
         let table = unsafe try Table(file, name: name, options: known)
         defer { withExtendedLifetime(table) {} }
         var layout = try CSVLayout(table, name: name, options: options)
@@ -62,6 +62,7 @@ struct CSVReader {
                 ] + found.notes
             )
         }
+        notes += try table.checkStrayQuotes(in: chunks)
         let unlabelled = chunks.flatMap(\.unlabelled)
         let hadLabel = layout.label != nil
         let rest = unsafe try handle(
@@ -85,6 +86,8 @@ struct CSVReader {
         // stored only once per worker.
         chunks = CSVChunk.joined(chunks, count: team.count)
         var texts: [Int: TextColumn] = [:]
+        var spelling = table.spelling(
+            columns: layout.names, hasNames: table.head.names != nil, decimal: layout.syntax.decimal)
         if textColumns.contains(true) {
             unsafe try categorise(text, &chunks, layout, target, textColumns)
             texts = TextColumn.merging(chunks, columns: slots.indices.filter { textColumns[$0] }, team: team)
@@ -96,13 +99,16 @@ struct CSVReader {
             }
             if marks.contains(where: { $0 != nil }) { unsafe try convert(text, &chunks, layout, target, marks) }
             texts = texts.filter { marks[$0.key] == nil }
+            let others = marks.indices.filter { marks[$0] == spelling.decimal.other }.map { layout.names[$0] }
+            if !others.isEmpty { spelling.otherDecimalColumns = others }
         }
         let groups = try layout.group.map { column throws(InputError) in
             unsafe try CSVGroups(layout: layout, column: column).read(text, chunks, name: name, team: team)
         }
         try labels.resize(to: rowCount)
         let fields = try TableFields(
-            name: name, layout, values: values, labels: labels, chunks: chunks, texts: texts, groups: groups, team: team
+            name: name, layout, values: values, labels: labels, chunks: chunks, texts: texts, groups: groups,
+            spelling: spelling, team: team
         )
         chunks = []
         try fields.removeRowNumbers(leftOut: rest == nil ? 0 : unlabelled.count)
@@ -235,7 +241,7 @@ struct CSVReader {
         }
         for (place, column) in judged.enumerated() {
             let tally = chunks.reduce(into: FieldTally()) { $0 += $1.tallies[place] }
-            let usual = layout.syntax.decimal
+            let usual = layout.syntax.decimal.map { layout.otherDecimalColumns.contains(column) ? $0.other : $0 }
             let verdict = tally.verdict(column: layout.names[column], usual: usual)
             func amongDates() -> CSVFault? {
                 unsafe texts[column]?.table.faultAmongDates(
@@ -251,6 +257,8 @@ struct CSVReader {
                             ?? CSVFault(
                                 position: odd.position, found: quoted(odd.text),
                                 expected: "a number, as in the training data"))
+                } else if column != layout.label, case .mistake(let fault) = verdict {
+                    faults.append(fault)
                 }
             } else if case .mistake(let fault) = verdict {
                 faults.append(fault)

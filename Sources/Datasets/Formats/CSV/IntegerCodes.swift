@@ -15,14 +15,16 @@ extension TableFields {
     /// `isLog` means that the table looks like a click log: it becomes sparse rows, or has hexadecimal IDs. Every
     /// integer column is then reported, unless it looks like a count. Other tables often have integer quantities, such
     /// as years. In these tables, a column is reported only if it is named like an ID, or if the whole table consists
-    /// of integers and categories.
+    /// of integers, dates and the categories that the user has named.
     func noteIntegerCodes(isLog: Bool, profiles: [NumberProfile]? = nil) {
         guard isLog || rowCount >= Self.leastRowsForCodes else { return }
         let numeric = (0..<width).filter { texts(ofFeature: $0) == nil && !hasDates(feature: $0) }
         let profiles = profiles ?? NumberProfile.sampled(self)
         let areAllWhole =
             width <= Self.mostColumnsOfCodes && numeric.allSatisfy { profiles[$0].areWhole }
-            && numeric.count + layout.features.count(where: layout.named.contains) == width
+            && layout.features.indices.allSatisfy {
+                texts(ofFeature: $0) == nil || layout.named.contains(layout.features[$0])
+            }
         let names = numeric.filter { k in
             let profile = profiles[k]
             return isLog && profile.mayBeCodes || areAllWhole && profile.mayBeIdentifiers

@@ -109,7 +109,7 @@ struct NumberProfile {
 extension TableFields {
     /// Reduces the numbers of each feature, skipping missing values and strings. The result does not depend on the
     /// number of workers.
-    @inline(__always) fileprivate func reduceNumbers<Result: Sendable>(
+    @inline(__always) func reduceNumbers<Result: Sendable>(
         _ empty: Result, _ add: @Sendable (inout Result, _ feature: Int, Double) -> Void,
         joining join: (inout Result, Result) -> Void
     ) -> [Result] {

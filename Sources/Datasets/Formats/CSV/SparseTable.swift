@@ -9,6 +9,7 @@ package struct SparseTable: Sendable {
     package let encoding: TableEncoding
     package let hasLabels: Bool
     package let groups: RowGroups?
+    package let spelling: TableSpelling
 
     /// The rows in the form that loading a sparse file returns.
     package func loaded(textBytes: Int, seconds: Double) -> DatasetFile.Loaded {
@@ -46,7 +47,8 @@ extension TableFields {
             return TableEncoding.Column(
                 name: name(ofFeature: k), scale: codes == nil ? scale : nil, codes: hashed == nil ? codes : nil,
                 isDayFirst: isDayFirst(feature: k), hasDates: hasDates(feature: k) ? true : nil,
-                joinsWholeNumbers: mayBeWhole && joinsWholeNumbers(feature: k) ? true : nil)
+                joinsWholeNumbers: mayBeWhole && joinsWholeNumbers(feature: k) ? true : nil,
+                firstYear: firstYear(feature: k), wasEmpty: codes?.table.count == 0 ? true : nil)
         }
         var joined: [String]?
         if let positive, let classNames, classNames.count > 2 { joined = try classNames.twoClasses(positive: positive) }
@@ -99,11 +101,12 @@ extension TableFields {
             hasLabels = false
         }
         if !hasLabels { labels = LabelPages(try PageBuffer<Float>(count: rowCount)) }
-        let firsts = encoding.columns.reduce(into: [0]) { $0.append($0.last! + $1.featureCount) }
+        let firsts = encoding.firstFeatures
         renumber(featuresOfCodes(encoding, firsts))
         let dataset = SparseDataset(
             name: name, featureCount: encoding.featureCount, nonzeros: try nonzeros(encoding, firsts), labels: labels)
-        return SparseTable(dataset: dataset, encoding: encoding, hasLabels: hasLabels, groups: groups)
+        return SparseTable(
+            dataset: dataset, encoding: encoding, hasLabels: hasLabels, groups: groups, spelling: spelling)
     }
 
     /// Converts the labels to indices into `known`, the string classes of the training data.
@@ -151,17 +154,30 @@ extension TableFields {
                 return unsafe codes.number(ofPadded: field.text).map { Double(firsts[k] + $0) } ?? .nan
             }
         }
-        var (all, unknown) = (0, 0)
-        for case (let table?, let features?) in columns {
-            let counts = table.counts
-            all += Blocks.sum(of: counts.count) { $0.reduce(0) { $0 + counts[$1] } }
-            unknown += Blocks.sum(of: counts.count) { $0.reduce(0) { $0 + (features[$1].isNaN ? counts[$1] : 0) } }
-        }
-        if unknown > 0 {
-            notes.append(
-                "\(unknown) of \(all) text fields have a code that the model lacks, and are left out")
-        }
+        noteUnknownCodes(columns.map(\.features), encoding)
         return columns.map(\.features)
+    }
+
+    /// Adds notes on the strings that have no feature, and on the columns that were empty in training.
+    private func noteUnknownCodes(_ features: [[Double]?], _ encoding: TableEncoding) {
+        var (all, unknown) = (0, 0)
+        var names: [String] = []
+        for case (let k, let features?) in features.enumerated() {
+            let counts = texts(ofFeature: k)?.table.counts ?? []
+            let own = Blocks.sum(of: counts.count) { $0.reduce(0) { $0 + (features[$1].isNaN ? counts[$1] : 0) } }
+            all += Blocks.sum(of: counts.count) { $0.reduce(0) { $0 + counts[$1] } }
+            unknown += own
+            if own > 0 { names.append(TextLines.shown(name(ofFeature: k))) }
+            if encoding.columns[k].wasEmpty == true && !counts.isEmpty {
+                notes.append(
+                    "column \"\(name(ofFeature: k))\" was empty in the model's first file, so its values are "
+                        + "\(own > 0 ? "left out" : "read as categories"); a new model would fit this column to them")
+            }
+        }
+        if unknown == 0 { return }
+        notes.append(
+            "\(unknown) of \(all) text fields have a code that the model lacks, and are left out; they are in "
+                + names.prefix(5).joined(separator: ", ") + (names.count > 5 ? ", …" : "") + remedyForNewCodes)
     }
 
     private func nonzeros(_ encoding: TableEncoding, _ firsts: [Int]) throws(InputError) -> NonzeroPages {

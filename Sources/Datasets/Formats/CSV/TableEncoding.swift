@@ -36,7 +36,7 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     /// The encoding of one column. If its categories are hashed, both `scale` and `codes` are nil.
     struct Column: Codable, Equatable {
         let name: String
-        let scale: Scale?
+        var scale: Scale?
         fileprivate(set) var codes: Codes?
         let isDayFirst: Bool?
         /// True if the numbers stand for dates or times.
@@ -44,6 +44,10 @@ package struct TableEncoding: Codable, Sendable, Equatable {
         /// True if `1005.0` and `1005` are the same category. If a saved model lacks this key, they are different
         /// categories.
         var joinsWholeNumbers: Bool?
+        /// See `DenseColumn.firstYear`.
+        var firstYear: Int?
+        /// True if the training file had no value in this column.
+        var wasEmpty: Bool?
 
         var featureCount: Int { scale != nil ? 1 : codes?.table.count ?? 0 }
     }
@@ -52,7 +56,7 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     static let mostCodes = 1 << 22
     package static let hashableFeatures = 1...1 << 30
 
-    fileprivate(set) var columns: [Column]
+    var columns: [Column]
     package let hashedFeatures: Int?
     /// True if all spellings of a category get the same hash. If a saved model lacks this key, the raw bytes of each
     /// field are hashed.
@@ -67,16 +71,19 @@ package struct TableEncoding: Codable, Sendable, Equatable {
 
     package var featureCount: Int { columns.reduce(hashedFeatures ?? 0) { $0 + $1.featureCount } }
 
-    /// The features that come from numeric columns.
-    package var scaledFeatures: Set<UInt32> {
-        var features: Set<UInt32> = []
-        var next = 0
-        for column in columns {
-            if column.scale != nil { features.insert(UInt32(next)) }
-            next += column.featureCount
-        }
-        return features
+    /// The index of each column's first feature, and then that of the first hashed feature.
+    var firstFeatures: [Int] { columns.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1.featureCount) } }
+
+    /// The names of the numeric columns, by their features.
+    package var numericColumns: [Int: String] {
+        Dictionary(uniqueKeysWithValues: zip(firstFeatures, columns).filter { $1.scale != nil }.map { ($0, $1.name) })
     }
+
+    /// The features that come from numeric columns.
+    package var scaledFeatures: Set<UInt32> { Set(numericColumns.keys.map { UInt32($0) }) }
+
+    /// Whether the values of any column become logarithms.
+    package var hasLogarithms: Bool { columns.contains { $0.scale?.isLogarithmic == true } }
 
     /// The columns with too many categories for dense rows.
     package var wideColumns: [String] { columns.filter { $0.featureCount > CategoryTable.limit }.map(\.name) }

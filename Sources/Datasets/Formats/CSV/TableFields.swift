@@ -10,6 +10,7 @@ final class TableFields {
     /// The classes that the labels index; nil if the labels are numbers.
     let classNames: [String]?
     let groups: RowGroups?
+    let spelling: TableSpelling
     let team: WorkerTeam
     /// The rows of each chunk. Until `renumber` is called, each chunk numbers its strings independently.
     let chunks: [Range<Int>]
@@ -25,12 +26,17 @@ final class TableFields {
     func name(ofFeature k: Int) -> String { layout.names[layout.features[k]] }
     func hasDates(feature k: Int) -> Bool { layout.dateColumns.contains(layout.features[k]) }
     func isDayFirst(feature k: Int) -> Bool? { layout.isDayFirst[layout.features[k]] }
+    func firstYear(feature k: Int) -> Int? {
+        layout.years[layout.features[k]].flatMap { $0 == .usual ? nil : $0.first }
+    }
+    /// The end of a note on categories that the model lacks.
+    var remedyForNewCodes: String { layout.isContinuing ? "; a new model with \(Setting.hash) can learn new ones" : "" }
     /// The distinct strings of feature k; nil for a numeric column.
     func texts(ofFeature k: Int) -> TextColumn? { texts[layout.features[k]] }
 
     init(
         name: String, _ layout: CSVLayout, values: consuming PageBuffer<Double>, labels: consuming PageBuffer<Double>,
-        chunks: [CSVChunk], texts: [Int: TextColumn], groups: RowGroups?, team: WorkerTeam
+        chunks: [CSVChunk], texts: [Int: TextColumn], groups: RowGroups?, spelling: TableSpelling, team: WorkerTeam
     ) throws(InputError) {
         var classes: [String]?
         if let label = layout.label, let column = texts[label] {
@@ -49,6 +55,7 @@ final class TableFields {
         self.layout = layout
         self.texts = texts
         self.groups = groups
+        self.spelling = spelling
         self.team = team
         (self.chunks, classNames) = (chunks.map(\.rows), classes)
     }
@@ -75,12 +82,14 @@ final class TableFields {
         noteNumbersForDates()
         let dates = (0..<width).map {
             layout.categories[$0] == nil && !layout.named.contains(layout.features[$0])
-                ? texts(ofFeature: $0)?.dates?.read(dayFirst: isDayFirst(feature: $0)) : nil
+                ? texts(ofFeature: $0)?.dates?.read(
+                    dayFirst: isDayFirst(feature: $0), years: layout.years[layout.features[$0]]) : nil
         }
         renumber(dates.map { $0?.days })
         for case (let k, let own?) in dates.enumerated() {
             notes.append("column \"\(name(ofFeature: k))\" \(own.remark)")
             layout.isDayFirst[layout.features[k]] = own.isDayFirst
+            layout.years[layout.features[k]] = own.years
             layout.dateColumns.insert(layout.features[k])
             texts[layout.features[k]] = nil
         }
@@ -153,13 +162,17 @@ final class TableFields {
             notes.append(
                 "column \"\(name(ofFeature: k))\": \(count) row\(count == 1 ? " has" : "s have") texts that "
                     + "the model does not know, such as \(TextLines.shown(table.strings[first])); "
-                    + "they are left out, so their indicators are all 0"
+                    + "they are left out, so their indicators are all 0" + remedyForNewCodes
             )
         }
         let columns = (0..<width).flatMap { k -> [DenseColumn] in
             let name = name(ofFeature: k)
             guard let own = categories[k] else {
-                return [DenseColumn(name: name, hasDates: hasDates(feature: k), isDayFirst: isDayFirst(feature: k))]
+                return [
+                    DenseColumn(
+                        name: name, hasDates: hasDates(feature: k), isDayFirst: isDayFirst(feature: k),
+                        firstYear: firstYear(feature: k))
+                ]
             }
             let joins = joinsWholeNumbers(feature: k)
             return own.map {

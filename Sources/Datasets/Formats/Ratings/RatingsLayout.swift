@@ -13,6 +13,8 @@ struct RatingsLayout {
     private(set) var roles: [Role]
     /// The columns of the user, the item and the rating: their names, or their numbers in a file without names.
     private(set) var columnNames: [String]
+    /// Nil if the file has no column of ratings.
+    private(set) var spelling: TableSpelling?
     /// Notes for the user on how the ratings are read.
     private(set) var notes: [String] = []
 
@@ -22,7 +24,8 @@ struct RatingsLayout {
     static func tableOptions(_ options: RatingsReader.Options) -> TableOptions {
         TableOptions(
             expected: expected, hasNames: options.header.hasNames, separator: options.separator,
-            decimal: options.decimal, keepsEmptyRows: options.needsEveryRow, needsSeveralValues: true,
+            decimal: options.decimal, keepsEmptyRows: options.needsEveryRow, usual: options.earlier?.table,
+            needsSeveralValues: true,
             allowsExtraFields: true, pairsColons: true,
             areNames: { areNames($0, wanted: options.columns) })
     }
@@ -42,18 +45,28 @@ struct RatingsLayout {
 
     /// Whether the fields have one of the columns that the user has chosen by name.
     private static func hasAny(of wanted: [String]?, _ fields: [String]) -> Bool {
-        wanted?.contains { Int($0) == nil && Table.column($0, among: fields) != nil } ?? false
+        let names = ColumnNames(fields)
+        return wanted?.contains { Int($0) == nil && names.place(of: $0) != nil } ?? false
     }
 
     /// Throws if there is no column for the ratings, unless `needsRatings` is false.
     init(_ table: Table, name: String, options: RatingsReader.Options) throws(InputError) {
         // A comment in prose, such as `# MovieLens user ratings`, is not a header.
         let names = table.head.names.flatMap { names in
-            let isProse = table.head.areNamesInComment && !RatingColumns.areNamed(by: names)
+            let isProse =
+                table.head.areNamesInComment && !RatingColumns.areNamed(by: names)
+                && table.usual?.areNames(names) != true
             return isProse && !Self.hasAny(of: options.columns, names) ? nil : names
         }
         let fields = names ?? table.head.firstFields
-        let columns = try Self.columns(fields, areNames: names != nil, name: name, options: options)
+        let usual = options.columns == nil ? table.usual : nil
+        let named = names.flatMap { usual?.ratingColumns(namedIn: $0) }
+        let areKnown = named != nil || names.map { RatingColumns($0).areKnown } == true
+        let placed = areKnown ? nil : try usual?.ratingColumns(among: fields.count, in: name)
+        let columns =
+            if let earlier = named ?? placed { earlier } else {
+                try Self.columns(fields, areNames: names != nil, name: name, options: options)
+            }
         guard columns.count == 3 || columns.count == 2 && !options.needsRatings else {
             throw InputError(
                 at: "\(name):1", found: "\(fields.count) field\(fields.count == 1 ? "" : "s")", expected: Self.expected)
@@ -65,7 +78,8 @@ struct RatingsLayout {
         var roles = [Role](repeating: .ignored, count: step * columns.max()! + 1)
         for (column, role) in zip(columns, [Role.user, .item, .rating]) { roles[step * column] = role }
         self.roles = roles
-        columnNames = columns.map { names != nil && !fields[$0].isEmpty ? fields[$0] : "\($0 + 1)" }
+        let titles = fields.indices.map { names != nil && !fields[$0].isEmpty ? fields[$0] : "\($0 + 1)" }
+        columnNames = columns.map { titles[$0] }
 
         // Detect the decimal mark from the ratings only, because the names of users and items may look like numbers.
         let shown = columns.count == 3 ? table.decimal(ofColumn: columns[2]) : (mark: .point, isDoubtful: false)
@@ -73,6 +87,15 @@ struct RatingsLayout {
         syntax = CSVSyntax(
             separator: table.form.syntax.separator, decimal: decimal, missing: [],
             emptyRows: table.form.syntax.emptyRows)
+        if hasRatings {
+            spelling = table.spelling(columns: titles, hasNames: names != nil, decimal: decimal)
+            spelling?.ratingColumns = columns
+        }
+        if placed != nil {
+            notes.append(
+                "users are in column \(columns[0] + 1) and items in column \(columns[1] + 1), following the training "
+                    + "data; \(Setting.columns) changes that")
+        }
         if options.decimal == nil && shown.isDoubtful {
             notes.append(
                 "commas in ratings are read as \(decimal == .comma ? "decimal marks" : "thousands separators"); "
@@ -98,7 +121,7 @@ struct RatingsLayout {
                 // Try `wanted` as a column number first. In a file without a header, `fields` are data and may contain
                 // the same number by chance.
                 if let number = Int(wanted), (1...fields.count).contains(number) { return number - 1 }
-                if let place = Table.column(wanted, among: fields) { return place }
+                if let place = ColumnNames(fields).place(of: wanted) { return place }
                 throw InputError(
                     at: .columns, found: "\"\(wanted)\"",
                     expected: "one of the \(fields.count) columns of \(name): \(fields.joined(separator: ", "))")
@@ -108,5 +131,33 @@ struct RatingsLayout {
         // pandas numbers unnamed columns from 0, after an empty field for the index.
         if fields.starts(with: ["", "0", "1"]) { return Array(fields.indices.dropFirst().prefix(3)) }
         return try RatingColumns(fields).columns(fields, needsRatings: options.needsRatings, name: name)
+    }
+}
+
+extension TableSpelling {
+    /// The columns of a later file that have the names of this file's user, item and rating; nil if it lacks the user
+    /// or the item.
+    fileprivate func ratingColumns(namedIn fields: [String]) -> [Int]? {
+        guard hasNames, let ratingColumns else { return nil }
+        let names = ColumnNames(fields)
+        let found = ratingColumns.map { names.place(of: columns[$0]) }
+        guard let user = found[0], let item = found[1] else { return nil }
+        let detected = (try? RatingColumns(fields).columns(fields, needsRatings: false, name: "")) ?? []
+        let rating = found[2] ?? detected.dropFirst(2).first { $0 != user && $0 != item }
+        return [user, item] + [rating].compactMap(\.self)
+    }
+
+    /// The columns of a later file with `count` fields and without useful names; nil if they are the first three, as by
+    /// default. A file with up to three fields has them in the order of this file.
+    fileprivate func ratingColumns(among count: Int, in name: String) throws(InputError) -> [Int]? {
+        guard let ratingColumns, ratingColumns != [0, 1, 2] else { return nil }
+        if count == columns.count { return ratingColumns }
+        guard count <= 3 else {
+            throw InputError(
+                at: "\(name):1", found: "\(count) fields",
+                expected: "\(columns.count), as in the training data, or \(Setting.columns) to name the columns")
+        }
+        let present = ratingColumns.prefix(count)
+        return present.map { column in present.count { $0 < column } }
     }
 }

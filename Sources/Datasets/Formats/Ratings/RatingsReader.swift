@@ -26,6 +26,8 @@ public struct RatingsReader: Sendable {
         package var needsEveryRow = false
         /// The users and items of the training data. By default, every user and item in the file counts as known.
         public var like: (users: NameTable, items: NameTable)?
+        /// How the training data were read. These rules apply where the other options and the file do not decide.
+        package var earlier: ReadingRules?
 
         public init() {}
     }
@@ -38,6 +40,8 @@ public struct RatingsReader: Sendable {
         public let seconds: Double
         /// Notes for the user on how the file was read, a sentence each.
         public let notes: [String]
+        /// Nil for a Matrix Market file, and for a file without ratings.
+        package let spelling: TableSpelling?
     }
 
     /// The approximate number of bytes in a chunk. Default: few large chunks, since each has its own tables of names.
@@ -58,7 +62,7 @@ public struct RatingsReader: Sendable {
     }
 
     /// The ratings, and the number of lines that were left out, with a note on them.
-    private typealias Result = (dataset: RatingsDataset, leftOut: Int, notes: [String])
+    private typealias Result = (dataset: RatingsDataset, leftOut: Int, notes: [String], spelling: TableSpelling?)
 
     /// Reads the ratings of open data.
     ///
@@ -76,7 +80,7 @@ public struct RatingsReader: Sendable {
         }
         return Loaded(
             dataset: found.result.dataset, textBytes: textBytes, seconds: Double(monotonicNanoseconds() - start) / 1e9,
-            notes: found.result.notes + found.notes)
+            notes: found.result.notes + found.notes, spelling: found.result.spelling)
     }
 
     private func read(file text: UnsafeBufferPointer<UInt8>, name: String) throws(InputError) -> Result {
@@ -89,8 +93,10 @@ public struct RatingsReader: Sendable {
         defer { withExtendedLifetime(whole) {} }
         known.linesAbove = header.lineCount
         known.hasNames = false
+        known.usual = nil
         known.separator = UInt8(ascii: " ")
         var result = unsafe try read(Table(whole?.text ?? text, name: name, options: known), name: name)
+        result.spelling = nil
         try header.check(entries: result.dataset.rowCount + result.leftOut - half.count)
         if half.count > 0 { result.notes.append("the file lists one half of its matrix; the other half is added") }
         return result
@@ -107,7 +113,7 @@ public struct RatingsReader: Sendable {
         var ratings = try PageBuffer<Rating>(count: room, hugePages: true)
         unsafe try parse(text, &chunks, layout, into: ratings.pointer, name)
         let unrated = chunks.flatMap(\.text.unlabelled)
-        var notes = table.notes + layout.notes
+        var notes = try table.notes + layout.notes + table.checkStrayQuotes(in: chunks.map(\.text))
         if !unrated.isEmpty && options.needsEveryRow {
             let rows = unsafe EditedText.describe(unrated, lacking: layout.hasRatings ? "rating" : "values", in: text)
             notes.append(layout.hasRatings ? "\(rows), so all rows are read without ratings" : "kept: \(rows)")
@@ -136,7 +142,7 @@ public struct RatingsReader: Sendable {
         let dataset = RatingsDataset(
             name: name, users: names.users, items: names.items, unknown: names.unknown, ratings: ratings,
             columnNames: layout.columnNames)
-        return (dataset, options.needsEveryRow ? 0 : unrated.count, notes)
+        return (dataset, options.needsEveryRow ? 0 : unrated.count, notes, layout.spelling)
     }
 
     private func parse(

@@ -1,5 +1,7 @@
 // Finds out which features sparse rows use. One thread does this before a run.
 
+internal import Platform
+
 extension SparseDataset {
     /// Whether a row has the first feature.
     package var usesFirstFeature: Bool {
@@ -9,17 +11,28 @@ extension SparseDataset {
         }
     }
 
-    /// The number of nonzeros that belong to the features after the first `count`.
-    package func nonzeroCount(beyond count: Int) -> Int {
-        if count >= featureCount { return 0 }
-        let rows = unsafe rows
-        var found = 0
-        // Indices ascend, so only the end of each row is read.
-        for row in 0..<rowCount {
-            var end = unsafe rows.rowOffsets[row + 1]
-            while unsafe end > rows.rowOffsets[row] && rows.indices[end - 1] >= count { end -= 1 }
-            found += unsafe rows.rowOffsets[row + 1] - end
+    /// The number of nonzeros whose feature is new to a model: it is not among the first `count` features, or all its
+    /// `weights` are still exactly 0. Each feature has `outputs` consecutive weights.
+    package func nonzeroCount(beyond count: Int, orZeroIn weights: [Float]?, outputs: Int) -> Int {
+        defer { withExtendedLifetime(self) {} }
+        let indices = unsafe rows.indices
+        return Blocks.sum(of: nonzeroCount) { block in
+            block.count { k in
+                let feature = unsafe Int(indices[k])
+                if feature >= count { return true }
+                return weights?[feature * outputs..<(feature + 1) * outputs].allSatisfy { $0 == 0 } ?? false
+            }
         }
-        return found
+    }
+}
+
+extension [Float] {
+    /// A copy with `added` zeros before the last `kept` elements.
+    package func inserting(zeros added: Int, beforeLast kept: Int) -> [Float] {
+        if added == 0 { return self }
+        var grown = [Float](repeating: 0, count: count + added)
+        grown.replaceSubrange(0..<count - kept, with: dropLast(kept))
+        grown.replaceSubrange(grown.count - kept..<grown.count, with: suffix(kept))
+        return grown
     }
 }

@@ -1,0 +1,70 @@
+// Records how the training data of a model were read. Any thread may use this plain value.
+
+internal import FoundationEssentials
+package import Platform
+
+/// The options that were given for a model's training data, and the properties of these data that were detected.
+///
+/// A model saves this value next to its columns, and each reader takes it as `earlier`. So a cell of a later file means
+/// what it meant in training, without any option.
+package struct ReadingRules: Codable, Sendable, Equatable {
+    /// The key in the metadata of a safetensors file.
+    package static let key = "reading"
+
+    /// The raw value of the format; nil if detection alone always suffices.
+    private var format: String?
+    /// The format that was detected, if an option has overruled it.
+    private var mistakenFormat: String?
+    package var table: TableSpelling?
+    /// The lists of `DenseReader.Options` with the same names.
+    package var missing, ignored, categories: [String]?
+    /// The arrays of an NPZ file with the rows and with the labels.
+    package var array, labelArray: String?
+    /// The scaling of sparse rows; nil for LIBSVM rows that were not scaled.
+    package var scaling: ColumnScaling?
+
+    package init(format: DataFormat? = nil) { self.format = format?.rawValue }
+
+    /// Parses saved rules. `place` names the file in errors.
+    package init(json: String, at place: String) throws(InputError) {
+        guard let found = try? JSONDecoder().decode(Self.self, from: Data(json.utf8)), found.isValid else {
+            throw InputError(at: place, found: "damaged rules for reading data", expected: "the text that train wrote")
+        }
+        self = found
+    }
+
+    /// The rules as JSON; nil if there are none.
+    package var json: String? {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = .sortedKeys
+        return self == Self() ? nil : (try? encoder.encode(self)).map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    /// Whether rules that were read from a file are consistent.
+    package var isValid: Bool { table?.isValid ?? true }
+
+    /// Records the format of a training file, unless an earlier one had another format.
+    package mutating func addFormat(of input: DataInput) {
+        let isMistaken = input.recognisedFormat != input.format
+        guard isMistaken || input.format == .csv || input.format == .ratings else { return }
+        guard format == nil || format == input.format.rawValue else { return }
+        format = input.format.rawValue
+        if isMistaken { mistakenFormat = input.recognisedFormat.rawValue }
+    }
+
+    /// The format of a later file, which begins with `head` and looks like `recognised`.
+    func format(recognised: DataFormat, head: [UInt8]) -> DataFormat {
+        guard let own = format.flatMap(DataFormat.init) else { return recognised }
+        // A text without a known separator is recognised as LIBSVM, even if it has no INDEX:VALUE.
+        let isUnknown = recognised == .libsvm && !head.contains(UInt8(ascii: ":"))
+        let isAlike = recognised.rawValue == mistakenFormat || own == .ratings && recognised == .csv
+        return isUnknown || isAlike ? own : recognised
+    }
+
+    /// Whether the user has named this column of the training file as categorical.
+    func isCategory(_ column: String) -> Bool {
+        guard let categories, let all = table?.columns else { return false }
+        let names = ColumnNames(all)
+        return categories.contains { names.place(ofNameOrNumber: $0).map { all[$0] } == column }
+    }
+}

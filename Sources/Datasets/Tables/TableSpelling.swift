@@ -1,0 +1,59 @@
+// Records how a table was written, and applies that to later tables. Any thread may use this plain value.
+
+/// The separator, the header and the decimal mark with which a table was read, whether they were given or detected.
+///
+/// A later table is read in the same way, unless it clearly has another spelling. So a few rows that are ambiguous on
+/// their own mean what they meant in the training file.
+package struct TableSpelling: Codable, Sendable, Equatable {
+    /// The byte between fields; a blank for runs of blanks and tabs.
+    var separator: UInt8
+    let isSeparatorGiven: Bool
+    /// The names of all columns. A column without a name is called by its number, from 1.
+    package let columns: [String]
+    /// Whether the table has a line of column names.
+    let hasNames: Bool
+    let hasDecimalComma: Bool
+    /// The columns whose numbers have the other decimal mark; nil if there are none.
+    var otherDecimalColumns: [String]?
+    /// For ratings: the indices of the user, the item and the rating.
+    var ratingColumns: [Int]?
+
+    var decimal: DecimalMark { hasDecimalComma ? .comma : .point }
+
+    /// Whether values that were read from a file are consistent.
+    var isValid: Bool { ratingColumns.map { $0.count == 3 && $0.allSatisfy(columns.indices.contains) } ?? true }
+
+    /// Whether a line repeats the column names. It may have fewer or more names, in any order.
+    func areNames(_ fields: [String]) -> Bool {
+        let names = fields.filter { !$0.isEmpty }.map(\.withoutMargins)
+        let found = Set(names)
+        guard hasNames, !names.isEmpty, found.count == names.count else { return false }
+        return found.isSubset(of: columns) || found.isSuperset(of: columns)
+    }
+
+    /// Whether a later text has this separator, although its first lines suggest `detected`.
+    func keepsSeparator(in text: UnsafeBufferPointer<UInt8>, _ sample: TextSample, detected: UInt8?) -> Bool {
+        let rows = sample.rows
+        guard detected != separator, let first = rows.first else { return false }
+        func fieldCounts(_ separator: UInt8) -> [Int] {
+            let known = FieldSeparator.allCases.first { $0.byte == separator }
+            return rows.map { row in
+                if let known { return row.counts[known.rawValue] + 1 }
+                return unsafe text[row.range].count { $0 == separator } + 1
+            }
+        }
+        /// Whether all lines have the columns of this table, with or without the label.
+        func fit(_ counts: [Int]) -> Bool { Set(counts).count == 1 && (0...1).contains(columns.count - counts[0]) }
+
+        let own = fieldCounts(separator)
+        if own.last == 1 {
+            // The values of a single column may contain other separators, as `1,5` and `New York` do.
+            return unsafe areNames([String(decoding: text[first.range], as: UTF8.self)])
+        }
+        guard let detected else { return true }
+        guard fit(fieldCounts(detected)) else { return fit(own) || isSeparatorGiven }
+        // Both separators may fit by chance, as in `1,5;2,5` or `1, 2, 3`.
+        if separator == UInt8(ascii: ","), unsafe TableForm.decimal(in: text, sample, detected).isKnown { return false }
+        return fit(own) && (isSeparatorGiven || separator != UInt8(ascii: " "))
+    }
+}
