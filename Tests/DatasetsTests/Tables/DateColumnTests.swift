@@ -50,7 +50,7 @@ import Testing
     }
 
     @Test(arguments: [1940...1999, 1925...2010, 1975...2040], ["3/14/", "14-Mar-"])
-    func `years of two digits keep their order, also alone in a later file`(years: ClosedRange<Int>, start: String) throws {
+    func `short years keep their order, also in a later file`(years: ClosedRange<Int>, start: String) throws {
         func days(_ data: DenseDataset) -> [Double] { (0..<data.rowCount).map { Double(data.values(ofRow: $0)[0]) } }
         let short = years.map { start + String($0).suffix(2) }
         let (full, found) = try (loaded(years.map { "\($0)-03-14" }).dataset, loaded(short))
