@@ -6,6 +6,7 @@ internal import Measurement
 internal import Messaging
 package import Platform
 package import Preparation
+internal import Reporting
 internal import Theory
 internal import Training
 
@@ -46,8 +47,9 @@ package struct LoadedVariant {
 
     /// Reads the rows with the threads of `team`. Checks that do not need the rows come first, because reading can take long.
     package init(_ request: VariantRequest, on machine: Topology, team: WorkerTeam) throws {
-        let input = try request.data.open()
-        let start = try request.modelIn.map { path throws(InputError) in try StartingModel(path, for: input) }
+        let start = try request.modelIn.map { path throws(InputError) in try StartingModel(path) }
+        let input = try request.data.open(after: start?.reading)
+        try start?.check(input)
         try start?.check(request.data)
         for algorithm in request.algorithms.running(on: RowKind(input.format)) {
             var options = try request.options(of: algorithm, on: RowKind(input.format))
@@ -124,7 +126,7 @@ package struct LoadedVariant {
 
     var hasPilot: Bool {
         if case .pilot = request.stepSizeChoice { return true }
-        if start != nil && request.hasVersion04Defaults { return false }
+        if start != nil && request.resemblesVersion04 { return false }
         return request.stepSizeChoice == nil && automatic != nil && request.tuning == nil && request.parts.isEmpty
     }
 
@@ -232,6 +234,7 @@ package struct LoadedVariant {
         if basis.isVersion03 { return }
         run.origin.defaults = ChosenDefaults(
             cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, hasAutomaticAlgorithm: automatic != nil,
+            version: request.data.hasVersion04Defaults ? DefaultsBasis.version04 : RunEnvironment.version,
             shortening: shortening)
         guard automatic != nil else { return }
         if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs

@@ -6,6 +6,8 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
     package let cores: Int?
     /// Whether the run used the default training: `relaxed train` on a built-in model, without `--algorithm`.
     package let hasAutomaticAlgorithm: Bool
+    /// The version whose defaults the run has. If it is nil, that is the version which wrote the file.
+    package var version: String?
     /// How the time budget of `relaxed staleness` has shortened the runs; nil if it has not.
     package let shortening: Shortening?
 
@@ -25,12 +27,14 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
     private enum CodingKeys: String, CodingKey {
         case cores, shortening
         case hasAutomaticAlgorithm = "isPlain"
+        case version
     }
 
-    package init(cores: Int?, hasAutomaticAlgorithm: Bool, shortening: Shortening? = nil) {
+    package init(cores: Int?, hasAutomaticAlgorithm: Bool, version: String, shortening: Shortening? = nil) {
         self.shortening = shortening
         self.cores = cores
         self.hasAutomaticAlgorithm = hasAutomaticAlgorithm
+        self.version = version
     }
 }
 
