@@ -67,7 +67,10 @@ struct CostVerdict {
 
     /// A sentence on why the loss differs from that of one worker even without staleness; nil if it hardly does.
     private var onOrder: String? {
-        guard let ratio = pairs.effectOfOrder?.ratio, let interval = ratio.interval else { return nil }
+        // After a divergence, the twins have made only part of the updates.
+        guard divergedRuns == 0, let ratio = pairs.effectOfOrder?.ratio, let interval = ratio.interval else {
+            return nil
+        }
         let (subject, object) = ("Against one worker, the order of the rows", "the \(lossName) of \(series.title)")
         if !interval.contains(1), abs(ratio.value - 1) >= Self.visibleOrder.mean {
             return "\(subject) \(change(of: object, by: ratio, in: interval))."
