@@ -95,6 +95,7 @@ public struct AlgorithmFigures: Codable, Sendable, Equatable {
     }
 
     public init() {}
+    package init(_ all: [AlgorithmFigure]) { self.all = all }
     public init(from decoder: any Decoder) throws {
         try self.init(decoder.container(keyedBy: FigureKey.self), except: [])
     }

@@ -127,13 +127,13 @@ final class StalenessDisplay {
     /// included.
     private static func conclusions(on records: [RunRecord], in room: Int) -> (text: String, isWhole: Bool) {
         let (distributions, findings) = (TerminalDistributions(records), StalenessFindings(records))
-        let choices = [findings.text, findings.shortText, ""].flatMap { text in
+        let choices = [findings.text, findings.shortText, findings.highestCost].flatMap { text in
             (1...3).reversed().map { (text: distributions.rendered(height: $0) + text, isWhole: text == findings.text) }
         }
         if let fitting = choices.first(where: { $0.text.count(where: \.isNewline) <= room }) { return fitting }
-        let short = findings.shortText
         // If the tables alone exceed a screen, show all findings, because omitting them would not make the output fit.
         if room < 0 { return choices[2] }
-        return short.count(where: \.isNewline) <= room ? (short, short == findings.text) : ("", false)
+        let short = [findings.shortText, findings.highestCost].first { $0.count(where: \.isNewline) <= room } ?? ""
+        return (short, short == findings.text)
     }
 }

@@ -40,7 +40,7 @@ extension ReportFigures {
         var figure = Figure(
             "staleness-cost", title: "The cost of staleness against the step size",
             caption: "How much higher the final loss is than that of a twin with the same rows and no staleness. "
-                + "Bands are 95% intervals."
+                + "Bands are 95% intervals. A line may leave the frame at the top."
                 + (curves.contains { !$0.divergedAt.isEmpty } ? " A cross at the top marks a divergence." : ""),
             x: x, y: Self.costAxis(for: curves), .curves(curves))
         figure.table = table
@@ -56,7 +56,7 @@ extension ReportFigures {
     }
 
     private static func costAxis(for curves: [Figure.Curve]) -> Figure.Axis {
-        var axis = Figure.Axis("loss above the twin's (%)")
+        var axis = Figure.Axis("loss increase from staleness (%)")
         let points = curves.flatMap(\.points)
         let high = min(highestCost, max(0, points.map { $0.high ?? $0.y }.max() ?? 0))
         let lowest = min(0, points.map(\.y).min() ?? 0)

@@ -61,7 +61,8 @@ struct CostVerdict {
             return "\(subject) changed \(object) by \(Self.change(ratio.value)) in one pair, which gives no error."
         }
         if interval == 1...1 { return "\(subject) did not change \(object) in any of \(count)." }
-        let doubt = interval.contains(1) ? " \(count) cannot tell this from 0." : ""
+        let advice = interval.upperBound > 1.05 ? "; raise \(Setting("pairs"))" : ""
+        let doubt = interval.contains(1) ? " \(count) cannot tell this from 0\(advice)." : ""
         return "\(subject) \(change(of: object, by: ratio, in: interval))." + doubt
     }
 

@@ -41,6 +41,9 @@ package struct StalenessFindings {
         return Self.text(sentences(slowest.map { [$0] } ?? [], Array(highest), namesAll: explained.count <= 2))
     }
 
+    /// The shortest form of `text`: the verdict on the highest cost alone.
+    package var highestCost: String { Self.text(costs.max { $0.severity < $1.severity }?.sentences ?? []) }
+
     /// All findings, after a table of the control runs' times.
     package var details: String {
         var table = TextTable(

@@ -41,6 +41,9 @@ extension ResolvedPlan {
 }
 
 extension RunPlan {
+    /// Whether the workers have threads of their own. In virtual time, one thread runs them all.
+    var hasThreads: Bool { !options.clock.kind.isVirtual }
+
     /// Makes the twin of a run that has one, and returns it with the bytes that it reserves. `team` has the run's
     /// workers, if they share memory.
     func makeTwin(team: WorkerTeam, stop: StopRequest) throws(InputError) -> (twin: any Twin, bytes: Int) {

@@ -153,7 +153,7 @@ struct SpeedControls {
         // A whole run fills its copies only once, so that time is spread over the updates of a whole run.
         let setUp = pass.setUpSeconds / Double(max(pass.updates, record.updates))
         let seconds = (pass.seconds - pass.setUpSeconds) / Double(pass.updates) + setUp
-        let layout = pass.result.figures.lazy.compactMap { $0.value as? RunRecord.Layout }.first
+        let layout: RunRecord.Layout? = AlgorithmFigures(pass.result.figures)["layout"]
         return Trial(seconds: Double(run.workers) * seconds, loss: pass.loss, hasCopies: layout?.replicas ?? 1 > 1)
     }
 }

@@ -71,7 +71,7 @@ struct StudyPasses {
 
     /// The threads for `run`. A single worker gets the CPUs of the first threads.
     private func threads(for run: RunPlan) throws(InputError) -> (team: WorkerTeam, ranks: WorkerTeam?) {
-        guard run.workers == 1, team.count > 1, !run.options.clock.kind.isVirtual else { return (team, ranks) }
+        guard run.workers == 1, team.count > 1, run.hasThreads else { return (team, ranks) }
         let count = try TrainingRun.rankCount(problem: run.problem, workers: 1, options: run.options)
         return (try team.firstThreads(1), try count.map { n throws(InputError) in try (ranks ?? team).firstThreads(n) })
     }

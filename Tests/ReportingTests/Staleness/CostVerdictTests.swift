@@ -31,7 +31,7 @@ import Testing
     @Test func `a cost that the pairs cannot decide is not called small`() throws {
         #expect(
             try sentences([1.1, 1.2, 1.3].map { pair($0, twin: 1) }) == [
-                "Staleness changed X by +20% (95% interval -2.7% to +47%). 3 pairs cannot tell this from 0."
+                "Staleness changed X by +20% (95% interval -2.7% to +47%). 3 pairs cannot tell this from 0; raise --pairs."
             ])
     }
 
