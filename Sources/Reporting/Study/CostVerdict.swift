@@ -41,7 +41,12 @@ struct CostVerdict {
 
     var sentences: [String] { [onCost, onOrder].compactMap(\.self) }
 
-    private var lossName: String { series.runs[0].test == nil ? "training loss" : "test loss" }
+    /// Twins are compared with the last model, even if early stopping has kept another.
+    private var lossName: String {
+        let keptAnother = series.runs.contains { $0.status != .diverged && $0.keptPoint != $0.points.count - 1 }
+        return (keptAnother && series.runs[0].settings.patience != nil ? "last " : "")
+            + (series.runs[0].test == nil ? "training loss" : "test loss")
+    }
 
     private var onCost: String {
         // A twin loses no writes either, so their harm is part of the cost.

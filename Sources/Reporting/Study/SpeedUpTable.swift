@@ -28,11 +28,13 @@ package struct SpeedUpTable {
             let costs = costCounts.map { byCount[$0].flatMap(CostVerdict.init)?.cell }
             table.append([own[0].name] + (speeds + costs).map { $0 ?? "-" })
         }
+        let rendered = table.rendered(width: Terminal.shortWidth)
         let legend = [
             speedCounts.isEmpty ? nil : "speed-up: rows per second over \(baseline)",
-            costCounts.isEmpty ? nil : "cost: loss minus that of a twin with the same rows and no staleness", errors,
+            costCounts.isEmpty ? nil : "cost: loss minus that of a twin with the same rows and no staleness",
+            rendered.contains("±") ? errors : nil,
         ]
-        return "\n" + table.rendered(width: Terminal.shortWidth)
+        return "\n" + rendered
             + legend.compactMap(\.self).joined(separator: "; ").wrapped() + "\n" + timesToLoss
     }
 

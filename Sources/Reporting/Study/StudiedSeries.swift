@@ -15,7 +15,11 @@ struct StudiedSeries {
 
     init(_ runs: [RunRecord]) {
         self.runs = runs
-        pairs = runs.flatMap(\.pairs)
+        // An algorithm that is listed twice gives the same pairs twice, which are no further evidence.
+        let bySeed = runs.grouped(by: \.settings.seed).map { same in
+            same.map(\.pairs).reduce(into: [[RunRecord.Pair]]()) { if !$0.contains($1) { $0.append($1) } }
+        }
+        pairs = Array(bySeed.joined().joined())
     }
 
     /// The series in order of their names' first appearance, and then of N.

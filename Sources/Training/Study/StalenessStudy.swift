@@ -49,6 +49,11 @@ package struct StalenessStudy {
         let made = TwinPairs(passes: passes, run: sameSteps, record: record, order: order).make(
             scope, deadline: deadline)
         record.pairs = made.pairs
+        if made.pairs.isEmpty && !passes.stop.isRequested {
+            return [
+                Note("no twin of \(options.algorithm.name) could be trained, so the cost of its staleness is unknown")
+            ]
+        }
         guard made.isCutShort else { return [] }
         return [Note("\(Setting("budget")) left time for only \(made.pairs.count) pairs of \(options.algorithm.name)")]
     }
@@ -71,6 +76,8 @@ package struct StalenessStudy {
     private func gradientError(of run: RunPlan, _ record: RunRecord, mostSeconds: Double?) throws
         -> RunRecord.GradientError?
     {
+        // The probe must have the rows in the order in which the pass has them.
+        let run = run.options.orderVariant == nil ? try run.movingRows(team: passes.team) : run
         let rows = try RunPlan.checked(run.problem, workers: run.workers, run.options)
         let probe = try rows.fitting { () throws(InputError) in try GradientProbe(for: rows) }.made
         // A run that diverged within its first epoch is followed only as far as it came.

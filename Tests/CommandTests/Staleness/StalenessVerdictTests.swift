@@ -75,6 +75,25 @@ import Testing
         #expect(abs((try entries("costs")[0]["staleness.ratio"] ?? 0.0) - 1) < 1e-3)
     }
 
+    @Test(arguments: ["shuffle-once", "shuffled"]) func `fresh gradients have no error in any order`(order: String)
+        throws
+    {
+        let run = try workspace.runs(
+            "staleness data --algorithm delayed-sgd:law=constant:0 --epochs 1 --order \(order)")[0]
+        #expect(run["gradientError.value", as: Double.self] == 0)
+    }
+
+    @Test func `workers that a column defines have twins, but no single worker`() throws {
+        try workspace.write("groups.csv", "g,x,y\n" + (0..<60).map { "\($0 % 3),\($0 % 7),\($0 % 2)\n" }.joined())
+        _ = try study("groups.csv --label y --algorithm asgd --partition by:g --epochs 1 --pairs 2")
+        #expect(try entries("costs").map { $0["pairs"] ?? 0 } == [2] && entries("speedUps").isEmpty)
+    }
+
+    @Test func `an algorithm that is listed twice does not double its pairs`() throws {
+        _ = try study("data --algorithm asgd,asgd --workers 4 --epochs 1 --pairs 2")
+        #expect(try entries("costs").map { $0["pairs"] ?? 0 } == [2])
+    }
+
     @Test func `seeds share the pairs`() throws {
         _ = try study("data --algorithm asgd --workers 4 --epochs 1 --seeds 3 --pairs 6")
         #expect(try entries("runs").map { ($0.json["pairs"] as? [Any])?.count } == [2, 2, 2])

@@ -5,6 +5,7 @@ func studiedRun(_ algorithm: String, workers: Int, loss: Double = 1, error: Doub
     try knownRun {
         $0.settings.algorithm = algorithm
         $0.settings.workers = workers
+        $0.settings.patience = nil
         $0.varied = nil
         $0.staleness.takesTurns = false
         $0.staleness.lostUpdateRate = nil

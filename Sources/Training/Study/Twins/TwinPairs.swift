@@ -1,5 +1,6 @@
 // Measures the cost of staleness with pairs of a run and its twin. Runs on the coordinator's thread.
 
+internal import Datasets
 internal import Measurement
 internal import Messaging
 internal import Objectives
@@ -88,10 +89,16 @@ struct TwinPairs {
 
     private var isAlone: Bool { record.settings.workers == 1 }
 
+    /// Whether one worker could make the run instead. Some settings, such as a partition by a column, need several.
+    private var hasOneWorker: Bool {
+        !isAlone && run.options.partition?.groupColumn == nil
+            && (try? ResolvedPlan.check(run.problem, workers: 1, run.alone.options)) != nil
+    }
+
     /// The speed of one undisturbed worker, over a fifth of the epochs.
     private func speedAlone(_ run: RunPlan) -> Double? {
         // A trace gives each worker its own speed, so there is no undisturbed worker to compare with.
-        if isAlone || run.options.clock.straggler.isTrace { return nil }
+        if !hasOneWorker || run.options.clock.straggler.isTrace { return nil }
         return try? passes.make(run.alone, epochs: max(1, run.options.epochs / 5)).rowsPerSecond
     }
 
@@ -107,8 +114,6 @@ struct TwinPairs {
     /// Trains the twin of each run. With `needsOrder`, a second twin has the same steps, but the rows in the order of one
     /// worker.
     private func withTwins(_ pending: [Pending], needsOrder: Bool) throws -> [RunRecord.Pair] {
-        // Some settings, such as a partition by a column, need several workers.
-        let hasOneWorker = !isAlone && (try? ResolvedPlan.check(run.problem, workers: 1, run.alone.options)) != nil
         let ofOneWorker =
             hasOneWorker && needsOrder ? pending.map { (run: $0.run.alone, order: $0.order.byOneWorker) } : []
         let losses = try finalLosses(of: pending.map { ($0.run, $0.order) } + ofOneWorker)
