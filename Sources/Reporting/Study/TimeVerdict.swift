@@ -82,7 +82,7 @@ struct TimeVerdict {
 
     /// A share such as `64% ± 2`.
     private static func percent(_ share: SampleMean) -> String {
-        let error = share.standardError.map { " ± " + Quantity.fixed(100 * $0, decimals: 0) }
+        let error = share.standardError.map { " ± " + Quantity.fixed(max($0 > 1e-9 ? 1 : 0, 100 * $0), decimals: 0) }
         return Quantity.fixed(100 * share.value, decimals: 0) + "%" + (error ?? "")
     }
 }

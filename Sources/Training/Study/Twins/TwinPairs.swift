@@ -95,11 +95,14 @@ struct TwinPairs {
             && (try? ResolvedPlan.check(run.problem, workers: 1, run.alone.options)) != nil
     }
 
-    /// The speed of one undisturbed worker, over a fifth of the epochs.
+    /// The speed of one undisturbed worker, over a fifth of the epochs. A short run is repeated for longer, because cold
+    /// caches would otherwise slow the single worker more than they slowed the run.
     private func speedAlone(_ run: RunPlan) -> Double? {
         // A trace gives each worker its own speed, so there is no undisturbed worker to compare with.
         if !hasOneWorker || run.options.clock.straggler.isTrace { return nil }
-        return try? passes.make(run.alone, epochs: max(1, run.options.epochs / 5)).rowsPerSecond
+        let share = min(1, max(0.2, 0.2 / max(record.seconds, 1e-9)))
+        let epochs = Int((share * Double(run.options.epochs)).rounded(.up))
+        return try? passes.make(run.alone, epochs: epochs).rowsPerSecond
     }
 
     /// A missing `loss` means that a gradient was not finite.
