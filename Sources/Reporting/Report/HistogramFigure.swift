@@ -68,7 +68,7 @@ extension ReportFigures {
                 let isAmbiguous = own.count { $0.run.settings.algorithmName == run.settings.algorithmName } > 1
                 let subject = own.count == 1 ? nil : isAmbiguous ? name : run.settings.algorithmName
                 drawn[0].note = Self.note(on: subject, pace: pace, fit: fit)
-                drawn[0].label += pace.map { ": " + $0 } ?? ""
+                drawn[0].label += pace.isEmpty ? "" : ": " + pace.joined(separator: ", ")
                 curves += drawn
             }
         }
@@ -76,7 +76,7 @@ extension ReportFigures {
         var figure = Figure(
             "staleness-histogram", title: "Distribution of tau",
             caption: "Bars: the share of updates with each tau, over all seeds. Lines: the fitted laws."
-                + (entries.contains { $0.pace != nil }
+                + (entries.contains { !$0.pace.isEmpty }
                     ? " Age: the mean time from a gradient's read to its update." : "")
                 + (hasLongTail ? "" : " Each panel shows at least 99.5 percent of the updates."),
             x: .init("tau (updates)", hasLongTail ? .logarithmicFromZero : .linear),
@@ -99,24 +99,27 @@ extension ReportFigures {
         return figure
     }
 
-    /// The lines on one histogram of a panel. `subject` is nil if the panel has no other.
-    private static func note(on subject: String?, pace: String?, fit: StalenessSummary.Fit?) -> String? {
-        let facts = [pace, fit.map { $0.law.map { "fit: \($0)" } ?? "no law fits" }].compactMap(\.self)
-        return facts.isEmpty ? nil : (subject.map { $0 + ": " } ?? "") + facts.joined(separator: "\n")
+    /// The two lines on one histogram of a panel. `subject` is nil if the panel has no other. The law has only its name,
+    /// because a panel in a column of a paper is narrow.
+    private static func note(on subject: String?, pace: [String], fit: StalenessSummary.Fit?) -> String? {
+        let law = fit.map { $0.law.map { String($0.prefix { $0 != ":" }) } ?? "no law fits" }
+        let second = (Array(pace.dropFirst()) + [law].compactMap(\.self)).joined(separator: ", ")
+        let lines = (Array(pace.prefix(1)) + [second]).filter { !$0.isEmpty }
+        return lines.isEmpty ? nil : (subject.map { $0 + ": " } ?? "") + lines.joined(separator: "\n")
     }
 
     /// The speed of several workers, and the mean time from a gradient's read to its update.
     ///
     /// Where that age was not timed, it follows from tau: the others make (N - 1) / N of the updates during it.
-    private static func pace(of group: RunGroup) -> String? {
-        guard group.workers > 1, let speed = group.mean(\.updatesPerSecond)?.mean, speed > 0 else { return nil }
+    private static func pace(of group: RunGroup) -> [String] {
+        guard group.workers > 1, let speed = group.mean(\.updatesPerSecond)?.mean, speed > 0 else { return [] }
         let shareOfOthers = Double(group.workers - 1) / Double(group.workers)
         let age = group.mean { run in
             run.staleness.meanSecondsUnderWay
                 ?? (run.delayUnit == nil ? run.staleness.all.mean / (shareOfOthers * run.updatesPerSecond) : nil)
         }?.mean
         let text = age.map { $0 < 1e-3 ? Quantity.plain($0 * 1e6, digits: 2) + " µs" : Quantity.seconds($0) }
-        return "\(Quantity.count(speed)) updates/s" + (text.map { ", age \($0)" } ?? "")
+        return ["\(Quantity.count(speed)) updates/s"] + (text.map { ["age \($0)"] } ?? [])
     }
 }
 

@@ -71,8 +71,8 @@ import Testing
         // Eight workers make 1,000 updates per second. During a gradient of asgd, the seven others make one each.
         let paces = ["8 ms", "2.29 ms"].map { "1.00 k updates/s, age " + $0 }
         #expect(panel.map(\.label) == ["asgd (constant:7): " + paces[0], "hogwild: " + paces[1], "poisson:2"])
-        #expect(
-            panel.compactMap(\.note) == ["asgd: \(paces[0])\nfit: constant:7", "hogwild: \(paces[1])\nfit: poisson:2"])
+        let notes = ["asgd: 1.00 k updates/s\nage 8 ms, constant", "hogwild: 1.00 k updates/s\nage 2.29 ms, poisson"]
+        #expect(panel.compactMap(\.note) == notes)
         #expect(Figure.top(ofBars: panel) == 0.25)
         #expect(figure.ranges(ofBars: panel, .of(.light)).contains("↑1.0"))
         // If the constant delay is alone in its panel, its bar is not cut off.
