@@ -38,7 +38,7 @@ import Training
             "staleness rows --algorithm ad-psgd --workers 4,15 --order shuffled --clock virtual --compute 1ms "
                 + "--epochs 1 --seeds 2")
         #expect(outcome.errors.ranges(of: "the batch size is 10 instead of 64").count == 1, "\(outcome.errors)")
-        #expect(outcome.output.contains("ad-psgd, batch size 10\n"))
+        #expect(outcome.output.contains("ad-psgd, batch size 10; its tau counts"))
     }
 
     @Test func `theory fits its batch size to the rows of a worker`() throws {

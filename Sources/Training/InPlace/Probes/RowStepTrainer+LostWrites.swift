@@ -19,16 +19,20 @@ extension RowStepTrainer {
         let rowCount = Double(run.problem.rowCount)
         let share = min(1, secondsToCount(after: seconds) / seconds)
         let rows = min(Self.mostCountedRows, max(1, share * Double(result.samples)))
+        // A straggler can stall for much longer than the time limit has let the run last.
+        let deadline = monotonicNanoseconds(in: 1 + secondsToCount(after: seconds))
         let segment = Segment(
             index: 0, count: min(mostSegments, max(1, Int(rowCount / rows))), stepSize: run.stepSize.during(epoch: 0),
-            deadline: nil, stop: run.stop)
+            deadline: deadline, stop: run.stop)
 
         let widest = run.problem.capabilities.sparseRows?.largestRow.parameters ?? run.model.count
         let ones = try PageBuffer<Float>(count: widest)
         unsafe ones.pointer.update(repeating: 1, count: widest)
         run.model.copyChanges(from: try SharedParameters(count: run.model.count), team: run.team)
         for worker in workers { unsafe worker.beginCountingWrites(ones: ones.pointer) }
-        for _ in 0..<max(1, Int(rows / rowCount)) { _ = train(segment, order: nil) {} }
+        for pass in 0..<max(1, Int(rows / rowCount)) where pass == 0 || !segment.isOver {
+            _ = train(segment, order: nil) {}
+        }
         withExtendedLifetime(ones) {}
 
         let written = workers.reduce(0) { $0 + $1.countedWrites }
