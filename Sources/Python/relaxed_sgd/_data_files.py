@@ -41,9 +41,19 @@ def path_of(data: Any, keyword: str, folder: Path) -> str:
     if is_sparse:
         _write_libsvm(rows, labels.ravel(), file)
     else:
-        with file.open("wb") as stream:
-            np.savez(stream, x=np.ascontiguousarray(rows), y=labels.ravel())
+        _write_arrays(rows, labels.ravel(), file)
     return str(file)
+
+
+def _write_arrays(rows: Any, labels: Any, file: Path) -> None:
+    try:
+        with file.open("wb") as stream:
+            np.savez(stream, x=np.ascontiguousarray(rows), y=labels)
+    except ValueError as error:
+        # After Ctrl-C, NumPy can fail to close its archive, which hides the interrupt.
+        if isinstance(error.__context__, KeyboardInterrupt):
+            raise error.__context__ from None
+        raise
 
 
 def aligned(test: Any, data: Any) -> Any:
