@@ -103,6 +103,71 @@ def test_a_check_has_the_values_that_the_script_gave_to_its_modules():
     assert PASSED in script(code)
 
 
+def test_the_functions_of_a_copied_module_see_assignments_to_it():
+    Path("factors.py").write_text("A = 1\ndef scaled(x): return A * x")
+    code = """
+        import factors
+        from factors import scaled
+        def gradient(x, rows, step):
+            factors.A = 1 / (2 + step)
+            return scaled(x) + factors.scaled(x + 1)
+        for _ in range(2):
+            factors.A = 1
+            runs = train(Logistic().problem(gradient=gradient), json="r.json", resume=True)
+        print(*str(runs).split())
+    """
+    assert PASSED in script(code)
+
+
+def test_a_check_has_substitutes_for_file_descriptors():
+    # A new process has low numbers free, and the sandbox needs some for itself.
+    code = """
+        import faulthandler, os
+        faulthandler.dump_traceback_later(60, exit=True)
+        logs = [os.open("log", os.O_WRONLY | os.O_CREAT | os.O_APPEND) for _ in range(4)]
+        with open("rows", "wb") as file:
+            file.write(bytes(range(99)))
+        data = os.open("rows", os.O_RDONLY)
+        os.remove("rows")
+        def gradient(x, rows):
+            for log in logs:
+                os.write(log, b"done")
+            return x + os.read(data, 1)[0]
+        for _ in range(2):
+            os.lseek(data, 7, os.SEEK_SET)
+            problem = Logistic().problem(gradient=gradient)
+            runs = train(problem, json="r.json", resume=True)
+        assert os.lseek(data, 0, os.SEEK_CUR) == 7 and os.path.getsize("log") == 256
+        print(*str(runs).split())
+    """
+    assert PASSED in script(code)
+
+
+def test_resume_and_jobs_notice_patches_of_installed_packages():
+    code = """
+        import functools, warnings
+        import numpy as np
+        from numpy.polynomial import Polynomial
+        original = np.linalg.norm
+        @functools.wraps(original)
+        def norm(x):
+            return original(x) + 1
+        np.linalg.norm = norm
+        Polynomial.degree = lambda self: 7
+        def gradient(x, rows):
+            return x + np.linalg.norm(x) / 9 + np.polynomial.Polynomial([1]).degree()
+        problem = Logistic().problem(gradient=gradient)
+        for _ in range(2):
+            runs = train(problem, seeds=2, step_size=[0.1, 0.2], json="r.json", resume=True)
+        with warnings.catch_warnings(record=True) as caught:
+            shared = train(problem, seeds=2, step_size=[0.1, 0.2], jobs=2)
+        assert [run.loss for run in shared] == [run.loss for run in runs]
+        print(*str(runs).split(), caught[0].message)
+    """
+    said = script(code)
+    assert f"4 {PASSED}" in said and "makes the runs alone" in said
+
+
 def test_a_check_has_the_mixed_precision_of_its_caller():
     x, y = torch.from_numpy(LOGISTIC.a), torch.from_numpy(LOGISTIC.y > 0).long()
     problem = rs.TorchProblem(

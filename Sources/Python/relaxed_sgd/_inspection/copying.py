@@ -12,6 +12,7 @@ import re
 import sys
 import threading
 import types
+from collections.abc import Callable
 from multiprocessing.shared_memory import SharedMemory
 from pathlib import Path
 from typing import IO, Any
@@ -19,10 +20,11 @@ from typing import IO, Any
 import cloudpickle
 import numpy as np
 
-from . import bytecode
+from . import bytecode, patches
 from .packages import is_own
 
 _OF_INTERPRETER = ("__builtins__", "__loader__", "__spec__")
+_OF_IMPORTS = ("__name__", "__package__", "__path__", "__file__")
 _LOCKS = {type(make()): make for make in (threading.Lock, threading.RLock)}
 # Each run seeds the global generators, so a copy must draw from those of its process.
 _GENERATORS = {
@@ -36,6 +38,7 @@ def dump(value: object, file: IO[bytes]) -> set[str]:
     pickler = _Pickler(file)
     try:
         pickler.dump(value)
+        pickler.dump(patches.found_in(pickler.packages | pickler.imported))
         pickler.dump(pickler.imported_modules())
     finally:
         for module in pickler.registered:
@@ -46,10 +49,33 @@ def dump(value: object, file: IO[bytes]) -> set[str]:
 
 def load(file: IO[bytes]) -> Any:
     """Makes a new copy of the value, and of the user's modules that its functions import."""
+    patches.undo()
     file.seek(0)
     unpickler = pickle.Unpickler(file)
     value = unpickler.load()
+    patched = unpickler.load()
     sys.modules.update(unpickler.load())
+    patches.apply(patched)
+    return value
+
+
+class _Call:
+    """Is unpickled as the result of a call, which is made once for each copy."""
+
+    def __init__(self, function: Callable[..., Any], *arguments: Any) -> None:
+        self._reduced = function, arguments
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return self._reduced
+
+
+def _new_module(names: dict[str, Any]) -> types.ModuleType:
+    module = types.ModuleType(names["__name__"])
+    vars(module).update(names)
+    return module
+
+
+def _itself(value: object) -> object:
     return value
 
 
@@ -65,17 +91,29 @@ class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         self.packages: set[str] = set()
         self.imported: set[str] = set()
         self.registered: list[types.ModuleType] = []
+        # The copies of the user's modules, by the id of their globals.
+        self._modules: dict[int, _Call] = {}
         # The file and the other process each hold one copy.
         self._free_bytes = _available_bytes() // 3
 
     def reducer_override(self, value: Any) -> Any:
         if isinstance(value, types.ModuleType) and self._is_copied(value.__name__):
             state = {k: v for k, v in vars(value).items() if k not in _OF_INTERPRETER}
-            return types.ModuleType, (value.__name__,), state
+            return _itself, (self._module_of(vars(value)),), state
+        if name := patches.former_name(value):
+            # `load` applies the patches last, so the name still leads to this value.
+            self.packages.add(name.partition(":")[0].partition(".")[0])
+            return pkgutil.resolve_name, (name,)
         if isinstance(value, (type, types.FunctionType)):
             self._register(value.__module__)
             if isinstance(value, types.FunctionType) and is_own(value.__module__):
                 self._note_imports(value)
+                self._module_of(value.__globals__)
+            elif isinstance(value, types.FunctionType) and patches.is_own_code(value):
+                # After functools.wraps, its name would lead to the function that it wraps.
+                self._note_imports(value)
+                self._module_of(value.__globals__)
+                return self._dynamic_function_reduce(value)
         elif (reduced := _as_resource(value)) is not None:
             return reduced
         else:
@@ -88,6 +126,18 @@ class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
             for name, module in list(sys.modules.items())
             if name.partition(".")[0] in self.imported and self._is_copied(name)
         }
+
+    def _module_of(self, names: dict[str, Any]) -> _Call:
+        """The copy of the module with these globals, which its functions will share.
+
+        Otherwise cloudpickle gives them other globals, and they miss `module.x = 1`.
+        """
+        if id(names) not in self._modules:
+            first = {k: names[k] for k in _OF_IMPORTS if k in names}
+            module = _Call(_new_module, {"__name__": "__main__", **first})
+            self._modules[id(names)] = module
+            self.globals_ref.setdefault(id(names), _Call(vars, module))
+        return self._modules[id(names)]
 
     def _note_imports(self, function: types.FunctionType) -> None:
         package = function.__globals__.get("__package__") or ""

@@ -22,7 +22,7 @@ from multiprocessing.reduction import recv_handle, send_handle
 from pathlib import Path
 from typing import IO, Any
 
-from . import settings
+from . import descriptors, settings
 
 _LEAST_PATIENCE_SECONDS = 2
 _STALLED = "your code stalls in another process, as when it waits for a thread"
@@ -85,6 +85,7 @@ class Sandbox:
             self._process = 0
 
     def _start(self) -> Connection:
+        substitutes = descriptors.current()
         with contextlib.ExitStack() as stack:
             try:
                 # Only checks need cloudpickle, so other calls do not import it.
@@ -99,6 +100,7 @@ class Sandbox:
             self._connection, theirs = Pipe()
             with theirs:
                 self._process = _spawn(theirs)
+            self._connection.send(substitutes)
             send_handle(self._connection, file.fileno(), self._process)
         self._connection.send_bytes(calls)
         return self._connection
@@ -132,14 +134,20 @@ def _spawn(connection: Connection) -> int:
 def serve() -> None:
     """The main function of the sandbox's process."""
     try:
-        connection = Connection(os.dup(0))
-        os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+        # The substitutes come first, so that no file of this process gets their numbers.
+        with Connection(0) as first:
+            substitutes = first.recv()
+            descriptors.install(substitutes)
+            connection = Connection(os.dup(0))
+        # The lowest free number is now that of the standard input.
+        os.set_inheritable(os.open(os.devnull, os.O_RDONLY), True)
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
         file = os.fdopen(recv_handle(connection), "rb")
         calls = connection.recv()
         _protect_files()
         while True:
             patience, *task = connection.recv()
+            descriptors.rewind(substitutes)
             outcome = _outcome(_on_copy, (file, calls, patience, *task), patience)
             signal.setitimer(signal.ITIMER_REAL, 0)
             connection.send(outcome)
