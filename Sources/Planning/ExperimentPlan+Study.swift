@@ -6,18 +6,19 @@ internal import Platform
 internal import Training
 
 extension LoadedVariant {
-    /// The extra runs that follow `run`. `most` is the largest N of the study.
-    func studyScope(of run: PreparedRun, most: Int) -> StudyScope {
+    /// The extra runs that follow `run`. `counts` are the study's numbers of workers.
+    func studyScope(of run: PreparedRun, counts: [Int]) -> StudyScope {
         var scope = StudyScope()
         let isSerial = run.options.algorithm.facts.isSerial
         guard run.options.needsStaleness else { return scope }
-        scope.explainsRun = run.workers == most || isSerial
+        scope.explainsRun = run.workers == counts.max() || isSerial
         let wantsEveryCount = request.pairs != nil || request.names.swept[Setting.stepSize.name] != nil
         guard run.needs.hasTwin, run.workers > 1 || isSerial, scope.explainsRun || wantsEveryCount else { return scope }
         // The pairs of all seeds are pooled.
         let seeds = request.seeds.count
         let totals = request.pairs.map { [$0] } ?? StudyScope.usualPairCounts
         scope.pairCounts = Set(totals.map { ($0 + seeds - 1) / seeds }).subtracting([0]).sorted()
+        scope.hasSingleWorker = counts.contains(1)
         scope.hasGivenPairs = request.pairs != nil
         return scope
     }

@@ -227,6 +227,11 @@ package struct LoadedVariant {
         return run
     }
 
+    private var versionOfDefaults: String {
+        if request.data.hasVersion04Defaults { return DefaultsBasis.version04 }
+        return request.data.hasVersion05Defaults ? DefaultsBasis.version05 : RunEnvironment.version
+    }
+
     /// Fills in `run.origin`, which the record stores: the saved model, the data name and the defaults.
     private func recordOrigin(_ run: inout PreparedRun) {
         (run.origin.modelIn, run.origin.network) = (start?.path, rows.networkRecord)
@@ -234,7 +239,7 @@ package struct LoadedVariant {
         if basis.isVersion03 { return }
         run.origin.defaults = ChosenDefaults(
             cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, hasAutomaticAlgorithm: automatic != nil,
-            version: request.data.hasVersion04Defaults ? DefaultsBasis.version04 : RunEnvironment.version,
+            version: versionOfDefaults,
             shortening: shortening)
         guard automatic != nil else { return }
         if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs

@@ -55,12 +55,4 @@ extension [RunRecord.Pair] {
         return LossChange(tested.map { ($0.twin.loss, $0.oneWorker?.loss) })
     }
 
-    /// The rows per second of the runs, divided by those of one worker.
-    package var speedUp: MeanRatio? {
-        MeanRatio(
-            compactMap { pair in
-                guard let own = pair.stale.rowsPerSecond, let alone = pair.oneWorker?.rowsPerSecond else { return nil }
-                return own / alone
-            })
-    }
 }

@@ -37,6 +37,7 @@ extension ReportFigures {
             let points = drawn.compactMap { point(StudiedSeries($0.runs.map { $0.completingSpeedUp(over: singles) })) }
             guard points.contains(where: { $0.x > 1 }) else { return nil }
             var curve = groups[0].seriesCurve(points, label: groups[0].algorithm)
+            if drawn.contains(where: \.runs[0].hasSlowedBaseline) { curve.label += " (over one straggler)" }
             curve.hasErrorBars = true
             return curve
         }
@@ -47,7 +48,10 @@ extension ReportFigures {
         y.tics = (-3...3).flatMap { power in [1.0, 2, 5].compactMap { Double("\($0)e\(power)") } }
         let omission =
             groups.contains { $0.runs[0].workersTookTurns } ? " Runs with more workers than cores are left out." : ""
-        return Figure(name, title: title, caption: caption + omission, x: x, y: y, .curves(curves))
+        let exception =
+            groups.contains(where: \.runs[0].hasSlowedBaseline)
+            ? " In the lines marked so, \(Setting.straggler) slowed the single worker, too." : ""
+        return Figure(name, title: title, caption: caption + omission + exception, x: x, y: y, .curves(curves))
     }
 
     /// The benchmark's row for each codec at the largest vector size, with the highest break-even bandwidth first.
@@ -57,7 +61,7 @@ extension ReportFigures {
         guard found.count == 1, let largest = found[0].map(\.bytes).max() else { return [] }
         return found[0].filter { $0.bytes == largest }.map { row in
             (
-                row.givenCodec ?? row.codec ?? "", row.bytes / (row.encodedBytes ?? row.bytes),
+                row.givenCodec ?? row.codec ?? "", row.ratio ?? row.bytes / (row.encodedBytes ?? row.bytes),
                 8 * (row.breakEvenBytesPerSecond ?? 0) / 1e9
             )
         }.sorted { $0.2 > $1.2 }
@@ -80,14 +84,17 @@ extension ReportFigures {
 }
 
 extension RunRecord {
-    /// Adds the speed-up in rows per second to a run of an earlier version. Those versions took a straggler as the
-    /// baseline, so such a run loses its speed-up instead.
+    /// Whether an earlier version compared this run with a single worker that `--straggler` slowed, too.
+    fileprivate var hasSlowedBaseline: Bool {
+        speedUp != nil && speedUp?.inRowsPerSecond == nil && identity?[.straggler] != nil
+    }
+
+    /// Adds the speed-up in rows per second to a run of an earlier version.
     func completingSpeedUp(over singles: [RunRecord]) -> RunRecord {
         guard speedUp != nil, speedUp?.inRowsPerSecond == nil else { return self }
         var run = self
         let single = singles.first { $0.settings.seed == settings.seed && $0.samplesPerSecond > 0 }
         run.speedUp?.inRowsPerSecond = single.map { samplesPerSecond / $0.samplesPerSecond }
-        if identity?[.straggler] != nil { run.speedUp = nil }
         return run
     }
 }

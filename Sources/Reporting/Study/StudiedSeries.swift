@@ -38,7 +38,18 @@ struct StudiedSeries {
     var lackedCores: Bool { runs.contains(where: \.workersTookTurns) || RunWarnings.wasBusy(during: runs) }
 
     /// The rows per second, divided by those of one undisturbed worker of the same algorithm.
-    var speedUp: MeanRatio? { pairs.speedUp ?? MeanRatio(runs.compactMap(\.speedUp?.inRowsPerSecond)) }
+    var speedUp: MeanRatio? { MeanRatio(speedUps) }
+
+    /// One for each repeat. A run is compared with the table's run of one worker, so the error also covers a difference
+    /// between that run and the single workers of the further pairs.
+    var speedUps: [Double] {
+        runs.flatMap { run -> [Double] in
+            let ofPairs = run.pairs.map { pair in
+                pair.stale.rowsPerSecond.flatMap { own in pair.oneWorker?.rowsPerSecond.map { own / $0 } }
+            }
+            return ([ofPairs.first.flatMap(\.self) ?? run.speedUp?.inRowsPerSecond] + ofPairs.dropFirst()).compactMap(\.self)
+        }
+    }
 
     /// For each seed, how many times as fast as one worker the run reached that worker's final loss. Nil unless there
     /// are enough seeds, and each has a time that is no mere bound.

@@ -46,8 +46,9 @@ package struct StalenessStudy {
             record.controls = try? controls(of: run, record, mostSeconds: scope.seconds.map { $0 / 16 })
         }
         guard let order else { return [] }
-        let made = TwinPairs(passes: passes, run: sameSteps, record: record, order: order).make(
-            scope, deadline: deadline)
+        let pairs = TwinPairs(
+            passes: passes, run: sameSteps, record: record, order: order, hasSingleWorker: scope.hasSingleWorker)
+        let made = pairs.make(scope, deadline: deadline)
         record.pairs = made.pairs
         if made.pairs.isEmpty && !passes.stop.isRequested {
             return [

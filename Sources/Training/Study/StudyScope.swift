@@ -11,6 +11,8 @@ package struct StudyScope: Sendable {
     package var pairCounts: [Int] = []
     /// Whether to measure the gradient error, and to time the control runs.
     package var explainsRun = false
+    /// Whether the study also has this run with one worker. That run then serves as the single worker of the first pair.
+    package var hasSingleWorker = false
     /// The real time for all extra runs; nil for no limit.
     package var seconds: Double?
     /// Whether the user gave the number of pairs, so that `seconds` does not reduce it.

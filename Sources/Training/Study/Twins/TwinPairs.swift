@@ -19,6 +19,8 @@ struct TwinPairs {
     let record: RunRecord
     /// The order of the finished run's updates.
     let order: AppliedOrder
+    /// Whether the study has a run with one worker, so that the first pair need not time one.
+    let hasSingleWorker: Bool
 
     /// A pair whose twin has not run yet.
     private struct Pending {
@@ -84,7 +86,8 @@ struct TwinPairs {
         }
         if order.ranks.isEmpty && isAlone { order.appendUpdatesOfOneWorker(Int(updates)) }
         guard order.isComplete, !order.ranks.isEmpty else { throw CancellationError() }
-        return Pending(run: run, order: order, stale: stale, rowsPerSecondAlone: speedAlone(run))
+        let alone = number == 0 && hasSingleWorker ? nil : speedAlone(run)
+        return Pending(run: run, order: order, stale: stale, rowsPerSecondAlone: alone)
     }
 
     private var isAlone: Bool { record.settings.workers == 1 }
