@@ -21,6 +21,11 @@ struct DefaultsBasis {
         stored.contains { $0.defaults?.version == version04 }
     }
 
+    /// The name of version 0.5 in records.
+    static let version05 = "0.5.0"
+
+    static func nameVersion05(_ stored: [RunRecord]) -> Bool { stored.contains { $0.defaults?.version == version05 } }
+
     /// Whether these runs look like those of version 0.4, which did not turn weight decay into an L2 penalty, and
     /// continued a saved model without a pilot search. Version 0.5.0 put its own name on the sweeps that it resumed.
     static func resembleVersion04(_ stored: [RunRecord]) -> Bool {

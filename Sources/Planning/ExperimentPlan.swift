@@ -33,17 +33,20 @@ package struct ExperimentPlan {
         var bases = DefaultsBasis.candidates(
             for: stored?.runs ?? [], cpus: stored?.cpus, purpose: first.purpose, on: machine)
         var isVersion04 = bases[0].isVersion03 || DefaultsBasis.nameVersion04(stored?.runs ?? [])
+        var isVersion05 = isVersion04 || DefaultsBasis.nameVersion05(stored?.runs ?? [])
         var resemblesVersion04 = isVersion04 || DefaultsBasis.resembleVersion04(stored?.runs ?? [])
         // Only process 0 has the record.
         if let group = first.processes?.group {
             bases[0].isVersion03 = try group.share(ControlMessage(bases[0].isVersion03))[0].first(Bool.self)
             isVersion04 = try group.share(ControlMessage(isVersion04))[0].first(Bool.self)
+            isVersion05 = try group.share(ControlMessage(isVersion05))[0].first(Bool.self)
             resemblesVersion04 = try group.share(ControlMessage(resemblesVersion04))[0].first(Bool.self)
         }
         var requests = requests
         for index in requests.indices {
             requests[index].data.hasVersion03Defaults = bases[0].isVersion03
             requests[index].data.hasVersion04Defaults = isVersion04
+            requests[index].data.hasVersion05Defaults = isVersion05
             requests[index].resemblesVersion04 = resemblesVersion04
         }
         (self.machine, team) = (machine, try WorkerTeam(placement: Self.readerPlacement(of: first, on: machine)))
@@ -104,7 +107,8 @@ package struct ExperimentPlan {
                 request.workers == nil && !request.clock.hasWorkersElsewhere && loaded.hasCoresOfThisMachine
                 && machine.defaultWorkerCount < machine.usableCoreCount
             let limits = isLimitedByCores ? try Placement(request.placement, on: machine).notices : []
-            add((machine.notices + limits + dataNotes + runNotes).distinct, to: first..<series.count)
+            let slowClock = request.clock == .virtual ? [] : [ClockCost.warning].compactMap(\.self)
+            add((machine.notices + slowClock + limits + dataNotes + runNotes).distinct, to: first..<series.count)
         }
         // If the variants differ in N, the table shows N and this line is omitted.
         head =
@@ -179,7 +183,7 @@ package struct ExperimentPlan {
             series += all.prefix(algorithm.facts.isSerial ? 1 : all.count).map { (loaded, $0[number]) }
         }
         for index in first..<series.count {
-            let scope = loaded.studyScope(of: series[index].runs[0], most: most)
+            let scope = loaded.studyScope(of: series[index].runs[0], counts: Array(byCount.keys))
             for seed in series[index].runs.indices { series[index].runs[seed].study = scope }
         }
         notes += all.flatMap { $0[0][0].placement.notices } + loaded.notes(on: byCount[most, default: []].map { $0[0] })

@@ -52,6 +52,8 @@ public struct DataPlan: Sendable {
     package var hasVersion03Defaults = false
     /// Whether the plan resumes a sweep that was begun with version 0.4 or earlier, and keeps its defaults.
     package var hasVersion04Defaults = false
+    /// The same for version 0.5 or earlier, which never widened the scales of a saved model.
+    package var hasVersion05Defaults = false
 
     public init(path: String?) { self.path = path }
 

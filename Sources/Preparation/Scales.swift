@@ -54,6 +54,7 @@ extension Scales {
     /// Returns the scales of a saved model, widened where `rows` are out of range. A model without scales gets none.
     /// `unused` are the inputs that a network ignores so far.
     func widened(to rows: StoredRows, _ columns: ColumnMap, unused: Set<Int>, _ reader: DataReader) throws -> Scales {
+        if reader.plan.hasVersion05Defaults { return self }
         var widened = self
         switch rows {
         case .dense(let rows):

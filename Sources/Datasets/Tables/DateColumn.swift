@@ -124,6 +124,17 @@ extension CategoryTable {
     /// A column with at most this many distinct dates works as categories, so a word among them is not an error.
     fileprivate static let mostDatesAsCategories = 20
 
+    /// Returns an error for the first of a few dates that are valid only with the day and the month in the other order
+    /// than in training.
+    func strayDate(dayFirst: Bool, base: UnsafePointer<UInt8>) -> CSVFault? {
+        guard let reading = DateReading(self, isDayFirst: dayFirst, allowsOthers: true), let odd = reading.others.first,
+            !TableSpelling.isClear(reading.others.reduce(0) { $0 + counts[$1] }, of: counts.reduce(0, +))
+        else { return nil }
+        return unsafe CSVFault(
+            position: fields[odd].text.baseAddress! - base, found: quoted(Array(fields[odd].text)),
+            expected: "a date with the \(dayFirst ? "day" : "month") first, as in training, or dates such as 2024-12-31")
+    }
+
     /// Returns an error for the first string that is not a date, if the column consists mostly of dates. `base` is the
     /// start of the file's text.
     ///

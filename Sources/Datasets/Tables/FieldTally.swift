@@ -181,6 +181,13 @@ struct FieldTally {
                     + "the whole column as categories)"))
     }
 
+    /// The first of a few fields that are numbers only under the other mark, if that mark would change other fields.
+    func stray(from usual: DecimalMark) -> Sample? {
+        let (own, other) = usual == .point ? (point, comma) : (comma, point)
+        let isClear = TableSpelling.isClear(present - own.agreement.numbers, of: present)
+        return ambiguous != nil && other.agreement.numbers == present && !isClear ? own.agreement.odd : nil
+    }
+
     /// The error for a column of numbers that are partly in one unit and partly in another.
     private func mixedUnits(column: String) -> CSVFault? {
         let most = point.numbers < comma.numbers ? comma : point

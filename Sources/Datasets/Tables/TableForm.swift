@@ -112,7 +112,7 @@ struct TableForm {
     ///
     /// The result is doubtful if both marks occur, or if all numbers with a comma are ambiguous, such as 1,036. The
     /// mark is then a point if commas separate the fields, and otherwise nil. But if there is an `earlier` mark, it
-    /// stays unless the numbers show only the other one.
+    /// stays unless the numbers show only the other one, and do so in many rows.
     static func decimal(
         in text: UnsafeBufferPointer<UInt8>, _ sample: TextSample, _ separator: UInt8, onlyField: Int? = nil,
         earlier: DecimalMark? = nil
@@ -120,8 +120,10 @@ struct TableForm {
         let usual: DecimalMark? = separator == UInt8(ascii: ",") ? .point : nil
         var found: Set<DecimalMark> = []
         var hasCommas = false
+        var rows = (withMarks: 0, decisive: 0)
         for line in sample.lines.prefix(200) where line.range.lowerBound < text.count {
-            guard unsafe text[line.range].contains(UInt8(ascii: ",")) || found.contains(.comma) || earlier == .comma,
+            guard unsafe text[line.range].contains(UInt8(ascii: ",")) || found.contains(.comma) || earlier == .comma
+                || earlier != nil && usual == nil,
                 let base = text.baseAddress
             else { continue }
             // If commas separate the fields, only commas inside quotes may be decimal marks.
@@ -129,6 +131,7 @@ struct TableForm {
             var cursor = unsafe CSVCursor(
                 base: base, end: base + line.range.upperBound, separator: separator, p: base + line.range.lowerBound)
             var place = -1
+            var (hasMark, isDecisive) = (false, false)
             repeat {
                 guard let field = unsafe try? cursor.field() else { break }
                 place += 1
@@ -138,10 +141,14 @@ struct TableForm {
                 }
                 let readings = DecimalMark.allCases.filter { unsafe WrittenNumber(field.text, decimal: $0) != nil }
                 if readings.count == 1 { found.insert(readings[0]) }
+                hasMark = hasMark || !readings.isEmpty
+                isDecisive = isDecisive || readings.count == 1
                 hasCommas = unsafe hasCommas || !readings.isEmpty && field.text.contains(UInt8(ascii: ","))
             } while unsafe !cursor.endRecord()
+            if hasMark { rows.withMarks += 1 }
+            if isDecisive { rows.decisive += 1 }
         }
-        if found.count == 1 { return (found.first, true, false) }
+        if found.count == 1, earlier == nil || TableSpelling.isClear(rows.decisive, of: rows.withMarks) { return (found.first, true, false) }
         if let earlier { return (earlier, hasCommas || earlier == .comma, false) }
         return hasCommas ? (usual, true, true) : (.point, false, false)
     }

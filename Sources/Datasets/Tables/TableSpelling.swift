@@ -57,3 +57,9 @@ package struct TableSpelling: Codable, Sendable, Equatable {
         return fit(own) && (isSeparatorGiven || separator != UInt8(ascii: " "))
     }
 }
+
+extension TableSpelling {
+    /// Whether so many of `all` fields fit only another spelling than that of training that the file clearly has it.
+    /// Fewer are taken as mistakes, because they would change the meaning of all the others.
+    static func isClear(_ contradicting: Int, of all: Int) -> Bool { 5 * contradicting >= all }
+}

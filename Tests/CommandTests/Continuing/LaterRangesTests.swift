@@ -25,6 +25,16 @@ struct LaterRangesTests {
         try decode(Scores.self, workspace.relaxed("predict m \(file) --json -").output).evaluation
     }
 
+    @Test(arguments: [("4,706", "1.5", "decimal mark"), ("25/04/2023", "01/25/2023", "day first")])
+    func `one stray cell does not change how the others are read`(usual: String, stray: String, expected: String) throws
+    {
+        let isDate = usual.contains("/")
+        try write("first", "t;y", 0..<40) { "\(isDate ? "\(13 + $0 % 15)/04/2023" : "\($0),7");\($0 % 7)" }
+        try train("first --label y --objective squared --epochs 1")
+        try write("next", "t;y", 0..<40) { "\($0 == 30 ? stray : isDate ? "0\(1 + $0 % 9)/04/2023" : usual);1" }
+        try expectRefusal("predict m next", in: workspace, [stray, expected])
+    }
+
     @Test(arguments: [
         "--label y", "--label y --hidden 3", "--label y --hash 64", "--label y --sparse --no-intercept",
         "--label y --sparse --standardise log", "--standardise by-kind", "--standardise by-kind --objective softmax",

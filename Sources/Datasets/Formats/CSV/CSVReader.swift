@@ -232,6 +232,10 @@ struct CSVReader {
                 found: "dates in column \"\(layout.names[column])\" of which the day or the month may come first",
                 expected: "dates such as 2024-12-31")
         }
+        for column in layout.features where !given.contains(column) {
+            guard let own = texts[column], own.dates != nil, let trained = layout.isDayFirst[column] else { continue }
+            if let fault = unsafe own.table.strayDate(dayFirst: trained, base: text.baseAddress!) { faults.append(fault) }
+        }
         let judged = (layout.features + [layout.label].compactMap(\.self)).filter { column in
             guard let own = texts[column], !given.contains(column), own.dates == nil else { return false }
             return !own.areHexCodes || options.like != nil && column != layout.label
@@ -247,7 +251,13 @@ struct CSVReader {
                 unsafe texts[column]?.table.faultAmongDates(
                     column: layout.names[column], isNumeric: options.like != nil, base: text.baseAddress!)
             }
-            if case .numbers(let mark, let note) = verdict {
+            if options.like != nil, let usual, let odd = tally.stray(from: usual) {
+                let remedy = "\(Setting.decimal) names another mark for the whole file"
+                faults.append(
+                    CSVFault(
+                        position: odd.position, found: quoted(odd.text),
+                        expected: "a number with the decimal mark of the other rows (\(remedy))"))
+            } else if case .numbers(let mark, let note) = verdict {
                 marks[column] = mark
                 notes.append(note)
             } else if options.like != nil {
