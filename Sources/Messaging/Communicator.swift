@@ -35,6 +35,9 @@ internal import SwitchModel
         let peer: Int
         /// The message's number in its mailbox; nil if the message was copied.
         let number: UInt64?
+
+        /// A message that was copied, so that `complete` has nothing to wait for.
+        package static func copied(to peer: Int) -> Posted { Posted(peer: peer, number: nil) }
     }
 
     let fabric: Fabric
@@ -226,11 +229,29 @@ internal import SwitchModel
     public func send(
         byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
     ) throws(FabricError) {
+        try unsafe send(byteCount: byteCount, pricedAs: byteCount, to: peer, fill)
+    }
+
+    /// Like `send`, for a message that stands for one of `pricedBytes` bytes. A modelled clock charges and counts that
+    /// size. The receiver should call `countReceived`.
+    package func send(
+        byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
+    ) throws(FabricError) {
         precondition(byteCount >= 0, "\(byteCount) bytes")
         try check(peer)
         enter(.transfer)
-        count(&traffic.sent, byteCount)
-        do { try unsafe transport.send(byteCount: byteCount, to: peer, fill) } catch { throw leaveRun(error) }
+        count(&traffic.sent, isModel ? pricedBytes : byteCount)
+        do {
+            if let native, unsafe byteCount <= Mailbox.inlineBytes {
+                return try unsafe native.sendInline(byteCount: byteCount, to: peer, fill)
+            }
+            try unsafe transport.send(byteCount: byteCount, pricedAs: pricedBytes, to: peer, fill)
+        } catch { throw leaveRun(error) }
+    }
+
+    /// On a modelled clock, counts a received message of `byteCount` bytes with the size that it stands for.
+    package func countReceived(_ byteCount: Int, as pricedBytes: @autoclosure () -> Int) {
+        if isModel { traffic.received.bytes &+= pricedBytes() - byteCount }
     }
 
     /// Returns `byteCount` bytes of uninitialised scratch memory, from which the rank may also post messages. The

@@ -9,62 +9,36 @@ internal import Synchronization
 /// A bounded queue of slots with one or more elements. The sender writes a slot in place (`claim`, then `publish`), and
 /// the receiver reads it in place (`peek`, then `release`).
 @_documentation(visibility: internal)
-@safe public final class RingMailbox<Element: BitwiseCopyable>: @unchecked Sendable {
-    // Sendable: a slot belongs to the sender until it is published, and then to the receiver until it is released.
-
-    public let capacity: Int
+@safe public final class RingMailbox<Element: BitwiseCopyable>: Sendable {
     public let slotCount: Int
-    private let buffer: PageBuffer<Element>
-    /// How many slots have been published and released so far. Each counter has one writer.
-    private let published = PaddedCounter()
-    private let released = PaddedCounter()
-    private let closed = Atomic(false)
-    private let senderWait: WaitPoint
-    private let receiverWait: WaitPoint
+    @usableFromInline let ring: SlotRing
 
     /// Creates a mailbox with at least `capacity` slots of `slotCount` elements, on memory node `node` if one is given.
     /// `threads` is the number of threads that compete for the CPUs. That number decides whether a wait spins.
     public init(capacity: Int, slotCount: Int = 1, node: Int? = nil, threads: Int = 2) throws(InputError) {
         precondition(capacity > 0 && slotCount > 0, "\(capacity) slots of \(slotCount) elements")
-        var slots = 1
-        while slots < capacity { slots *= 2 }
-        self.capacity = slots
         self.slotCount = slotCount
-        buffer = try PageBuffer(count: slots * slotCount)
-        if let node { buffer.bind(0..<slots * slotCount, toNode: node) }
-        senderWait = WaitPoint(threads: threads)
-        receiverWait = WaitPoint(threads: threads)
+        ring = try SlotRing(
+            capacity: capacity, bytes: slotCount * MemoryLayout<Element>.stride,
+            alignment: MemoryLayout<Element>.alignment, node: node, threads: threads)
     }
 
-    private func slot(_ number: UInt64) -> UnsafeMutablePointer<Element> {
-        unsafe buffer.pointer + Int(number % UInt64(capacity)) * slotCount
-    }
+    public var capacity: Int { ring.capacity }
 
     /// The next free slot, or nil if all are full.
-    public func claim() -> UnsafeMutablePointer<Element>? {
-        // Relaxed: only the sender writes it.
-        let next = published.value.load(ordering: .relaxed)
-        // Acquires the receiver's reads: pairs with the release in `release`.
-        return unsafe next - released.value.load(ordering: .acquiring) < UInt64(capacity) ? slot(next) : nil
+    @inlinable public func claim() -> UnsafeMutablePointer<Element>? {
+        unsafe ring.claim()?.assumingMemoryBound(to: Element.self)
     }
 
-    public func publish() {
-        // Releases the slot's contents: pairs with the acquire in `peek`.
-        published.value.wrappingAdd(1, ordering: .releasing)
-        receiverWait.wake()
-    }
+    @inlinable public func publish() { ring.publish() }
 
     /// Waits for a free slot. Throws if the mailbox is closed.
-    public func waitToClaim() throws(MailboxClosed) -> UnsafeMutablePointer<Element> {
-        while !isClosed {
-            if let slot = unsafe claim() { return unsafe slot }
-            senderWait.wait { unsafe isClosed || claim() != nil }
-        }
-        throw MailboxClosed(reason: "the mailbox is closed")
+    @inlinable public func waitToClaim() throws(MailboxClosed) -> UnsafeMutablePointer<Element> {
+        try unsafe ring.waitToClaim().assumingMemoryBound(to: Element.self)
     }
 
     /// Sends one element. Returns false if all slots are full.
-    public func trySend(_ element: Element) -> Bool {
+    @inlinable public func trySend(_ element: Element) -> Bool {
         guard let slot = unsafe claim() else { return false }
         unsafe slot.pointee = element
         publish()
@@ -72,33 +46,19 @@ internal import Synchronization
     }
 
     /// The oldest published slot, or nil if there is none.
-    public func peek() -> UnsafePointer<Element>? {
-        // Relaxed: only the receiver writes it.
-        let next = released.value.load(ordering: .relaxed)
-        // Acquires the slot's contents: pairs with the release in `publish`.
-        return unsafe published.value.load(ordering: .acquiring) > next ? UnsafePointer(slot(next)) : nil
+    @inlinable public func peek() -> UnsafePointer<Element>? {
+        unsafe UnsafePointer(ring.peek()?.assumingMemoryBound(to: Element.self))
     }
 
-    public func release() {
-        // Releases the reads of the slot: pairs with the acquire in `claim`.
-        released.value.wrappingAdd(1, ordering: .releasing)
-        senderWait.wake()
-    }
+    @inlinable public func release() { ring.release() }
 
     /// Waits for a published slot. Throws if the mailbox is closed and empty.
-    public func waitToPeek() throws(MailboxClosed) -> UnsafePointer<Element> {
-        while true {
-            // Reads the closed flag before calling `peek`, so that slots published before the close are still
-            // delivered.
-            let ended = isClosed
-            if let slot = unsafe peek() { return unsafe slot }
-            if ended { throw MailboxClosed(reason: "the mailbox is closed") }
-            receiverWait.wait { unsafe isClosed || peek() != nil }
-        }
+    @inlinable public func waitToPeek() throws(MailboxClosed) -> UnsafePointer<Element> {
+        try unsafe UnsafePointer(ring.waitToPeek().assumingMemoryBound(to: Element.self))
     }
 
     /// Receives one element. Returns nil if there is none.
-    public func tryReceive() -> Element? {
+    @inlinable public func tryReceive() -> Element? {
         guard let slot = unsafe peek() else { return nil }
         let element = unsafe slot.pointee
         release()
@@ -106,36 +66,34 @@ internal import Synchronization
     }
 
     /// Closes the mailbox and wakes both sides. Any thread may call this.
-    public func close() {
-        // Releases what the closing thread did: pairs with the acquire in `isClosed`.
-        closed.store(true, ordering: .releasing)
-        senderWait.wake()
-        receiverWait.wake()
-    }
+    public func close() { ring.close() }
 
-    public var isClosed: Bool { closed.load(ordering: .acquiring) }
+    public var isClosed: Bool { ring.isClosed }
 }
 
 /// A mailbox for one small message at a time.
 @_documentation(visibility: internal)
 public final class OneSlotMailbox<Element: BitwiseCopyable>: Sendable {
-    private let ring: RingMailbox<Element>
+    @usableFromInline let ring: RingMailbox<Element>
 
     public init(node: Int? = nil, threads: Int = 2) throws(InputError) {
         ring = try RingMailbox(capacity: 1, node: node, threads: threads)
     }
 
-    public func trySend(_ element: Element) -> Bool { ring.trySend(element) }
-    public func tryReceive() -> Element? { ring.tryReceive() }
-    public func send(_ element: Element) throws(MailboxClosed) {
+    @inlinable public func trySend(_ element: Element) -> Bool { ring.trySend(element) }
+    @inlinable public func tryReceive() -> Element? { ring.tryReceive() }
+
+    @inlinable public func send(_ element: Element) throws(MailboxClosed) {
         unsafe try ring.waitToClaim().pointee = element
         ring.publish()
     }
-    public func receive() throws(MailboxClosed) -> Element {
+
+    @inlinable public func receive() throws(MailboxClosed) -> Element {
         let element = unsafe try ring.waitToPeek().pointee
         ring.release()
         return element
     }
+
     public func close() { ring.close() }
     public var isClosed: Bool { ring.isClosed }
 }
@@ -191,26 +149,4 @@ public struct MailboxClosed: Error, Sendable, Equatable, CustomStringConvertible
     }
 
     public var description: String { (rank.map { "rank \($0): " } ?? "") + reason }
-}
-
-/// Lets one thread sleep until another thread changes a condition and wakes it.
-struct WaitPoint: ~Copyable, Sendable {
-    private let futex: Futex
-    private let order: AsymmetricFence
-    private let spinning: Spinning
-
-    init(threads: Int) {
-        spinning = Spinning(threads: threads)
-        order = AsymmetricFence(sleepsRarely: spinning != .never)
-        futex = Futex(order.idle)
-    }
-
-    func wake() {
-        let found = unsafe order.loadSleeperWord(at: futex.word)
-        if found != 0, unsafe order.sleeper(at: futex.word, found: found) != 0 { unsafe order.wake(at: futex.word) }
-    }
-
-    func wait(until condition: () -> Bool) {
-        if !condition() { unsafe order.wait(at: futex.word, token: 1, spinning, until: condition) }
-    }
 }

@@ -228,6 +228,9 @@ public final class Vector: @unchecked Sendable {
     /// self *= factor.
     public func scale(by factor: Float) { unsafe Kernels.scale(memory.pointer, by: factor, count: count) }
 
+    /// Like `scale(by:)`, for a state that shrinks in every step: see `flushed`.
+    package func decay(by factor: Float) { unsafe Kernels.decay(memory.pointer, by: factor, count: count) }
+
     /// self -= step * gradient: a step of gradient descent.
     public func descend(_ step: Float, along gradient: Vector) { add(-step, times: gradient) }
 
@@ -268,9 +271,7 @@ public final class Vector: @unchecked Sendable {
     /// Sets both vectors to their mean.
     public func average(with other: Vector) {
         check(other)
-        add(times: other)
-        scale(by: 0.5)
-        other.copy(from: self)
+        unsafe Kernels.average(memory.pointer, other.memory.pointer, count: count)
     }
 
     /// The sum of the squares of all floats.

@@ -34,11 +34,11 @@ extension ProcessTransport {
         return Communicator.Posted(peer: peer, number: number)
     }
 
-    func send(byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) throws(FabricError) {
+    func send(byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) throws(FabricError) {
         guard isLocal(peer) else {
             return try send(.collectives, to: peer, byteCount: byteCount) { unsafe fill($0.payload) }
         }
-        try unsafe native.send(byteCount: byteCount, to: peer, fill)
+        try unsafe native.send(byteCount: byteCount, pricedAs: pricedBytes, to: peer, fill)
         noteLocalSend(byteCount, to: peer)
     }
 

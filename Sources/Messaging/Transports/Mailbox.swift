@@ -21,14 +21,22 @@ internal import Synchronization
 ///
 /// Each cache line has one writer. The sender caches the released count, and reloads it only when the mailbox seems
 /// full. So a message moves the lines of its slot between the cores, and every fourth message moves one more line.
+/// An answer saves even that, because it brings the released count of the opposite mailbox along.
 ///
 /// The mailbox never sleeps or wakes a thread. `NativeMessages` does that after each send and each release.
 @unsafe struct Mailbox {
     /// A received message. Its bytes are still in the slot or in the sender's memory.
     @unsafe struct Message {
         let bytes: UnsafeRawBufferPointer
+        let tidings: Tidings
+    }
+
+    /// What every message tells its receiver besides its bytes.
+    struct Tidings {
         /// The sender's `Communicator.endsBefore`.
         let endsBefore: UInt64
+        /// The number of the receiver's own messages that the sender has released.
+        let releasedCount: UInt64
     }
 
     /// Describes the message in a slot. It follows the slot's sequence number.
@@ -82,37 +90,45 @@ internal import Synchronization
         return unsafe sender.pointee.cachedReleasedCount > number
     }
 
-    /// Copies at most `inlineBytes` bytes into the next slot and sends them. Requires `canSend`.
-    @inline(__always) func sendInline(_ bytes: UnsafeRawBufferPointer, endsBefore: UInt64) {
+    /// Takes note of the released count that an answer has brought.
+    @inline(__always) func learn(releasedCount count: UInt64) {
+        if unsafe count > sender.pointee.cachedReleasedCount { unsafe sender.pointee.cachedReleasedCount = count }
+    }
+
+    /// Lets `fill` write at most `inlineBytes` bytes into the next slot, and sends them. Requires `canSend`.
+    @inline(__always) func sendInline(
+        byteCount: Int, _ tidings: Tidings, _ fill: (UnsafeMutableRawBufferPointer) -> Void
+    ) {
         let slot = unsafe slot(nextNumber)
         // A short message starts right after the header, in the first cache line, if that saves a line.
-        let data = unsafe slot + (bytes.count <= 96 ? 32 : 64)
-        if bytes.count > 0 { unsafe data.copyMemory(from: bytes.baseAddress!, byteCount: bytes.count) }
-        unsafe publish(slot, address: data, byteCount: bytes.count, endsBefore: endsBefore)
+        let data = unsafe slot + (byteCount <= 96 ? 32 : 64)
+        unsafe fill(UnsafeMutableRawBufferPointer(start: data, count: byteCount))
+        unsafe publish(slot, address: data, byteCount: byteCount, tidings)
         // Prefetches the lines of the next slot for writing, because the next message is often as long as this one.
         // Leaves out the first line, because the receiver may be polling the sequence number in it.
         let nextSlot = unsafe self.slot(nextNumber)
-        for offset in stride(from: 64, to: unsafe data - slot + bytes.count, by: 64) {
+        for offset in stride(from: 64, to: unsafe data - slot + byteCount, by: 64) {
             unsafe relaxed_prefetch_for_writing(nextSlot + offset)
         }
     }
 
     /// Sends only the address of the bytes. They must not change until the message is complete. Requires `canSend`.
-    func sendAddress(_ bytes: UnsafeRawBufferPointer, endsBefore: UInt64) {
-        unsafe publish(slot(nextNumber), address: bytes.baseAddress!, byteCount: bytes.count, endsBefore: endsBefore)
+    func sendAddress(_ bytes: UnsafeRawBufferPointer, _ tidings: Tidings) {
+        unsafe publish(slot(nextNumber), address: bytes.baseAddress!, byteCount: bytes.count, tidings)
     }
 
     /// Writes the slot's header, and makes the message visible to the receiver.
     @inline(__always) private func publish(
-        _ slot: UnsafeMutableRawPointer, address: UnsafeRawPointer, byteCount: Int, endsBefore: UInt64
+        _ slot: UnsafeMutableRawPointer, address: UnsafeRawPointer, byteCount: Int, _ tidings: Tidings
     ) {
         let header = unsafe header(of: slot)
         unsafe header.pointee.byteCount = byteCount
         unsafe header.pointee.address = UInt(bitPattern: address)
-        unsafe header.pointee.endsBefore = endsBefore
+        unsafe header.pointee.endsBefore = tidings.endsBefore
         unsafe sender.pointee.sentCount += 1
-        // Releases the message: pairs with the acquire in `canReceive`.
-        unsafe sequence(of: slot).pointee.store(sender.pointee.sentCount, ordering: .releasing)
+        let word = unsafe tidings.releasedCount &<< 8 | sender.pointee.sentCount & 0xFF
+        // Releases the message, and the reads of the opposite mailbox: pairs with the acquire in `canReceive`.
+        unsafe sequence(of: slot).pointee.store(word, ordering: .releasing)
         // If the mailbox seems full, the next send will have to reload the released count. So this prefetches the
         // count.
         if unsafe seemsFull { unsafe relaxed_prefetch(releasedCount) }
@@ -136,7 +152,8 @@ internal import Synchronization
     /// Whether the next message has arrived.
     var canReceive: Bool {
         // Acquires the message: pairs with the release in `publish`.
-        unsafe sequence(of: slot(readCount.pointee)).pointee.load(ordering: .acquiring) == readCount.pointee + 1
+        unsafe sequence(of: slot(readCount.pointee)).pointee.load(ordering: .acquiring) & 0xFF
+            == (readCount.pointee &+ 1) & 0xFF
     }
 
     /// Returns the next message, which stays valid until `advance` and `release`. Requires `canReceive`.
@@ -148,9 +165,11 @@ internal import Synchronization
         let lastAddress = unsafe lastAddress(inSlotOf: readCount.pointee)
         let address = unsafe relaxed_foreseen(header.pointee.address, UInt(lastAddress.pointee))
         unsafe lastAddress.pointee = UInt64(address)
+        // Relaxed: `canReceive` has acquired this word.
+        let released = unsafe sequence(of: slot(readCount.pointee)).pointee.load(ordering: .relaxed) &>> 8
         return unsafe Message(
             bytes: UnsafeRawBufferPointer(start: UnsafeRawPointer(bitPattern: address), count: byteCount),
-            endsBefore: header.pointee.endsBefore)
+            tidings: Tidings(endsBefore: header.pointee.endsBefore, releasedCount: released))
     }
 
     /// Moves on to the next message. The slot of the current one stays in use until `release`.
@@ -162,6 +181,9 @@ internal import Synchronization
         unsafe releasedCount.pointee.store(readCount.pointee, ordering: .releasing)
     }
 
+    /// The number of messages that this receiver has released. Relaxed: only this thread writes it.
+    var ownReleasedCount: UInt64 { unsafe releasedCount.pointee.load(ordering: .relaxed) }
+
     // MARK: The layout of the block
 
     /// The slot of message `number`.
@@ -169,7 +191,8 @@ internal import Synchronization
         unsafe block + Self.slotBytes * Int(number % UInt64(Self.slotCount))
     }
 
-    /// The first word of a slot: the number of its message plus 1, or 0 if the slot has never been used.
+    /// The first word of a slot. Its low byte is that of the message's number plus 1, which tells the message from the
+    /// slot's previous one. The other bytes have `Tidings.releasedCount`.
     private func sequence(of slot: UnsafeMutableRawPointer) -> UnsafeMutablePointer<Atomic<UInt64>> {
         unsafe slot.assumingMemoryBound(to: Atomic<UInt64>.self)
     }

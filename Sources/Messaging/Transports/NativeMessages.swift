@@ -64,14 +64,12 @@ internal import Platform
 
     @inline(__always)
     func post(_ bytes: UnsafeRawBufferPointer, to peer: Int) throws(FabricError) -> Communicator.Posted {
+        if unsafe bytes.count <= Mailbox.inlineBytes {
+            try unsafe sendInline(byteCount: bytes.count, to: peer) { unsafe $0.copyMemory(from: bytes) }
+            return .copied(to: peer)
+        }
         let mailbox = unsafe mailbox(to: peer)
         if unsafe !mailbox.canSend { try unsafe waitToSend(mailbox, to: peer) }
-        // Copies the bytes into the free slot if they fit, and otherwise sends their address.
-        if unsafe bytes.count <= Mailbox.inlineBytes {
-            unsafe mailbox.sendInline(bytes, endsBefore: endsBefore)
-            sleepers.wake(peer, from: .message(from: rank))
-            return Communicator.Posted(peer: peer, number: nil)
-        }
         let number = unsafe mailbox.nextNumber
         if unsafe mailbox.markLent(number) {
             unsafe lentPeers[state.pointee.lentPeerCount] = peer
@@ -81,10 +79,24 @@ internal import Platform
         return Communicator.Posted(peer: peer, number: number)
     }
 
+    /// The fast path of every short message: `fill` writes it into the mailbox's slot.
+    @inline(__always) func sendInline(
+        byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
+    ) throws(FabricError) {
+        let mailbox = unsafe mailbox(to: peer)
+        if unsafe !mailbox.canSend { try unsafe waitToSend(mailbox, to: peer) }
+        unsafe mailbox.sendInline(byteCount: byteCount, tidings(for: peer), fill)
+        sleepers.wake(peer, from: .message(from: rank))
+    }
+
     /// Sends the address of bytes through a mailbox that has a free slot.
     func sendAddress(_ bytes: UnsafeRawBufferPointer, through mailbox: Mailbox, to peer: Int) {
-        unsafe mailbox.sendAddress(bytes, endsBefore: endsBefore)
+        unsafe mailbox.sendAddress(bytes, tidings(for: peer))
         sleepers.wake(peer, from: .message(from: rank))
+    }
+
+    @inline(__always) private func tidings(for peer: Int) -> Mailbox.Tidings {
+        unsafe Mailbox.Tidings(endsBefore: endsBefore, releasedCount: mailbox(from: peer).ownReleasedCount)
     }
 
     @inline(__always) func complete(_ posted: Communicator.Posted) throws(FabricError) {
@@ -124,7 +136,10 @@ internal import Platform
         let mailbox = unsafe mailbox(from: peer)
         if unsafe !mailbox.canReceive { try unsafe waitToReceive(mailbox, from: peer) }
         let message = unsafe mailbox.peek()
-        if unsafe message.endsBefore < endsBefore { unsafe endsBefore = message.endsBefore }
+        let tidings = unsafe message.tidings
+        if tidings.endsBefore < endsBefore { endsBefore = tidings.endsBefore }
+        // A mailbox that was never used stays untouched, and so takes no memory.
+        if tidings.releasedCount > 0 { unsafe self.mailbox(to: peer).learn(releasedCount: tidings.releasedCount) }
         return unsafe message.bytes
     }
 

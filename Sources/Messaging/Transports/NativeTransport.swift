@@ -13,16 +13,11 @@ internal import Synchronization
     private let signals: FailureSignals
     private let memoryNodes: [Int?]
     let log: ThreadLog?
-    /// The memory in which `send` writes messages, by peer and slot.
-    private var sendBuffers: [BufferKey: SendBuffer] = [:]
+    /// The memory in which `send` writes messages that do not fit into a slot, by peer and slot.
+    private var sendBuffers: [Int: SendBuffer] = [:]
 
     /// Posted pushes that `awaitPosted` has not applied yet.
     private var pendingPushes: Deque<(stream: WindowStream, apply: (_ place: Int, _ seconds: Double) -> Void)> = []
-
-    private struct BufferKey: Hashable {
-        let peer: Int
-        let slot: UInt64
-    }
 
     private final class SendBuffer {
         var bytes: PageBuffer<UInt8>
@@ -62,15 +57,22 @@ internal import Synchronization
     }
 
     func send(
-        byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
+        byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
     ) throws(FabricError) {
+        if unsafe byteCount <= Mailbox.inlineBytes {
+            return try unsafe messages.sendInline(byteCount: byteCount, to: peer, fill)
+        }
         let mailbox = unsafe messages.mailbox(to: peer)
         try unsafe messages.waitToSend(mailbox, to: peer)
-        let key = BufferKey(peer: peer, slot: unsafe mailbox.nextNumber % UInt64(Mailbox.slotCount))
+        let key = unsafe peer * Mailbox.slotCount + Int(mailbox.nextNumber % UInt64(Mailbox.slotCount))
         let buffer: SendBuffer
         do {
-            buffer = try sendBuffers[key] ?? SendBuffer(bytes: PageBuffer(count: 0))
-            sendBuffers[key] = buffer
+            if let known = sendBuffers[key] {
+                buffer = known
+            } else {
+                buffer = try SendBuffer(bytes: PageBuffer(count: 0))
+                sendBuffers[key] = buffer
+            }
             if buffer.bytes.count < byteCount {
                 try buffer.bytes.resize(to: byteCount)
                 if let node = memoryNodes[peer] { buffer.bytes.bind(0..<byteCount, toNode: node) }

@@ -33,7 +33,7 @@ protocol Transport: AnyObject {
     /// See the functions of the same names in `Communicator`. `peer` is always another rank.
     func post(_ bytes: UnsafeRawBufferPointer, to peer: Int) throws(FabricError) -> Communicator.Posted
     func send(
-        byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
+        byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
     ) throws(FabricError)
     func complete(_ posted: Communicator.Posted) throws(FabricError)
     func completeAll() throws(FabricError)

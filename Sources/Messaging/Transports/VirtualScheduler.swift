@@ -228,10 +228,11 @@ internal import SwitchModel
     }
 
     /// Sends `byteCount` bytes that `fill` writes, at the rank's current time. The rank's clock does not move.
-    func send(byteCount: Int, from rank: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+    /// The message occupies the ports like one of `pricedBytes`. Default: its own size.
+    func send(byteCount: Int, pricedAs pricedBytes: Int? = nil, from rank: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
         if failure.isOver { return }
         let time = seconds(of: rank)
-        let end = reserve(byteCount: byteCount, from: rank, to: peer, at: time).end
+        let end = reserve(byteCount: pricedBytes ?? byteCount, from: rank, to: peer, at: time).end
         unsafe deliver(byteCount: byteCount, from: rank, to: peer, posted: time, at: end, fill)
     }
 

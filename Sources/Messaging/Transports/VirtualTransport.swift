@@ -53,8 +53,8 @@ final class VirtualTransport: Transport {
         return Communicator.Posted(peer: peer, number: nil)
     }
 
-    func send(byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
-        unsafe scheduler.send(byteCount: byteCount, from: rank, to: first + peer, fill)
+    func send(byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+        unsafe scheduler.send(byteCount: byteCount, pricedAs: pricedBytes, from: rank, to: first + peer, fill)
     }
 
     // Messages are copied, so no peer reads this rank's memory.

@@ -149,11 +149,11 @@ final class WallTransport: Transport {
     }
 
     func send(
-        byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
+        byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
     ) throws(FabricError) {
         let due = dueTime()
-        _ = reserve(at: due, from: rank, to: peer, bytes: byteCount)
-        try unsafe native.send(byteCount: byteCount, to: peer, fill)
+        _ = reserve(at: due, from: rank, to: peer, bytes: pricedBytes)
+        try unsafe native.send(byteCount: byteCount, pricedAs: pricedBytes, to: peer, fill)
         setDueTime(due)
     }
 
