@@ -31,7 +31,7 @@ public func descendCompensated(
     for i in 0..<count {
         let (now, g) = unsafe (x[i], gradient[i])
         let square = g * g
-        let mean = unsafe (decay * meanSquare[i]).addingProduct(1 - decay, square)
+        let mean = unsafe flushed((decay * meanSquare[i]).addingProduct(1 - decay, square))
         unsafe meanSquare[i] = mean
         let moved = unsafe g.addingProduct(min(lambda / (mean + 1e-7).squareRoot() * square, limit), now - read[i])
         unsafe x[i] = now.addingProduct(-stepSize, moved)

@@ -19,8 +19,8 @@ package import Platform
     private let instructions: InstructionSet
 
     /// A multiplier for products with at most this n and k. Throws if there is not enough memory.
-    package init(n: Int, k: Int, instructions: InstructionSet = .best) throws(InputError) {
-        precondition(instructions.isAvailable, "\(instructions) on a processor without it")
+    package init(n: Int, k: Int, instructions: InstructionSet = .bestForMatrices) throws(InputError) {
+        precondition(instructions.isAvailableForMatrices, "\(instructions) on a processor without it")
         let depth = min(k, Self.blockDepth)
         let block = min(Self.blockFloats, depth * (min(n, Self.blockFloats) + 31))
         scratch = try PageBuffer(count: block + 16 * depth + 192)

@@ -24,7 +24,7 @@ public func descendHeavyBall(
 ) {
     unsafe step(x, stepSize, count, lost) { i in
         let direction = unsafe (decay * x[i]).addingProduct(scale, gradient[i])
-        let speed = unsafe direction.addingProduct(momentum, velocity[i])
+        let speed = unsafe flushed(direction.addingProduct(momentum, velocity[i]))
         unsafe velocity[i] = speed
         return speed
     }
@@ -39,7 +39,7 @@ public func descendNesterov(
 ) {
     unsafe step(x, stepSize, count, lost) { i in
         let direction = unsafe (decay * x[i]).addingProduct(scale, gradient[i])
-        let speed = unsafe direction.addingProduct(momentum, velocity[i])
+        let speed = unsafe flushed(direction.addingProduct(momentum, velocity[i]))
         unsafe velocity[i] = speed
         return direction.addingProduct(momentum, speed)
     }
@@ -51,7 +51,7 @@ public func descendNesterov(
     _ direction: (Int) -> Float
 ) {
     guard let lost = unsafe lost else {
-        for i in 0..<count { unsafe x[i] = x[i].addingProduct(-stepSize, direction(i)) }
+        for i in 0..<count { unsafe x[i] = flushed(x[i].addingProduct(-stepSize, direction(i))) }
         return
     }
     for i in 0..<count {
@@ -59,8 +59,8 @@ public func descendNesterov(
         // Knuth's two-sum: `new` is the rounded sum, and `lost` becomes its exact error.
         let new = old + increment
         let added = new - old
-        unsafe lost[i] = (old - (new - added)) + (increment - added)
-        unsafe x[i] = new
+        unsafe lost[i] = flushed((old - (new - added)) + (increment - added))
+        unsafe x[i] = flushed(new)
     }
 }
 
@@ -69,3 +69,15 @@ public func descendNesterov(
 public func scale(_ values: UnsafeMutablePointer<Float>, by factor: Float, count: Int) {
     for i in 0..<count { unsafe values[i] *= factor }
 }
+
+/// Like `scale`, but flushes the results.
+package func decay(_ values: UnsafeMutablePointer<Float>, by factor: Float, count: Int) {
+    for i in 0..<count { unsafe values[i] = flushed(values[i] * factor) }
+}
+
+/// `value`, or 0 if it is smaller than about 1e-30. Every state that decays from step to step must pass through this.
+///
+/// Such a state would otherwise end among the subnormal floats, below 1e-38. Rounding stops its decay there, and many
+/// processors take a hundred times as long for each operation. The limit is higher, so that the state's products with
+/// a step size or a penalty stay normal, too.
+@inlinable @inline(__always) package func flushed(_ value: Float) -> Float { abs(value) < 0x1p-100 ? 0 : value }

@@ -44,3 +44,12 @@ public func mix(
 ) {
     for i in 0..<count { unsafe target[i] = (own * x[i]).addingProduct(a, u[i]).addingProduct(b, v[i]) }
 }
+
+/// a[i] = b[i] = (a[i] + b[i]) / 2 for `count` elements. The arrays must not overlap.
+package func average(_ a: UnsafeMutablePointer<Float>, _ b: UnsafeMutablePointer<Float>, count: Int) {
+    for i in 0..<count {
+        let mean = unsafe (a[i] + b[i]) * 0.5
+        unsafe a[i] = mean
+        unsafe b[i] = mean
+    }
+}

@@ -3,7 +3,7 @@ import Platform
 import Testing
 
 @Suite struct MatrixMultiplierTests {
-    static let instructions = InstructionSet.allCases.filter(\.isAvailable)
+    static let instructions = InstructionSet.allCases.filter(\.isAvailableForMatrices)
 
     /// (m, n, k): every remainder of a tile, both kinds of kernel, and more than one block in each direction.
     static let shapes =

@@ -175,4 +175,14 @@ import Testing
         state.update { x, _, _ in scale(x, by: 0.3, count: count) }
         #expect(Array(state.x[..<count]) == before.x[..<count].map { $0 * 0.3 } && state.x[count] == before.x[count])
     }
+
+    @Test(arguments: [false, true]) func `a velocity decays to 0, and never becomes subnormal`(isNesterov: Bool) {
+        var (x, velocity, gradient): ([Float], [Float], [Float]) = ([1, 0], [1, -1e-20], [0, 0])
+        for _ in 0..<1_200 {
+            let descend = isNesterov ? descendNesterov : descendHeavyBall
+            descend(&x, &velocity, &gradient, 1, 0, 0.9, 0.01, 2, nil)
+            #expect((x + velocity).allSatisfy { !$0.isSubnormal })
+        }
+        #expect(velocity == [0, 0])
+    }
 }

@@ -13,9 +13,18 @@ public enum InstructionSet: Sendable, CaseIterable {
     case avx512
 
     /// The widest instruction set of this processor, or `baseline` if the environment variable RELAXED_INSTRUCTIONS is `baseline`.
-    public static let best: InstructionSet =
-        avx512.isAvailable && (unsafe getenv("RELAXED_INSTRUCTIONS").map { unsafe String(cString: $0) }) != "baseline"
-        ? .avx512 : .baseline
+    public static let best: InstructionSet = avx512.isAvailable && !isKeptToBaseline ? .avx512 : .baseline
+
+    /// Like `best`, for matrix products. Their wide kernels use neither VBMI2 nor VAES, so Skylake and Cascade Lake run
+    /// them, too. `Tests/Processors/matrix-instructions` checks that in the compiled code.
+    package static let bestForMatrices: InstructionSet =
+        avx512.isAvailableForMatrices && !isKeptToBaseline ? .avx512 : .baseline
+
+    private static var isKeptToBaseline: Bool {
+        unsafe getenv("RELAXED_INSTRUCTIONS").map { unsafe String(cString: $0) } == "baseline"
+    }
+
+    package var isAvailableForMatrices: Bool { self == .baseline || relaxed_has_x86_64_v4() != 0 }
 
     /// Whether this processor supports it.
     public var isAvailable: Bool {

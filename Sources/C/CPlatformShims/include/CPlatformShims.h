@@ -167,13 +167,21 @@ static inline int relaxed_has_compiled_instructions(void) {
 #endif
 }
 
-/// Whether the processor and the operating system support what the wide kernels are compiled for: x86-64-v4, VBMI2 and VAES.
-static inline int relaxed_has_avx512(void) {
+/// Whether the processor and the operating system support x86-64-v4, the part of AVX-512 that began with Skylake.
+static inline int relaxed_has_x86_64_v4(void) {
 #if defined(__x86_64__)
     __builtin_cpu_init();
     return relaxed_has_compiled_instructions() && __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512bw") &&
-           __builtin_cpu_supports("avx512cd") && __builtin_cpu_supports("avx512dq") && __builtin_cpu_supports("avx512vl") &&
-           __builtin_cpu_supports("avx512vbmi2") && __builtin_cpu_supports("vaes");
+           __builtin_cpu_supports("avx512cd") && __builtin_cpu_supports("avx512dq") && __builtin_cpu_supports("avx512vl");
+#else
+    return 0;
+#endif
+}
+
+/// Whether they support all that the wide kernels are compiled for: x86-64-v4, VBMI2 and VAES.
+static inline int relaxed_has_avx512(void) {
+#if defined(__x86_64__)
+    return relaxed_has_x86_64_v4() && __builtin_cpu_supports("avx512vbmi2") && __builtin_cpu_supports("vaes");
 #else
     return 0;
 #endif

@@ -62,7 +62,7 @@ public struct QuasiGlobalMomentum: StatefulAlgorithm {
             try neighbours.mix(worker.x, into: mixed, step: step.t, over: communicator)
             worker.x.swap(with: mixed)
             before.add(-1, times: worker.x)
-            velocity.scale(by: Float(mu))
+            velocity.decay(by: Float(mu))
             velocity.add(Float((1 - mu) / Double(step.size)), times: before)
         }
     }

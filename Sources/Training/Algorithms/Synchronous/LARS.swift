@@ -61,7 +61,7 @@ public struct LARS: StatefulAlgorithm, AdjustsAutomaticStep {
         while let step = try worker.nextStep() {
             try state.mean.computeAndReduce(worker, step, stages, over: communicator)
             try stages.update {
-                state.velocity.scale(by: Float(rule.momentum))
+                state.velocity.decay(by: Float(rule.momentum))
                 // The gradient is a sum of `terms` gradients, not their mean, so scale the weight decay by the same
                 // factor.
                 addSteps(of: worker, size: step.size, decay: rule.weightDecay * Double(terms), to: state.velocity)

@@ -82,7 +82,7 @@ public struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
             } else {
                 if step.t == warmUp { freeze(adam.meanSquare, after: Int(warmUp)) }
                 if weightDecay > 0 { g.add(Float(weightDecay), times: x) }
-                adam.mean.scale(by: settings.beta1)
+                adam.mean.decay(by: settings.beta1)
                 adam.mean.add(1 - settings.beta1, times: g)
                 try unsafe state.average.average(adam.mean.floats, step: step.t, over: communicator)
                 descend(x, along: adam.mean, over: adam.meanSquare, step.size)

@@ -1,6 +1,7 @@
 // The optimizers adam and adamw. One thread at a time uses an instance.
 
 internal import Glibc
+internal import Kernels
 internal import Messaging
 internal import Platform
 
@@ -95,11 +96,10 @@ final class AdamMoments: Optimizer {
             let slope: Float = unsafe share * g[j] + l2 * x[j]
             let first: Float = unsafe beta1 * m[j] + (1 - beta1) * slope
             let second: Float = unsafe beta2 * v[j] + (1 - beta2) * slope * slope
-            // Flush subnormal numbers to 0, because rounding stops their decay, and arithmetic on them is slow.
-            unsafe m[j] = abs(first) < Float.leastNormalMagnitude ? 0 : first
-            unsafe v[j] = second < Float.leastNormalMagnitude ? 0 : second
+            unsafe m[j] = flushed(first)
+            unsafe v[j] = flushed(second)
             let root: Float = (correction * second).squareRoot()
-            unsafe x[j] = kept * x[j] - size * first / (root + epsilon)
+            unsafe x[j] = flushed(kept * x[j] - size * first / (root + epsilon))
         }
     }
 }

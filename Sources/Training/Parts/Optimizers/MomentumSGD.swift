@@ -62,7 +62,7 @@ final class MomentumSGD: Optimizer {
 extension MomentumSGD: OuterOptimizer {
     func move(_ x: Vector, by change: Vector, _ eta: Float) {
         guard momentum != 0 else { return x.add(eta, times: change) }
-        velocity.scale(by: momentum)
+        velocity.decay(by: momentum)
         velocity.add(times: change)
         if isNesterov { x.add(eta, times: change) }
         x.add(isNesterov ? eta * momentum : eta, times: velocity)
@@ -76,7 +76,7 @@ extension MomentumSGD: OuterOptimizer {
         mean.add(1 - eta, times: delta)
         if momentum != 0 {
             if !isNesterov { mean.add(-eta * unit * momentum, times: velocity) }
-            velocity.scale(by: momentum)
+            velocity.decay(by: momentum)
             velocity.add(1 / unit, times: delta)
             if isNesterov { mean.add(-eta * unit * momentum, times: velocity) }
         }
