@@ -8,25 +8,38 @@ public import Messaging
 extension Communicator {
     /// Replaces every rank's vector by the sum of all. All ranks must call it with the same number of elements.
     public func treeAllReduce(_ vector: FloatVector) throws(FabricError) {
-        for child in 0..<childCount { try unsafe receive(into: vector, adding: true, from: rank + 1 << child) }
-        if rank > 0 {
-            try unsafe lend(vector, to: rank & (rank - 1))
-            try completeAll()
-        }
+        try unsafe FloatPayload(vector, self).sumUpTree()
         try unsafe broadcast(vector)
     }
 
     /// Copies rank 0's vector to all ranks. All ranks must call it with the same number of elements.
     public func broadcast(_ vector: FloatVector) throws(FabricError) {
-        if rank > 0 { try unsafe receive(into: vector, adding: false, from: rank & (rank - 1)) }
-        for child in (0..<childCount).reversed() { try unsafe lend(vector, to: rank + 1 << child) }
-        try completeAll()
+        try unsafe FloatPayload(vector, self).sendDownTree()
+    }
+}
+
+extension ExactPayload {
+    /// Afterwards rank 0 has the sum.
+    func sumUpTree() throws(FabricError) {
+        let rank = communicator.rank
+        for child in 0..<childCount { try receive(whole, from: rank + 1 << child, adding: true) }
+        if rank == 0 { return }
+        _ = try post(whole, to: rank & (rank - 1))
+        try communicator.completeAll()
+    }
+
+    func sendDownTree() throws(FabricError) {
+        let rank = communicator.rank
+        if rank > 0 { try receive(whole, from: rank & (rank - 1), adding: false) }
+        for child in (0..<childCount).reversed() { _ = try post(whole, to: rank + 1 << child) }
+        try communicator.completeAll()
     }
 
     /// The number of this rank's children.
     private var childCount: Int {
+        let rank = communicator.rank
         var children = 0
-        while rank & (1 << children) == 0, rank + 1 << children < count { children += 1 }
+        while rank & (1 << children) == 0, rank + 1 << children < communicator.count { children += 1 }
         return children
     }
 }

@@ -3,6 +3,8 @@ internal import Messaging
 
 /// The payload of one compressed average: each chunk of the vector is encoded before it is sent.
 @safe struct CodedPayload: Payload {
+    typealias Failure = any Error
+
     let average: CompressedAverage
     let vector: FloatVector
     let step: UInt64
@@ -65,6 +67,8 @@ internal import Messaging
 /// It reuses the second half of the ring AllReduce. Where the ring would send chunk c, this payload sends the whole
 /// message of rank c - 1 (mod N).
 struct GatheredPayload: Payload {
+    typealias Failure = any Error
+
     let average: CompressedAverage
     let communicator: Communicator
 

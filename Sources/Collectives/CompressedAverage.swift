@@ -60,16 +60,17 @@ public final class CompressedAverage: CodedMessages {
         rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime = .none
     ) throws(InputError) {
         try self.init(
-            collective, gathers: false, codec: configuration, hasFeedback: hasFeedback, elements: elements, rank: rank,
+            exchange: CompressedExchange(collective), codec: configuration, hasFeedback: hasFeedback,
+            elements: elements, rank: rank,
             workers: workers, seed: seed, codecTime: codecTime)
     }
 
-    /// Like the public initialiser. If `gathers` is true, the collective `natural` sends each worker's message to all
-    /// workers, whatever the codec. Users select this exchange as `all-gather`.
+    /// Like the public initialiser, but also for `all-gather`.
     package init(
-        _ collective: CompressedCollective, gathers: Bool, codec configuration: CodecConfiguration, hasFeedback: Bool,
-        elements: Int, rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime
+        exchange: CompressedExchange, codec configuration: CodecConfiguration, hasFeedback: Bool, elements: Int,
+        rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime
     ) throws(InputError) {
+        let collective = exchange.collective
         precondition(workers >= 1 && elements >= 0, "\(elements) elements, \(workers) workers")
         precondition((0..<collective.ranks(workers: workers)).contains(rank), "rank \(rank) of \(workers) workers")
         self.collective = collective
@@ -92,7 +93,7 @@ public final class CompressedAverage: CodedMessages {
             scheme = .parameterServer
             found = try sites(.whole(weight: rank == workers ? 1 : share))
         case .natural:
-            switch gathers ? .gathered : try configuration.makeCodec(count: elements).aggregation {
+            switch exchange.gathers ? .gathered : try configuration.makeCodec(count: elements).aggregation {
             case .sums(let codec):
                 scheme = .sums(try SummedAverage(codec, hasFeedback: hasFeedback, workers: workers))
                 found = try sites(.chunks(of: 0, sendsBack: false))

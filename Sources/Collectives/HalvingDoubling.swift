@@ -9,7 +9,6 @@
 // If N is a power of two, ranks exchange chunks in pairs instead. Rank n then keeps the m chunks that start at n
 // rounded down to a multiple of m. So the chunks of a message are always contiguous.
 
-internal import Kernels
 public import Messaging
 
 extension Communicator {
@@ -17,74 +16,57 @@ extension Communicator {
     ///
     /// All ranks must pass vectors of the same length. The order of summation depends only on the rank and the element.
     public func halvingDoublingAllReduce(_ vector: FloatVector) throws {
+        try unsafe FloatPayload(vector, self).halveAndDouble()
+    }
+}
+
+extension ExactPayload {
+    func halveAndDouble() throws(FabricError) {
+        let (rank, count) = (communicator.rank, communicator.count)
         guard count > 1 else { return }
         let isPaired = count.nonzeroBitCount == 1
         let rounds = Int.bitWidth - (count - 1).leadingZeroBitCount
         for round in 1...rounds {
             let (kept, given) = shares(round)
-            let to = isPaired ? rank ^ kept : right(by: kept)
-            let from = isPaired ? to : left(by: kept)
-            let first = isPaired ? rank & ~(kept - 1) : rank
-            try unsafe hand(vector, from: isPaired ? to & ~(kept - 1) : to, length: given, to: to)
-            try unsafe take(vector, from: first, length: given, sentBy: from, adding: true)
+            let to = isPaired ? rank ^ kept : communicator.right(by: kept)
+            let from = isPaired ? to : communicator.left(by: kept)
+            try hand(given, from: isPaired ? to & ~(kept - 1) : to, to: to)
+            try take(given, from: isPaired ? rank & ~(kept - 1) : rank, sentBy: from, adding: true)
         }
         // Waits until the peers have read the posted chunks, because the next rounds overwrite them.
-        try completeAll()
+        try communicator.completeAll()
         for round in (1...rounds).reversed() {
             let (kept, given) = shares(round)
-            let to = isPaired ? rank ^ kept : left(by: kept)
-            let from = isPaired ? to : right(by: kept)
-            try unsafe hand(vector, from: isPaired ? rank & ~(kept - 1) : rank, length: given, to: to)
-            try unsafe take(
-                vector, from: isPaired ? from & ~(kept - 1) : from, length: given, sentBy: from, adding: false)
+            let to = isPaired ? rank ^ kept : communicator.left(by: kept)
+            let from = isPaired ? to : communicator.right(by: kept)
+            try hand(given, from: isPaired ? rank & ~(kept - 1) : rank, to: to)
+            try take(given, from: isPaired ? from & ~(kept - 1) : from, sentBy: from, adding: false)
         }
-        try completeAll()
+        try communicator.completeAll()
     }
 
     /// The number of chunks that a rank keeps in a round, and the number that it sends.
     private func shares(_ round: Int) -> (kept: Int, given: Int) {
-        let kept = (count - 1) >> round + 1
-        return (kept, (count - 1) >> (round - 1) + 1 - kept)
+        let kept = (communicator.count - 1) >> round + 1
+        return (kept, (communicator.count - 1) >> (round - 1) + 1 - kept)
     }
 
-    /// Sends `length` chunks starting at chunk `start`, wrapping around after the last chunk. Contiguous chunks are
-    /// sent without a copy.
-    private func hand(_ vector: FloatVector, from start: Int, length: Int, to peer: Int) throws {
-        let (head, tail) = unsafe vector.cyclicChunks(start, length, of: count)
-        if tail.isEmpty {
-            try unsafe lend(head, to: peer)
-            return
-        }
-        try unsafe send(byteCount: 4 * (head.count + tail.count), to: peer) { bytes in
-            unsafe bytes.copyMemory(from: UnsafeRawBufferPointer(head))
-            unsafe UnsafeMutableRawBufferPointer(rebasing: bytes[(4 * head.count)...])
-                .copyMemory(from: UnsafeRawBufferPointer(tail))
-        }
+    /// Sends `length` chunks starting at chunk `start`.
+    private func hand(_ length: Int, from start: Int, to peer: Int) throws(FabricError) {
+        let (head, tail) = cyclicChunks(length, from: start)
+        try send(head, and: tail, to: peer)
     }
 
     /// Receives `length` chunks starting at chunk `start`, and adds them to the vector or copies them into it.
-    private func take(
-        _ vector: FloatVector, from start: Int, length: Int, sentBy peer: Int, adding: Bool
-    ) throws(FabricError) {
-        let (head, tail) = unsafe vector.cyclicChunks(start, length, of: count)
-        try unsafe receive(byteCount: 4 * (head.count + tail.count), from: peer) { bytes in
-            unsafe head.take(bytes.baseAddress, adding: adding)
-            unsafe tail.take(bytes.baseAddress.map { unsafe $0 + 4 * head.count }, adding: adding)
-        }
+    private func take(_ length: Int, from start: Int, sentBy peer: Int, adding: Bool) throws(FabricError) {
+        let (head, tail) = cyclicChunks(length, from: start)
+        try receive(head, and: tail, from: peer, adding: adding)
     }
-}
 
-extension FloatVector {
-    /// Divides the vector into `owners` chunks and returns `length` of them, starting at `start`. If they wrap around,
-    /// `head` is the part up to the end of the vector and `tail` is the rest.
-    fileprivate func cyclicChunks(
-        _ start: Int, _ length: Int, of owners: Int
-    ) -> (head: FloatVector, tail: FloatVector) {
-        func chunks(_ range: Range<Int>) -> FloatVector {
-            unsafe FloatVector(
-                rebasing: self[count * range.lowerBound / owners..<count * range.upperBound / owners])
-        }
-        let end = start + length
-        return unsafe (chunks(start..<Swift.min(end, owners)), chunks(0..<Swift.max(0, end - owners)))
+    /// The elements of `length` chunks, starting at `start`. If they wrap around, `head` is the part up to the end of the
+    /// vector and `tail` is the rest.
+    private func cyclicChunks(_ length: Int, from start: Int) -> (head: Range<Int>, tail: Range<Int>) {
+        let (end, count) = (start + length, communicator.count)
+        return (elements(ofChunks: start..<min(end, count)), elements(ofChunks: 0..<max(0, end - count)))
     }
 }

@@ -9,17 +9,18 @@ extension Communicator {
     /// same hierarchy. The hierarchy must contain every rank.
     public func hierarchicalAllReduce(_ vector: FloatVector, in hierarchy: Hierarchy) throws(FabricError) {
         precondition(hierarchy.workers == count, "\(hierarchy.workers) workers in groups, \(count) ranks")
-        let elements = vector.count
-        func floats(_ chunks: Range<Int>) -> FloatVector {
-            let range = elements * chunks.lowerBound / count..<elements * chunks.upperBound / count
-            return unsafe FloatVector(rebasing: vector[range])
-        }
+        try unsafe FloatPayload(vector, self).runRounds(of: hierarchy)
+    }
+}
+
+extension ExactPayload {
+    func runRounds(of hierarchy: Hierarchy) throws(FabricError) {
         for index in 0..<hierarchy.rounds {
-            let round = hierarchy.round(index, of: rank)
-            let posted = try unsafe lend(floats(round.sent), to: round.target)
-            try unsafe receive(into: floats(round.received), adding: round.adds, from: round.source)
+            let round = hierarchy.round(index, of: communicator.rank)
+            let posted = try post(Chunk(range: elements(ofChunks: round.sent), site: 0), to: round.target)
+            try receive(Chunk(range: elements(ofChunks: round.received), site: 0), from: round.source, adding: round.adds)
             // Waits until the target has read the posted chunks, because a later round overwrites them.
-            try complete(posted)
+            try communicator.complete(posted)
         }
     }
 }

@@ -25,16 +25,18 @@ enum Arrival {
 ///
 /// Each collective is written once, as a function over this protocol. The compiler specialises it for each payload.
 protocol Payload {
+    associatedtype Failure: Error
+
     var communicator: Communicator { get }
     var elements: Int { get }
     /// Prepares a chunk of this rank for sending.
-    func pack(_ chunk: Chunk) throws
+    func pack(_ chunk: Chunk) throws(Failure)
     /// Sends a chunk that was packed, or received as `passedResult`.
-    func post(_ chunk: Chunk, to peer: Int) throws -> Communicator.Posted
+    func post(_ chunk: Chunk, to peer: Int) throws(Failure) -> Communicator.Posted
     /// Receives a message from `peer` into a chunk.
-    func receive(_ chunk: Chunk, from peer: Int, as arrival: Arrival, releasing: Bool) throws
+    func receive(_ chunk: Chunk, from peer: Int, as arrival: Arrival, releasing: Bool) throws(Failure)
     /// Applies this rank's own packed message to the chunk, so that the rank gets the same values as its receivers.
-    func unpack(_ chunk: Chunk, as arrival: Arrival) throws
+    func unpack(_ chunk: Chunk, as arrival: Arrival) throws(Failure)
 }
 
 extension Payload {
@@ -45,10 +47,31 @@ extension Payload {
     var whole: Chunk { Chunk(range: 0..<elements, site: 0) }
 }
 
+/// A payload that loses nothing, so that packing and unpacking do not change it. Every collective can sum it.
+protocol ExactPayload: Payload where Failure == FabricError {
+    /// Sends the elements of two ranges as one message. They must not change until `completeAll` has returned.
+    func send(_ head: Range<Int>, and tail: Range<Int>, to peer: Int) throws(FabricError)
+    /// Receives such a message, and adds it to those elements or copies it there.
+    func receive(_ head: Range<Int>, and tail: Range<Int>, from peer: Int, adding: Bool) throws(FabricError)
+}
+
+extension ExactPayload {
+    func receive(_ chunk: Chunk, from peer: Int, adding: Bool) throws(FabricError) {
+        try receive(chunk, from: peer, as: adding ? .term : .result, releasing: true)
+    }
+
+    /// The elements of some adjacent chunks, if there is a chunk for each rank.
+    func elements(ofChunks chunks: Range<Int>) -> Range<Int> {
+        elements * chunks.lowerBound / communicator.count..<elements * chunks.upperBound / communicator.count
+    }
+}
+
 /// Plain floats. The receiver reads them in the sender's memory, unless the message is so small that it travels in the mailbox.
 ///
 /// A posted chunk must not change until `completeAll` has returned.
-@safe struct FloatPayload: Payload {
+@safe struct FloatPayload: ExactPayload {
+    typealias Failure = FabricError
+
     let vector: FloatVector
     let communicator: Communicator
 
@@ -59,18 +82,37 @@ extension Payload {
 
     var elements: Int { unsafe vector.count }
 
-    private func floats(_ chunk: Chunk) -> FloatVector { unsafe FloatVector(rebasing: vector[chunk.range]) }
+    private func floats(_ range: Range<Int>) -> FloatVector { unsafe FloatVector(rebasing: vector[range]) }
 
     func pack(_ chunk: Chunk) {}
     func unpack(_ chunk: Chunk, as arrival: Arrival) {}
 
-    func post(_ chunk: Chunk, to peer: Int) throws -> Communicator.Posted {
-        try unsafe communicator.lend(floats(chunk), to: peer)
+    func post(_ chunk: Chunk, to peer: Int) throws(FabricError) -> Communicator.Posted {
+        try unsafe communicator.lend(floats(chunk.range), to: peer)
     }
 
-    func receive(_ chunk: Chunk, from peer: Int, as arrival: Arrival, releasing: Bool) throws {
+    func receive(_ chunk: Chunk, from peer: Int, as arrival: Arrival, releasing: Bool) throws(FabricError) {
         try unsafe communicator.receive(
-            into: floats(chunk), adding: arrival == .term, from: peer, releasing: releasing)
+            into: floats(chunk.range), adding: arrival == .term, from: peer, releasing: releasing)
+    }
+
+    func send(_ head: Range<Int>, and tail: Range<Int>, to peer: Int) throws(FabricError) {
+        if tail.isEmpty {
+            try unsafe communicator.lend(floats(head), to: peer)
+            return
+        }
+        try unsafe communicator.send(byteCount: 4 * (head.count + tail.count), to: peer) { bytes in
+            unsafe bytes.copyMemory(from: UnsafeRawBufferPointer(floats(head)))
+            unsafe UnsafeMutableRawBufferPointer(rebasing: bytes[(4 * head.count)...])
+                .copyMemory(from: UnsafeRawBufferPointer(floats(tail)))
+        }
+    }
+
+    func receive(_ head: Range<Int>, and tail: Range<Int>, from peer: Int, adding: Bool) throws(FabricError) {
+        try unsafe communicator.receive(byteCount: 4 * (head.count + tail.count), from: peer) { bytes in
+            unsafe floats(head).take(bytes.baseAddress, adding: adding)
+            unsafe floats(tail).take(bytes.baseAddress.map { unsafe $0 + 4 * head.count }, adding: adding)
+        }
     }
 }
 

@@ -12,14 +12,14 @@ extension Communicator {
     ///
     /// All ranks must call it with the same number of elements. They all get the same bits, since a + b = b + a.
     public func recursiveDoublingAllReduce(_ vector: FloatVector) throws {
-        try unsafe folded(vector) { position in
+        try unsafe FloatPayload(vector, self).folded { position in
             // The rounds alternate between two buffers, because the peer reads `own` while this rank writes `sum`. The
             // last sum ends up in `vector`.
             var own = unsafe vector
             var sum = try unsafe scratch(byteCount: 4 * vector.count).bindMemory(to: Float.self)
             var last: Posted?
             for round in 0..<position.bits {
-                let peer = position.rank(at: position.index ^ 1 << round)
+                let peer = position.peer(inRound: round)
                 if round == position.bits - 1 && position.bits & 1 == 1, let target = sum.baseAddress, vector.count > 0
                 {
                     // Waits for the previous round's peer, which may still be reading the buffer that is overwritten
@@ -47,32 +47,39 @@ extension Communicator {
                 count: vector.count)
         }
     }
+}
 
-    /// A rank's index among the 2^bits ranks that take part in the rounds. Each of the other ranks has handed its
-    /// vector to a neighbour.
-    private struct Position {
-        let index: Int
-        let bits: Int
-        /// The number of ranks that take no part in the rounds.
-        let foldedCount: Int
+/// A rank's index among the 2^bits ranks that take part in the rounds. Each of the other ranks has handed its vector to
+/// a neighbour.
+struct DoublingPosition {
+    let index: Int
+    let bits: Int
+    /// The number of ranks that take no part in the rounds.
+    let foldedCount: Int
 
-        func rank(at index: Int) -> Int { index < foldedCount ? 2 * index + 1 : index + foldedCount }
+    func peer(inRound round: Int) -> Int {
+        let other = index ^ 1 << round
+        return other < foldedCount ? 2 * other + 1 : other + foldedCount
     }
+}
 
-    private func folded(_ vector: FloatVector, _ exchange: (Position) throws -> Void) throws {
+extension ExactPayload {
+    /// Calls `exchange` on the ranks that take part in the rounds. The others send their vectors, and receive the sum.
+    func folded(_ exchange: (DoublingPosition) throws -> Void) throws {
+        let (rank, count) = (communicator.rank, communicator.count)
         let bits = Int.bitWidth - 1 - count.leadingZeroBitCount
         let foldedCount = count - 1 << bits
         if rank >= 2 * foldedCount {
-            return try exchange(Position(index: rank - foldedCount, bits: bits, foldedCount: foldedCount))
+            return try exchange(DoublingPosition(index: rank - foldedCount, bits: bits, foldedCount: foldedCount))
         }
         if rank.isMultiple(of: 2) {
-            try unsafe lend(vector, to: rank + 1)
-            try completeAll()
-            return try unsafe receive(into: vector, adding: false, from: rank + 1)
+            _ = try post(whole, to: rank + 1)
+            try communicator.completeAll()
+            return try receive(whole, from: rank + 1, adding: false)
         }
-        try unsafe receive(into: vector, adding: true, from: rank - 1)
-        try exchange(Position(index: rank / 2, bits: bits, foldedCount: foldedCount))
-        try unsafe lend(vector, to: rank - 1)
-        try completeAll()
+        try receive(whole, from: rank - 1, adding: true)
+        try exchange(DoublingPosition(index: rank / 2, bits: bits, foldedCount: foldedCount))
+        _ = try post(whole, to: rank - 1)
+        try communicator.completeAll()
     }
 }

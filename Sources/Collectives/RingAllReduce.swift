@@ -179,22 +179,23 @@ extension Range<Int> {
 extension Communicator {
     /// Replaces every rank's vector by the sum of all. All ranks must call it with the same number of elements.
     public func ringAllReduceUnpartitioned(_ vector: FloatVector) throws(FabricError) {
-        guard count > 1 else { return }
-        let last = count - 1
-        if rank == 0 {
-            try unsafe lend(vector, to: 1)
-            // Waits until rank 1 has read the vector, because the sum will overwrite it. The wait costs no time: the
-            // sum cannot arrive before rank 1 has read the vector.
-            try completeAll()
-        } else {
-            try unsafe receive(into: vector, adding: true, from: left())
-            try unsafe lend(vector, to: right())
-        }
+        try unsafe FloatPayload(vector, self).passAroundRing()
+    }
+}
+
+extension ExactPayload {
+    func passAroundRing() throws(FabricError) {
+        let (rank, last) = (communicator.rank, communicator.count - 1)
+        guard last > 0 else { return }
+        if rank > 0 { try receive(whole, from: communicator.left(), adding: true) }
+        _ = try post(whole, to: communicator.right())
         if rank != last {
-            try completeAll()
-            try unsafe receive(into: vector, adding: false, from: left())
-            if rank < last - 1 { try unsafe lend(vector, to: right()) }
+            // Waits until the neighbour has read the vector, because the sum will overwrite it. The wait costs no time:
+            // the sum cannot arrive earlier.
+            try communicator.completeAll()
+            try receive(whole, from: communicator.left(), adding: false)
+            if rank < last - 1 { _ = try post(whole, to: communicator.right()) }
         }
-        try completeAll()
+        try communicator.completeAll()
     }
 }

@@ -155,46 +155,6 @@ extension Communicator {
     }
 }
 
-// The exchange of vectors with both neighbours on a ring (section 5.1 of the book).
-//
-// Each rank sends its vector to the right, then to the left, and gets the vectors of both neighbours: 2 messages of d
-// elements per rank.
-
-extension Communicator {
-    /// Calls `combine` with the left neighbour's vector, then with the right neighbour's, both in place. Returns once the neighbours have read this
-    /// rank's vector.
-    ///
-    /// `combine` must not change `vector`, because the neighbours are reading it. With N = 2 both neighbours are the same rank, and `combine` gets
-    /// its vector twice. With N = 1 it gets this rank's own vector twice, and nothing is sent. All ranks must call this with the same number of
-    /// elements.
-    public func ringExchange(
-        _ vector: UnsafeBufferPointer<Float>,
-        _ combine: (_ side: RingSide, _ neighbour: UnsafeBufferPointer<Float>) -> Void
-    ) throws(FabricError) {
-        guard count > 1 else {
-            unsafe combine(.left, vector)
-            return unsafe combine(.right, vector)
-        }
-        try unsafe post(UnsafeRawBufferPointer(vector), to: right())
-        // Waits for the send port. Otherwise this rank's second message could take a receive port ahead of another
-        // rank's first one.
-        try awaitSendPort()
-        try unsafe post(UnsafeRawBufferPointer(vector), to: left())
-        for (side, peer) in [(RingSide.left, left()), (.right, right())] {
-            try unsafe receive(byteCount: 4 * vector.count, from: peer) { bytes in
-                unsafe combine(side, bytes.assumingMemoryBound(to: Float.self))
-            }
-        }
-        try completeAll()
-    }
-}
-
-/// A neighbour on the ring.
-@_documentation(visibility: internal)
-public enum RingSide: Sendable {
-    case left, right
-}
-
 extension Communicator {
     /// The size in bytes of the number at the start of a numbered message. The floats follow the number.
     private static var numberBytes: Int { MemoryLayout<UInt64>.size }
@@ -204,10 +164,29 @@ extension Communicator {
 
     /// Sends `number` and a copy of `vector`. The caller may change the vector right afterwards.
     public func send(_ vector: Vector, number: UInt64, to peer: Int) throws(FabricError) {
-        try unsafe send(byteCount: Self.numberedBytes(of: vector.count), to: peer) { bytes in
+        try unsafe send(UnsafeRawBufferPointer(vector.floats), number: number, standingFor: vector.count, to: peer)
+    }
+
+    /// Sends `number` and a copy of `content`. A modelled clock charges for `count` floats instead of the content.
+    package func send(
+        _ content: UnsafeRawBufferPointer, number: UInt64, standingFor count: Int, to peer: Int
+    ) throws(FabricError) {
+        let (byteCount, price) = (Self.numberBytes + content.count, Self.numberedBytes(of: count))
+        try unsafe send(byteCount: byteCount, pricedAs: price, to: peer) { bytes in
             unsafe bytes.storeBytes(of: number, as: UInt64.self)
-            unsafe UnsafeMutableRawBufferPointer(rebasing: bytes[Self.numberBytes...])
-                .copyMemory(from: UnsafeRawBufferPointer(vector.floats))
+            unsafe UnsafeMutableRawBufferPointer(rebasing: bytes[Self.numberBytes...]).copyMemory(from: content)
+        }
+    }
+
+    /// Like `receiveAny`, for a message with a number. `body` gets the sender, the number and the content in place.
+    package func receiveNumbered<Result>(
+        byteCount: Int? = nil, from peers: [Int],
+        _ body: (_ peer: Int, _ number: UInt64, UnsafeRawBufferPointer) -> Result
+    ) throws(FabricError) -> Result {
+        try unsafe receiveAny(byteCount: byteCount, from: peers) { peer, bytes in
+            unsafe body(
+                peer, bytes.loadUnaligned(as: UInt64.self), UnsafeRawBufferPointer(rebasing: bytes[Self.numberBytes...])
+            )
         }
     }
 
@@ -215,11 +194,8 @@ extension Communicator {
     public func receiveNumbered<Result>(
         count: Int, from peers: [Int], _ body: (_ peer: Int, _ number: UInt64, _ theirs: Span<Float>) -> Result
     ) throws(FabricError) -> Result {
-        try unsafe receiveAny(byteCount: Self.numberedBytes(of: count), from: peers) { peer, bytes in
-            let floats = unsafe UnsafeRawBufferPointer(rebasing: bytes[Self.numberBytes...])
-            return unsafe body(
-                peer, bytes.loadUnaligned(as: UInt64.self),
-                Span(_unsafeElements: floats.assumingMemoryBound(to: Float.self)))
+        try unsafe receiveNumbered(byteCount: Self.numberedBytes(of: count), from: peers) { peer, number, floats in
+            unsafe body(peer, number, Span(_unsafeElements: floats.assumingMemoryBound(to: Float.self)))
         }
     }
 

@@ -48,13 +48,21 @@ public final class NonzerosCodec: PlaceListSparsifier {
 
     /// The largest number of nonzeros for which the sparse form is shorter than the dense form. Negative if the sparse
     /// form is never shorter.
-    private var largestSparse: Int { (4 * count - SparseSelection.placeBytes(count: count, kept: 0) + 5) / 6 - 1 }
+    private static func largestSparse(count: Int) -> Int {
+        (4 * count - SparseSelection.placeBytes(count: count, kept: 0) + 5) / 6 - 1
+    }
+
+    /// The size of the message for a vector of `count` elements with this many nonzeros.
+    package static func encodedBytes(count: Int, nonzeros: Int) -> Int {
+        guard nonzeros <= largestSparse(count: count) else { return CodecHeader.byteCount + 4 * count }
+        return CodecHeader.byteCount + SparseSelection.placeBytes(count: count, kept: nonzeros) + 4 * nonzeros
+    }
 
     public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try check(vector, bytes)
-        let limit = largestSparse
+        let limit = Self.largestSparse(count: count)
         let isSparse = unsafe vector.withUnsafeBufferPointer { vector in
             guard let x = vector.baseAddress else { return false }
             return unsafe hasNonzeros(x, count: count, atMost: limit)

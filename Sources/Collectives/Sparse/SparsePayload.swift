@@ -1,0 +1,98 @@
+// Sends the chunks of a `SparseSum`. The thread of one rank uses this code.
+
+internal import Compression
+internal import Kernels
+internal import Messaging
+
+/// Lists of nonzeros. Messages are copies, because a list may move in memory when it grows.
+struct SparsePayload: ExactPayload {
+    typealias Failure = FabricError
+
+    let sum: SparseSum
+    let communicator: Communicator
+
+    var elements: Int { sum.elements }
+
+    func pack(_ chunk: Chunk) {
+        guard case .nonzeros(let average) = sum.price else { return }
+        average.count(floats: chunk.range.count, encodedBytes: price(chunk.range.count, nonzeros: nonzeros(chunk.range)))
+    }
+
+    func unpack(_ chunk: Chunk, as arrival: Arrival) {}
+
+    func post(_ chunk: Chunk, to peer: Int) throws(FabricError) -> Communicator.Posted {
+        try send(chunk.range, and: 0..<0, to: peer)
+        return .copied(to: peer)
+    }
+
+    func receive(_ chunk: Chunk, from peer: Int, as arrival: Arrival, releasing: Bool) throws(FabricError) {
+        try receive(chunk.range, and: 0..<0, from: peer, adding: arrival == .term)
+    }
+
+    func send(_ head: Range<Int>, and tail: Range<Int>, to peer: Int) throws(FabricError) {
+        let (first, second) = (sum.chunks(of: head), sum.chunks(of: tail))
+        func forEachList(_ body: (UnsafeRawBufferPointer) -> Void) {
+            for index in first { unsafe body(sum.chunks[index].entries.bytes) }
+            for index in second { unsafe body(sum.chunks[index].entries.bytes) }
+        }
+        var byteCount = 0
+        unsafe forEachList { byteCount += $0.count }
+        let price = price(head.count + tail.count, nonzeros: nonzeros(head))
+        try unsafe communicator.send(byteCount: byteCount, pricedAs: price, to: peer) { message in
+            var rest = unsafe message
+            unsafe forEachList { list in
+                unsafe rest.copyMemory(from: list)
+                unsafe rest = UnsafeMutableRawBufferPointer(rebasing: rest[list.count...])
+            }
+        }
+    }
+
+    func receive(_ head: Range<Int>, and tail: Range<Int>, from peer: Int, adding: Bool) throws(FabricError) {
+        try unsafe communicator.receive(from: peer) { message in
+            let entries = unsafe SparseEntries(message, width: sum.chunks[0].width)
+            unsafe communicator.countReceived(message.count, as: price(head.count + tail.count, nonzeros: entries.nonzeroCount))
+            let rest = unsafe sum.take(entries, into: sum.chunks(of: head), adding: adding)
+            unsafe sum.take(rest, into: sum.chunks(of: tail), adding: adding)
+        }
+    }
+
+    /// The nonzeros of a single chunk. The collectives of the codec never send several chunks at once.
+    private func nonzeros(_ chunk: Range<Int>) -> Int {
+        unsafe sum.chunks[sum.chunks(of: chunk).lowerBound].entries.nonzeroCount
+    }
+
+    private func price(_ elements: Int, nonzeros: @autoclosure () -> Int) -> Int {
+        switch sum.price {
+        case .dense: 4 * elements
+        case .nonzeros: NonzerosCodec.encodedBytes(count: elements, nonzeros: nonzeros())
+        }
+    }
+}
+
+extension SumCollective {
+    /// Runs the collective's messages for lists of nonzeros. `direct` has no schedule of chunks.
+    func run(_ payload: SparsePayload) throws {
+        switch self {
+        case .hierarchical(let hierarchy): try payload.runRounds(of: hierarchy)
+        case .flat(.ring): try payload.runRingSteps(0..<2 * (payload.communicator.count - 1))
+        case .flat(.ringUnpartitioned): try payload.passAroundRing()
+        case .flat(.multiServer), .flat(.direct):
+            try payload.sendToServers()
+            try payload.receiveFromServers()
+        case .flat(.parameterServer):
+            try payload.sendToServer()
+            try payload.receiveFromServer()
+        case .flat(.tree):
+            try payload.sumUpTree()
+            try payload.sendDownTree()
+        case .flat(.halvingDoubling): try payload.halveAndDouble()
+        case .flat(.recursiveDoubling):
+            try payload.folded { position in
+                for round in 0..<position.bits {
+                    _ = try payload.post(payload.whole, to: position.peer(inRound: round))
+                    try payload.receive(payload.whole, from: position.peer(inRound: round), adding: true)
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,139 @@
+// Sums the workers' sparse vectors by any exact collective, without a pass over all elements. The thread of one rank
+// uses an instance.
+
+package import Kernels
+package import Messaging
+
+/// One rank's part in summing lists of nonzeros. All ranks get the same bits.
+///
+/// The lists follow the schedule of the dense collective: a message has the nonzeros of the same chunks, and its
+/// receiver adds them to its own.
+package final class SparseSum {
+    /// The size that a modelled clock charges for a message. Other clocks count the bytes of the list.
+    package enum Price {
+        /// Four bytes for each element of the chunks.
+        case dense
+        /// The size under the codec `nonzeros`. The exchange is counted as one of this average.
+        case nonzeros(CompressedAverage)
+    }
+
+    let elements: Int
+    let price: Price
+    /// The entries of each of the collective's chunks. An entry belongs to the chunk of its index.
+    private(set) var chunks: [SparseVector]
+
+    private let collective: SumCollective
+    /// Whether lists are added by joining them. Otherwise they are sorted, and entries of equal index are merged.
+    private let joins: Bool
+    /// The element after each chunk.
+    private let ends: [Int]
+    private var places: [Int]
+    private let sorter: SparseSorter
+    private let sorted: SparseVector
+    private let result: SparseVector
+    private var spare: SparseVector
+
+    /// A sum over N `workers` of vectors with `elements` floats, at least N. Their entries have the given `width`.
+    ///
+    /// `isBetweenThreads` allows a faster way that rounds differently. MPI and the modelled clocks give the same bits.
+    package init(
+        by collective: SumCollective, elements: Int, width: Int, workers: Int, price: Price, isBetweenThreads: Bool
+    ) {
+        precondition(elements >= workers && elements <= UInt32.max, "\(elements) elements, \(workers) workers")
+        self.collective = collective
+        self.elements = elements
+        self.price = price
+        sorter = SparseSorter(elements: elements)
+        sorted = SparseVector(width: width)
+        // The codec's chunks cut through entries. Single floats keep its sizes exact.
+        let sentWidth = if case .nonzeros = price { 1 } else { width }
+        result = SparseVector(width: sentWidth)
+        spare = SparseVector(width: sentWidth)
+        let chunkCount = collective.cutsVector ? workers : 1
+        chunks = (0..<chunkCount).map { _ in SparseVector(width: sentWidth) }
+        ends = (1...chunkCount).map { elements * $0 / chunkCount }
+        places = ends
+        // Merging takes longer than applying single floats one by one. But in recursive doubling, two ranks must get the
+        // same list although they add in opposite orders.
+        joins = if case .flat(.recursiveDoubling) = collective { false } else { isBetweenThreads && width == 1 }
+    }
+
+    /// Returns the sum of all workers' lists, which is valid until the next call. A dedicated server's list is ignored.
+    package func sum(_ own: SparseVector, over communicator: Communicator) throws -> SparseVector {
+        if case .flat(.direct) = collective { return try concatenation(with: own, over: communicator) }
+        communicator.unpriced { divide(own) }
+        let payload = SparsePayload(sum: self, communicator: communicator)
+        if case .nonzeros(let average) = price {
+            try average.exchange(over: communicator) { try collective.run(payload) }
+        } else {
+            try collective.run(payload)
+        }
+        if chunks.count == 1 { return chunks[0] }
+        communicator.unpriced {
+            result.removeAll()
+            for chunk in chunks { unsafe result.append(chunk.entries) }
+        }
+        return result
+    }
+
+    /// Deals the entries of `own` to the chunks.
+    private func divide(_ own: SparseVector) {
+        if joins {
+            unsafe sorted.group(own.entries, byChunksEndingAt: ends, places: &places)
+        } else {
+            unsafe sorter.sort(own.entries, into: sorted)
+        }
+        var entries = unsafe sorted.entries
+        if spare.width != own.width {
+            result.removeAll()
+            unsafe result.append(splitting: entries)
+            unsafe entries = result.entries
+        }
+        unsafe take(entries, into: 0..<chunks.count, adding: false)
+    }
+
+    /// The first element of a chunk. For the number of chunks, it is the end of the vector.
+    private func start(ofChunk index: Int) -> Int { index == 0 ? 0 : ends[index - 1] }
+
+    /// The chunks that make up some elements, which must begin and end at borders between chunks.
+    func chunks(of range: Range<Int>) -> Range<Int> {
+        func chunk(at element: Int) -> Int { (element * chunks.count + elements - 1) / elements }
+        return chunk(at: range.lowerBound)..<chunk(at: range.upperBound)
+    }
+
+    /// Adds the first of `entries` to the chunks in `range`, or replaces these. Returns the entries of other chunks.
+    @discardableResult func take(_ entries: SparseEntries, into range: Range<Int>, adding: Bool) -> SparseEntries {
+        var rest = unsafe entries
+        for index in range {
+            let count = unsafe rest.countLeading(in: start(ofChunk: index)..<start(ofChunk: index + 1))
+            if adding && !joins {
+                unsafe spare.merge(chunks[index].entries, rest[0..<count])
+                swap(&spare, &chunks[index])
+            } else {
+                if !adding { chunks[index].removeAll() }
+                unsafe chunks[index].append(rest[0..<count])
+            }
+            unsafe rest = rest[count..<rest.count]
+        }
+        return unsafe rest
+    }
+
+    /// The collective `direct`: each rank reads the lists of all others, and joins them in the order of the ranks.
+    private func concatenation(with own: SparseVector, over communicator: Communicator) throws -> SparseVector {
+        if !joins { unsafe sorter.sort(own.entries, into: sorted) }
+        let sent = unsafe joins ? own.entries : sorted.entries
+        for distance in 1..<max(1, communicator.count) {
+            try unsafe communicator.post(sent.bytes, to: communicator.right(by: distance))
+        }
+        result.removeAll()
+        for peer in 0..<communicator.count {
+            if peer == communicator.rank {
+                unsafe result.append(sent)
+                continue
+            }
+            try unsafe communicator.receive(from: peer) { unsafe result.append(SparseEntries($0, width: own.width)) }
+        }
+        try communicator.completeAll()
+        return result
+    }
+}

@@ -1,0 +1,86 @@
+// Reads a list of a vector's nonzeros, and applies it to a dense vector. Any thread may use this code.
+
+/// A view of entries, which are stored one after the other. An entry is a 32-bit index and `width` floats, for the
+/// elements from that index on. Entries may come in any order, and those with equal indices add up.
+@unsafe package struct SparseEntries {
+    /// How many entries ahead the dense vector is prefetched.
+    private static var ahead: Int { 32 }
+
+    let words: UnsafePointer<UInt32>
+    package let count: Int
+    package let width: Int
+
+    init(_ words: UnsafePointer<UInt32>, count: Int, width: Int) {
+        unsafe self.words = words
+        unsafe self.count = count
+        unsafe self.width = width
+    }
+
+    /// The entries in a message, which must be aligned to 4 bytes.
+    package init(_ bytes: UnsafeRawBufferPointer, width: Int) {
+        let first = unsafe bytes.baseAddress?.assumingMemoryBound(to: UInt32.self)
+        // An empty message may have no address. Its entries are never read.
+        unsafe self.init(first ?? UnsafePointer(bitPattern: 8)!, count: bytes.count / (4 + 4 * width), width: width)
+    }
+
+    package var bytes: UnsafeRawBufferPointer {
+        unsafe UnsafeRawBufferPointer(start: words, count: 4 &* count &* (width &+ 1))
+    }
+
+    @inline(__always) func index(_ entry: Int) -> UInt32 { unsafe words[entry &* (width &+ 1)] }
+
+    @inline(__always) func values(_ entry: Int) -> UnsafePointer<Float> {
+        unsafe UnsafeRawPointer(words + (entry &* (width &+ 1) &+ 1)).assumingMemoryBound(to: Float.self)
+    }
+
+    package subscript(range: Range<Int>) -> SparseEntries {
+        unsafe SparseEntries(words + range.lowerBound &* (width &+ 1), count: range.count, width: width)
+    }
+
+    /// The number of floats that are not 0.
+    package var nonzeroCount: Int {
+        var found = 0
+        for entry in unsafe 0..<count {
+            for k in unsafe 0..<width where unsafe values(entry)[k] != 0 { found &+= 1 }
+        }
+        return found
+    }
+
+    /// The number of entries at the start whose indices are in `range`. No later entry may have such an index.
+    package func countLeading(in range: Range<Int>) -> Int {
+        var (low, high) = unsafe (0, count)
+        while low < high {
+            let middle = (low &+ high) / 2
+            if unsafe range.contains(Int(index(middle))) { low = middle &+ 1 } else { high = middle }
+        }
+        return low
+    }
+
+    /// x += factor * self.
+    package func add(to x: UnsafeMutablePointer<Float>, scaledBy factor: Float) {
+        unsafe forEachElement(in: x) { element, value in unsafe element.pointee.addProduct(factor, value) }
+    }
+
+    /// Calls `body` for each float, in order, with its element of `x`.
+    @inline(__always) func forEachElement(
+        in x: UnsafeMutablePointer<Float>, _ body: (_ element: UnsafeMutablePointer<Float>, _ value: Float) -> Void
+    ) {
+        let prefetched = unsafe max(0, count &- Self.ahead)
+        if unsafe width > 1 {
+            for entry in unsafe 0..<count {
+                if entry < prefetched { unsafe prefetchWeights(x + Int(index(entry &+ 4)), of: 0, classes: width) }
+                let (elements, values) = unsafe (x + Int(index(entry)), values(entry))
+                for k in unsafe 0..<width { unsafe body(elements + k, values[k]) }
+            }
+            return
+        }
+        @inline(__always) func visit(_ entry: Int) {
+            unsafe body(x + Int(words[2 &* entry]), Float(bitPattern: words[2 &* entry &+ 1]))
+        }
+        for entry in 0..<prefetched {
+            unsafe prefetchWeight(x, words[2 &* (entry &+ Self.ahead)])
+            visit(entry)
+        }
+        for entry in unsafe prefetched..<count { visit(entry) }
+    }
+}

@@ -1,0 +1,168 @@
+// Sorts and merges lists of nonzeros. Only one thread at a time uses an instance.
+//
+// A list is "sorted" if its indices strictly increase. The loops for entries of width 1 have no branches that depend on
+// the indices, because the processor could not predict them.
+
+/// Sorts lists whose indices are below a known limit, with a radix sort.
+@safe package final class SparseSorter {
+    private let indexBits: Int
+    /// Pairs of an index and a value or an entry's number, before and after a pass.
+    private let keys = (SparseVector(width: 1), SparseVector(width: 1))
+    private let starts = UnsafeMutablePointer<UInt32>.allocate(capacity: 1 << mostDigitBits)
+
+    private static var mostDigitBits: Int { 11 }
+
+    /// A sorter for vectors of `elements` floats.
+    package init(elements: Int) { indexBits = Int.bitWidth - max(1, elements - 1).leadingZeroBitCount }
+
+    deinit { unsafe starts.deallocate() }
+
+    /// Replaces `sum` by the sorted form of `list`. Entries with equal indices are added in their order in `list`.
+    package func sort(_ list: SparseEntries, into sum: SparseVector) {
+        let (count, width) = unsafe (list.count, list.width)
+        sum.removeAll()
+        keys.0.removeAll()
+        keys.1.removeAll()
+        let buffers = unsafe (pairs(keys.0.extend(by: count)), pairs(keys.1.extend(by: count)))
+        let target = unsafe sum.extend(by: count)
+        if width == 1 {
+            let sorted = unsafe sorted(pairs(UnsafeMutablePointer(mutating: list.words)), count, buffers)
+            sum.count = unsafe Self.addEqual(sorted, count, into: pairs(target))
+            return
+        }
+        for entry in 0..<count {
+            unsafe buffers.1[entry] = Pair(index: list.index(entry), value: Float(bitPattern: UInt32(entry)))
+        }
+        let order = unsafe sorted(buffers.1, count, buffers)
+        sum.count = 0
+        for i in 0..<count {
+            let entry = unsafe Int(order[i].value.bitPattern)
+            if unsafe i > 0 && order[i].index == order[i &- 1].index {
+                unsafe sum.addToLast(list.values(entry))
+            } else {
+                unsafe sum.append(list[entry..<entry &+ 1])
+            }
+        }
+    }
+
+    /// Sorts `source` by index, and returns the buffer that has the result. The first pass writes to `buffers.0`.
+    private func sorted(
+        _ source: UnsafeMutablePointer<Pair>, _ count: Int,
+        _ buffers: (UnsafeMutablePointer<Pair>, UnsafeMutablePointer<Pair>)
+    ) -> UnsafeMutablePointer<Pair> {
+        // A pass also takes time for each possible digit, so short lists get short digits.
+        let mostBits = min(Self.mostDigitBits, max(4, Int.bitWidth - count.leadingZeroBitCount))
+        let passes = (indexBits + mostBits - 1) / mostBits
+        let bits = (indexBits + passes - 1) / passes
+        let (starts, mask) = unsafe (starts, UInt32(1 << bits - 1))
+        var from = unsafe source
+        for pass in 0..<passes {
+            let (to, shift) = unsafe (pass.isMultiple(of: 2) ? buffers.0 : buffers.1, UInt32(pass * bits))
+            unsafe starts.update(repeating: 0, count: 1 << bits)
+            for i in 0..<count { unsafe starts[Int(from[i].index &>> shift & mask)] &+= 1 }
+            var total: UInt32 = 0
+            for digit in 0..<1 << bits { unsafe (starts[digit], total) = unsafe (total, total &+ starts[digit]) }
+            for i in 0..<count {
+                let pair = unsafe UnsafeRawPointer(from + i).loadUnaligned(as: UInt64.self)
+                let start = unsafe starts + Int(UInt32(truncatingIfNeeded: pair) &>> shift & mask)
+                let place = unsafe start.pointee
+                unsafe start.pointee = place &+ 1
+                unsafe UnsafeMutableRawPointer(to + Int(place)).storeBytes(of: pair, as: UInt64.self)
+            }
+            unsafe from = to
+        }
+        return unsafe from
+    }
+
+    /// Adds adjacent entries with equal indices. Returns the number of entries in `sum`.
+    private static func addEqual(_ list: UnsafePointer<Pair>, _ count: Int, into sum: UnsafeMutablePointer<Pair>) -> Int
+    {
+        var last = Pair(index: .max, value: 0)
+        var found = 0
+        for i in 0..<count {
+            let next = unsafe list[i]
+            let isNew = next.index != last.index
+            last = Pair(index: next.index, value: last.value.kept(if: !isNew) + next.value)
+            found &+= isNew ? 1 : 0
+            unsafe sum[found &- 1] = last
+        }
+        return found
+    }
+}
+
+extension SparseVector {
+    /// Replaces this list by the entries of `list`, which has the width 1, in the order of their chunks. Chunk c has the
+    /// indices below `ends[c]`, and the chunks must be nearly equally long. `places` is scratch, as long as `ends`.
+    package func group(_ list: SparseEntries, byChunksEndingAt ends: [Int], places: inout [Int]) {
+        removeAll()
+        let (source, target) = unsafe (pairs(UnsafeMutablePointer(mutating: list.words)), pairs(extend(by: list.count)))
+        let chunksPerIndex = (ends.count << 32) / ends[ends.count - 1]
+        unsafe ends.withUnsafeBufferPointer { ends in
+            unsafe places.withUnsafeMutableBufferPointer { places in
+                // A division for each entry would take longer than all the rest. The estimate is rarely too low.
+                @inline(__always) func chunk(_ entry: Int) -> Int {
+                    let index = unsafe Int(source[entry].index)
+                    var chunk = (index &* chunksPerIndex) &>> 32
+                    while unsafe index >= ends[chunk] { chunk &+= 1 }
+                    return chunk
+                }
+                unsafe places.update(repeating: 0)
+                for entry in unsafe 0..<list.count { unsafe places[chunk(entry)] &+= 1 }
+                var total = 0
+                for chunk in 0..<places.count { unsafe (places[chunk], total) = unsafe (total, total &+ places[chunk]) }
+                for entry in unsafe 0..<list.count {
+                    let chunk = chunk(entry)
+                    unsafe target[places[chunk]] = source[entry]
+                    unsafe places[chunk] &+= 1
+                }
+            }
+        }
+    }
+
+    /// Replaces this list by the sorted sum of two other sorted lists. Exchanging the two changes no bit.
+    package func merge(_ a: SparseEntries, _ b: SparseEntries) {
+        removeAll()
+        var (i, j) = (0, 0)
+        if width == 1 {
+            let sum = unsafe pairs(extend(by: a.count &+ b.count))
+            let left = unsafe pairs(UnsafeMutablePointer(mutating: a.words))
+            let right = unsafe pairs(UnsafeMutablePointer(mutating: b.words))
+            var found = 0
+            while unsafe i < a.count && j < b.count {
+                let (u, v) = unsafe (left[i], right[j])
+                let (takesLeft, takesRight) = (u.index <= v.index, v.index <= u.index)
+                unsafe sum[found] = Pair(
+                    index: min(u.index, v.index), value: u.value.kept(if: takesLeft) + v.value.kept(if: takesRight))
+                found &+= 1
+                i &+= takesLeft ? 1 : 0
+                j &+= takesRight ? 1 : 0
+            }
+            count = found
+        }
+        while unsafe i < a.count && j < b.count {
+            let (u, v) = unsafe (a.index(i), b.index(j))
+            unsafe append(u <= v ? a[i..<i &+ 1] : b[j..<j &+ 1])
+            if u == v { unsafe addToLast(b.values(j)) }
+            i &+= u <= v ? 1 : 0
+            j &+= v <= u ? 1 : 0
+        }
+        unsafe append(a[i..<a.count])
+        unsafe append(b[j..<b.count])
+    }
+
+    fileprivate func addToLast(_ values: UnsafePointer<Float>) {
+        let last = unsafe UnsafeMutablePointer(mutating: entries.values(count &- 1))
+        for k in 0..<width { unsafe last[k] += values[k] }
+    }
+}
+
+@inline(__always) private func pairs(_ words: UnsafeMutablePointer<UInt32>) -> UnsafeMutablePointer<Pair> {
+    unsafe UnsafeMutableRawPointer(words).assumingMemoryBound(to: Pair.self)
+}
+
+extension Float {
+    /// This value or 0, chosen without a branch.
+    @inline(__always) fileprivate func kept(if isKept: Bool) -> Float {
+        Float(bitPattern: bitPattern & (0 &- UInt32(isKept ? 1 : 0)))
+    }
+}

@@ -1,0 +1,130 @@
+// Stores a vector as a list of its nonzeros. Only one thread at a time uses an instance.
+
+internal import Glibc
+
+/// A list of `SparseEntries` that grows as needed. It keeps its memory when it is emptied.
+///
+/// A run does not count this memory. It counts a dense gradient instead, which is larger and stays untouched.
+@safe package final class SparseVector {
+    /// The number of floats in an entry.
+    package let width: Int
+    /// The number of entries.
+    package internal(set) var count = 0
+    private var capacity = 0
+    private(set) var words: UnsafeMutablePointer<UInt32>
+
+    package init(width: Int) {
+        self.width = width
+        unsafe words = malloc(8).assumingMemoryBound(to: UInt32.self)
+    }
+
+    deinit { unsafe free(words) }
+
+    /// Valid until the list changes.
+    package var entries: SparseEntries { unsafe SparseEntries(words, count: count, width: width) }
+
+    package func removeAll() { count = 0 }
+
+    /// Appends `more` entries with arbitrary content, and returns the first word of these.
+    @inline(__always) func extend(by more: Int) -> UnsafeMutablePointer<UInt32> {
+        let first = count
+        count = first &+ more
+        if count > capacity { grow() }
+        return unsafe words + first &* (width &+ 1)
+    }
+
+    @inline(never) private func grow() {
+        capacity = count + count / 4
+        guard let memory = unsafe realloc(words, 4 * capacity * (width + 1)) else {
+            preconditionFailure("no memory for \(capacity) entries of a sparse vector")
+        }
+        unsafe words = memory.assumingMemoryBound(to: UInt32.self)
+    }
+
+    /// Appends the entries of another list of the same width.
+    package func append(_ other: SparseEntries) {
+        unsafe extend(by: other.count).update(from: other.words, count: other.count &* (width &+ 1))
+    }
+
+    /// Appends an entry for each float of `other`. This list must have the width 1.
+    package func append(splitting other: SparseEntries) {
+        for entry in unsafe 0..<other.count {
+            unsafe append(other.values(entry), count: other.width, at: Int(other.index(entry)))
+        }
+    }
+
+    /// Appends the `count` adjacent elements that begin at `index`. `count` must be a multiple of the width.
+    package func append(_ values: UnsafePointer<Float>, count: Int, at index: Int) {
+        let width = width
+        var entry = unsafe extend(by: count / width)
+        for first in stride(from: 0, to: count, by: width) {
+            unsafe entry[0] = UInt32(truncatingIfNeeded: index &+ first)
+            for k in 0..<width { unsafe entry[1 &+ k] = values[first &+ k].bitPattern }
+            unsafe entry += width &+ 1
+        }
+    }
+
+    /// Appends the outer product of a sparse row and `width` factors. Feature j has the elements from j `width` on.
+    package func appendProducts(
+        _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, count: Int, times factors: UnsafePointer<Float>
+    ) {
+        let width = width
+        var entry = unsafe extend(by: count)
+        if width == 1 {
+            let (factor, pairs) = unsafe (factors[0], UnsafeMutableRawPointer(entry).assumingMemoryBound(to: Pair.self))
+            for i in 0..<count { unsafe pairs[i] = Pair(index: indices[i], value: factor * values[i]) }
+            return
+        }
+        for i in 0..<count {
+            let value = unsafe values[i]
+            unsafe entry[0] = indices[i] &* UInt32(truncatingIfNeeded: width)
+            for k in 0..<width { unsafe entry[1 &+ k] = (value * factors[k]).bitPattern }
+            unsafe entry += width &+ 1
+        }
+    }
+
+    /// Multiplies all floats by `factor`.
+    package func scale(by factor: Float) {
+        for entry in 0..<count {
+            unsafe Kernels.scale(UnsafeMutablePointer(mutating: entries.values(entry)), by: factor, count: width)
+        }
+    }
+
+    // MARK: As a journal of changes
+
+    /// x += factor * `step`. Appends the values that x had before, so that `undo` can restore them.
+    package func record(adding step: SparseEntries, to x: UnsafeMutablePointer<Float>, scaledBy factor: Float) {
+        let first = count
+        unsafe append(step)
+        let width = width
+        var old = unsafe words + first &* (width &+ 1)
+        var left = 0
+        unsafe step.forEachElement(in: x) { element, value in
+            // Skip the index at the start of an entry.
+            if width == 1 || left == 0 { unsafe (old, left) = unsafe (old + 1, width) }
+            unsafe old.pointee = element.pointee.bitPattern
+            unsafe (old, left) = unsafe (old + 1, left &- 1)
+            unsafe element.pointee.addProduct(factor, value)
+        }
+    }
+
+    /// Gives x the bits that it had before the first `record`. The list then holds the changes that were undone.
+    package func undo(in x: UnsafeMutablePointer<Float>) {
+        let entries = unsafe entries
+        @inline(__always) func undo(width: Int) {
+            let fixed = unsafe SparseEntries(entries.words, count: entries.count, width: width)
+            for entry in unsafe (0..<fixed.count).reversed() {
+                let elements = unsafe x + Int(fixed.index(entry))
+                let values = unsafe UnsafeMutablePointer(mutating: fixed.values(entry))
+                for k in 0..<width { unsafe (elements[k], values[k]) = unsafe (values[k], elements[k] - values[k]) }
+            }
+        }
+        if width == 1 { undo(width: 1) } else { undo(width: width) }
+    }
+}
+
+/// An entry of width 1.
+struct Pair {
+    var index: UInt32
+    var value: Float
+}
