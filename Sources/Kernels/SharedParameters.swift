@@ -135,6 +135,9 @@ internal import Synchronization
     /// Interleaves the pages over memory nodes, so that no single node serves all workers. With one node, puts all pages there.
     public func interleave(overNodes nodes: [Int]) { buffer?.bind(NodeRanges(0..<count, over: nodes)) }
 
+    /// Puts each range of coordinates on its node.
+    package func place(_ ranges: NodeRanges) { buffer?.bind(ranges) }
+
     /// The number of touched pages on each memory node, as the kernel reports; empty without NUMA.
     package var pagesByNode: [Int: Int] { buffer?.pageCounts(in: 0..<count) ?? [:] }
 }

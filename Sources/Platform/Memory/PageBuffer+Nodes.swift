@@ -29,6 +29,7 @@ extension PageBuffer {
         let turns = pieces.reduce(0) { $0 + $1.nodes.count }
         let isLong = last.pages.upperBound - first.pages.lowerBound >= 16 * Page.hugeBytes * turns
         if !isLong { unsafe madvise(UnsafeMutableRawPointer(base), byteCount, MADV_NOHUGEPAGE) }
+        var copied = RangeSet<Int>()
         for piece in pieces {
             let pages = isLong ? roundedToHugePages(piece.pages) : piece.pages
             // The kernel can move existing pages correctly only if the piece is long and belongs on one node. With
@@ -36,8 +37,10 @@ extension PageBuffer {
             // it would move whole huge pages. In both cases `renew` copies the pages instead.
             let canMove = isLong && piece.nodes.count == 1
             setPolicy(of: pages, to: piece.nodes, moving: canMove)
-            if !canMove { renew(pages) }
+            if !canMove { copied.insert(contentsOf: pages) }
         }
+        // Adjacent pieces are copied together, so that even short ones keep all cores busy.
+        for pages in copied.ranges { renew(pages, keepsHugePages: isLong) }
     }
 
     /// Sets the policy for pages that are touched later and, if `moving`, moves those that exist.
@@ -54,19 +57,20 @@ extension PageBuffer {
 
     /// Copies the touched pages of a range to newly allocated pages, which the kernel takes from the nodes of the current policy. Addresses do
     /// not change.
-    func renew(_ pages: Range<Int>) {
-        // Aligns the blocks to huge pages, so that no huge page is split between two threads.
+    func renew(_ pages: Range<Int>, keepsHugePages: Bool = true) {
+        // Aligns the blocks to huge pages, so that each of these is replaced as a whole.
         let first = unsafe pages.lowerBound - (Int(bitPattern: base) + pages.lowerBound) % Page.hugeBytes
-        // Each thread buffers one huge page at a time. A block has four huge pages, so the buffers add at most 25% to
-        // the memory.
-        Blocks.forEach(of: pages.upperBound - first, length: 4 * Page.hugeBytes) { block in
-            for start in stride(from: first + block.lowerBound, to: first + block.upperBound, by: Page.hugeBytes) {
-                renew(withinHugePage: (start..<start + Page.hugeBytes).clamped(to: pages))
+        // Each thread buffers one slice at a time. A block has four slices, so the buffers add at most 25% to the memory.
+        let slice = keepsHugePages ? Page.hugeBytes : Page.hugeBytes / 16
+        Blocks.forEach(of: pages.upperBound - first, length: 4 * slice) { block in
+            for start in stride(from: first + block.lowerBound, to: first + block.upperBound, by: slice) {
+                renew(withinHugePage: (start..<start + slice).clamped(to: pages))
             }
         }
     }
 
     private func renew(withinHugePage pages: Range<Int>) {
+        if pages.isEmpty { return }
         let memory = unsafe UnsafeMutableRawPointer(base) + pages.lowerBound
         var residency = [UInt8](repeating: 0, count: pages.count / Page.bytes)
         guard unsafe mincore(memory, residency.count * Page.bytes, &residency) == 0 else { return }

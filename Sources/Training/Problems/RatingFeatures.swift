@@ -12,10 +12,10 @@ struct RatingFeatures: SparseFeatures {
     let data: RatingsDataset
 
     var tables: FeatureTables { FeatureTables(features: shape.users + shape.items, widths: [shape.factors, 1]) }
-    /// The curvature of the loss along one factor, and along one bias. A factor's curvature is about sigma / K, where
-    /// sigma is the standard deviation of the ratings. The reason is that a vector of K factors has a squared norm of
-    /// about sigma.
-    var curvatures: [Float] { [shape.deviation / Float(shape.factors), shape.scale].map { $0 + Float(shape.l2) } }
+    /// The largest curvature of the loss along the factors, and the curvature along a bias. The partner's K factors have
+    /// a squared norm of about sigma, the standard deviation of the ratings. If the ratings have a low rank, all partners
+    /// point the same way. That direction then has the whole curvature sigma, not its mean sigma / K.
+    var curvatures: [Float] { [shape.deviation, shape.scale].map { $0 + Float(shape.l2) } }
     /// 0, since each rating's loss includes its penalty.
     var penaltyCurvature: Float { 0 }
 

@@ -130,9 +130,7 @@ extension RatingsProblem: InPlaceProblem {
         rowCurvature * Double(max(counts.users.max() ?? 0, counts.items.max() ?? 0)) / Double(rowCount)
     }
 
-    /// Computes how often replicas merge, from the curvature of each parameter. The curvature along a user's factor is
-    /// the square of the item's factor, and vice versa. That is sigma / K on average, because the K factors have a
-    /// squared norm of about sigma.
+    /// Computes how often replicas merge, from the curvature of each parameter: see `RatingFeatures.curvatures`.
     func mergePeriod(replicas: Int, rows: Int) throws(InputError) -> MergePeriod {
         let curvatures = try PageBuffer<Float>(count: parameterCount)
         let (sigma, l2) = (shape.deviation, Float(shape.l2))
@@ -142,7 +140,7 @@ extension RatingsProblem: InPlaceProblem {
                 for row in rows {
                     let share = Float(counts[row]) / Float(rowCount)
                     let own = unsafe target + factors + row * shape.factors
-                    unsafe own.update(repeating: share * (sigma / Float(shape.factors) + l2), count: shape.factors)
+                    unsafe own.update(repeating: share * (sigma + l2), count: shape.factors)
                     unsafe target[biases + row] = share * (shape.scale + l2)
                 }
             }

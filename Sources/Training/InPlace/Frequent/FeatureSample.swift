@@ -32,6 +32,8 @@ struct FeatureSample {
     private static let mostEntries = 1 << 17
 
     let source: any SparseFeatures
+    /// The share of all rows that are not in the sample.
+    private let unseenShare: Float
     private let entries: [FeatureEntry]
     /// Where the entries of each row end.
     private let ends: [Int]
@@ -56,6 +58,7 @@ struct FeatureSample {
             ends.append(entries.count)
         }
         self.source = source
+        unseenShare = 1 - Float(seen) / Float(max(1, rows))
         self.entries = entries
         self.ends = ends
         sorted = Self.ascending(entries, below: source.tables.features)
@@ -188,8 +191,16 @@ struct FeatureSample {
             for k in start..<end where placed[k] >= 0 { sums[placed[k]] += entries[k].size * length }
         }
         let rows = Float(max(1, ends.count))
-        let bounds = zip(sums, weights).map { $0 / $1 / rows }
+        var bounds = zip(sums, weights).map { $0 / $1 / rows }
         let looseness = bounds.reduce(0, +) * rows / max(1e-30, squares.reduce(0, +))
+        // Bounds this tight have no room for the sample's error. A feature that is more frequent than it seemed would be
+        // damped too little, and diverge. So each count is raised by about 2.5 standard errors.
+        if looseness < 2.5 {
+            for (place, range) in copied.enumerated() {
+                let factor = 1 + 1.25 * (unseenShare / Float(range.count)).squareRoot()
+                bounds[place] *= factor * factor
+            }
+        }
         return FrequentFeatures(
             source: source, features: copied.map { sorted[$0.lowerBound].feature }, weights: bounds,
             meanRow: meanRow(placed, count: weights.count),
@@ -217,7 +228,10 @@ struct FeatureSample {
     }
 
     /// The unit vector u in the direction of the mean row, restricted to the `count` frequent features, and the mean of
-    /// (u x)^2. Both are 0 if the mean row is 0.
+    /// (u x)^2. Both are 0 if the mean row is 0, or if the rows have too little of it in common.
+    ///
+    /// Merges treat u apart, which is only stable if u is nearly an eigenvector of the Hessian. It is not if each row has
+    /// one of some items that differ in popularity. Merges then overshoot along the most popular one, and diverge.
     private func meanRow(_ placed: [Int], count: Int) -> (direction: [Float], weight: Float) {
         var sums = [Double](repeating: 0, count: count)
         for (entry, place) in zip(entries, placed) where place >= 0 { sums[place] += Double(entry.value) }
@@ -229,6 +243,9 @@ struct FeatureSample {
             for k in start..<end where placed[k] >= 0 { product += entries[k].value * direction[placed[k]] }
             squares += product * product
         }
-        return (direction, squares / Float(max(1, ends.count)))
+        let rows = Float(max(1, ends.count))
+        let (mean, meanSquare) = (Float(length) / rows, squares / rows)
+        let isCommon = source.intercept != nil || mean * mean >= 0.75 * meanSquare
+        return isCommon ? (direction, meanSquare) : (direction.map { _ in 0 }, 0)
     }
 }

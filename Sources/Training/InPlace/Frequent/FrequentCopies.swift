@@ -111,7 +111,7 @@ internal import Platform
 
     /// The workers must have prepared an epoch that visits each of their own rows once.
     func join(_ workers: [SharedWorker], team: WorkerTeam, usual: StepMaker) -> Double {
-        wide.interleave(overNodes: team.placement.replicaNodes)
+        place(on: team.placement)
         for (place, feature) in frequent.features.enumerated() {
             unsafe places.pointer[Int(feature)] = UInt32(place + 1)
         }
@@ -135,6 +135,22 @@ internal import Platform
                 unsafe self.rows.rename(first..<min(first + schedule.blockLength, schedule.rowCount), with: names)
             }
         }
+    }
+
+    /// Interleaves the shared features over the nodes, and puts what only one worker uses on that worker's node.
+    private func place(on placement: Placement) {
+        let nodes = placement.workers.prefix(workers).map(\.memoryNode)
+        func own(_ range: (_ rank: Int) -> Range<Int>) -> [(range: Range<Int>, node: Int)] {
+            nodes.enumerated().compactMap { rank, node in node.map { (range(rank), $0) } }
+        }
+        wide.interleave(overNodes: placement.replicaNodes)
+        for table in tables.widths.indices {
+            func start(_ rank: Int) -> Int { wideTables.start(of: firstFeature(of: rank), in: table) }
+            wide.place(NodeRanges(own { start($0)..<start($0 + 1) }))
+        }
+        let ofCopies = NodeRanges(own { $0 * common.count..<($0 + 1) * common.count })
+        bases.bind(ofCopies)
+        remainders.bind(ofCopies)
     }
 
     func settle(team: WorkerTeam) -> Double {
