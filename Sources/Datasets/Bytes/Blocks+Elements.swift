@@ -1,6 +1,6 @@
 // Builds, searches and compacts arrays on all cores. Any thread may use this code.
 
-internal import Platform
+package import Platform
 internal import Synchronization
 
 // These helpers are in the same module as their callers, so that the compiler can inline the closures into the loops.
@@ -12,7 +12,7 @@ extension Blocks {
     static func length(forRowsOf width: Int) -> Int { max(1, usualLength / max(1, width)) }
 
     /// The array of `element(0)` to `element(count - 1)`.
-    @inline(__always) static func elements<Element>(
+    @inline(__always) package static func elements<Element>(
         of count: Int, length: Int = usualLength, _ element: (Int) -> Element
     ) -> [Element] {
         unsafe array(of: count, length: length) { block, start in

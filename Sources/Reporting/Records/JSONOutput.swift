@@ -1,6 +1,7 @@
 // Writes records as JSON to standard output or to a file. Any thread may use this code.
 
 import FoundationEssentials
+internal import Glibc
 public import Platform
 
 /// Writes values as JSON with sorted keys, line breaks and indentation. Slashes are not escaped, and infinity and NaN become null.
@@ -25,7 +26,9 @@ public enum JSONOutput {
         encoder.nonConformingFloatEncodingStrategy = .convertToString(
             positiveInfinity: nonFinite, negativeInfinity: nonFinite, nan: nonFinite)
         let text = String(decoding: try encoder.encode(value), as: UTF8.self)
-        return text.replacing("\"\(nonFinite)\"", with: "null") + "\n"
+        // Replacing takes longer than encoding, because it goes character by character. Most texts need none.
+        let hasNonFinite = unsafe strstr(text, nonFinite) != nil
+        return (hasNonFinite ? text.replacing("\"\(nonFinite)\"", with: "null") : text) + "\n"
     }
 
     /// A placeholder for NaN and infinity, which `text` replaces by null. The encoder can write such values only as

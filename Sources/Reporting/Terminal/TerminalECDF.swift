@@ -11,10 +11,16 @@ import Writers
 public struct TerminalECDF: Sendable {
     private let counts: [(value: UInt64, count: UInt64)]
     private let valueHeader: String
+    private let isLinear: Bool
 
     /// `counts` may have any order; zero counts are ignored. `valueHeader` is what the values count.
     public init(_ counts: [(value: UInt64, count: UInt64)], valueHeader: String) {
-        self.counts = counts.filter { $0.count > 0 }.sorted { $0.value < $1.value }
+        let sorted = counts.filter { $0.count > 0 }.sorted { $0.value < $1.value }
+        self.counts = sorted
+        isLinear =
+            sorted.quantile(0.5, count: { $0.count }).map {
+                sorted[sorted.count - 1].value / 8 < max(1, sorted[$0].value)
+            } ?? true
         self.valueHeader = valueHeader
     }
 
@@ -22,7 +28,7 @@ public struct TerminalECDF: Sendable {
     public func rendered(width: Int = Terminal.drawingWidth, height: Int = 8) -> String {
         guard let most = counts.last?.value else { return "" }
         let columns = max(8, width - 8)
-        let shares = (0..<columns).map { share(upTo: value(at: $0, of: columns, most)) }
+        let shares = shares(upTo: (0..<columns).map { value(at: $0, of: columns, most) })
         var lines = ["share of updates with this many \(valueHeader) or fewer"]
         for row in (0..<height).reversed() {
             // A label gives the share at the upper edge of its line.
@@ -38,11 +44,6 @@ public struct TerminalECDF: Sendable {
         return lines.joined(separator: "\n") + "\n"
     }
 
-    private var isLinear: Bool {
-        guard let median = counts.quantile(0.5, count: { $0.count }) else { return true }
-        return counts[counts.count - 1].value / 8 < max(1, counts[median].value)
-    }
-
     /// The largest value that `column` stands for.
     private func value(at column: Int, of columns: Int, _ most: UInt64) -> UInt64 {
         if column == columns - 1 { return most }
@@ -51,9 +52,17 @@ public struct TerminalECDF: Sendable {
         return column == 0 ? 0 : UInt64(pow(Double(most), place))
     }
 
-    private func share(upTo value: UInt64) -> Double {
+    /// The share of the values up to each of the increasing `limits`.
+    private func shares(upTo limits: [UInt64]) -> [Double] {
         let all = counts.reduce(0.0) { $0 + Double($1.count) }
-        return counts.reduce(0.0) { $1.value <= value ? $0 + Double($1.count) : $0 } / all
+        var (next, sum) = (0, 0.0)
+        return limits.map { limit in
+            while next < counts.count && counts[next].value <= limit {
+                sum += Double(counts[next].count)
+                next += 1
+            }
+            return sum / all
+        }
     }
 
     /// The labels of the x axis: 0, the largest value, and up to three values between them, as far as they fit.

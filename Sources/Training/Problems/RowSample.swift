@@ -1,5 +1,6 @@
 // Estimates the largest curvature of a linear model from a sample of its rows. The coordinator's thread uses this code.
 
+internal import Datasets
 internal import Kernels
 internal import Objectives
 internal import Platform
@@ -21,14 +22,12 @@ struct RowSample {
         let reader = try RowReader(rows)
         let perRow = (0..<16).reduce(1) { $0 + reader.load($1 * rows.count / 16).count } / 16
         let count = min(rows.count, max(256, min(4_096, Self.values / max(1, perRow))))
-        var numbers: [Int: Int] = [:]
+        var numbers = ColumnNumbers()
         var labels: [Float: Int] = [:]
         for index in (0..<count).lazy.map({ $0 * rows.count / count }) {
             let row = reader.load(index)
             for n in 0..<row.count where row.value(n) != 0 {
-                let column = numbers[row.column(n)] ?? numbers.count
-                if column == numbers.count { numbers[row.column(n)] = column }
-                entries.append((column, row.value(n)))
+                entries.append((numbers.number(of: row.column(n)), row.value(n)))
             }
             starts.append(entries.count)
             labels[reader.label(index), default: 0] += 1
@@ -52,12 +51,21 @@ struct RowSample {
         var stream = RandomStream(seed: 0, for: .theory)
         var vector = (0..<columnCount).map { _ in stream.nextUnitDouble() }
         var eigenvalue = 0.0
+        let (columnStarts, byColumn) = transposed
         for _ in 0...Self.iterations {
-            var sum = [Double](repeating: 0, count: columnCount)
-            for (start, end) in zip(starts, starts.dropFirst()) {
+            let products = Blocks.elements(of: starts.count - 1, length: 1 + 4_096 * starts.count / (entries.count + 1))
+            { row in
                 var product = 0.0
-                for k in start..<end { product += entries[k].value * vector[entries[k].column] }
-                for k in start..<end { sum[entries[k].column] += product * entries[k].value }
+                for k in starts[row]..<starts[row + 1] { product += entries[k].value * vector[entries[k].column] }
+                return product
+            }
+            let sum = Blocks.elements(of: columnCount, length: 1 + 4_096 * columnCount / (entries.count + 1)) {
+                column in
+                var sum = 0.0
+                for k in columnStarts[column]..<columnStarts[column + 1] {
+                    sum += products[byColumn[k].row] * byColumn[k].value
+                }
+                return sum
             }
             let length = sum.reduce(0) { $0 + $1 * $1 }.squareRoot()
             guard length > 0 else { return 0 }
@@ -65,6 +73,48 @@ struct RowSample {
             vector = sum.map { $0 / length }
         }
         return eigenvalue
+    }
+
+    /// The entries column by column, and where each column begins.
+    private var transposed: (starts: [Int], entries: [(row: Int, value: Double)]) {
+        var columnStarts = [Int](repeating: 0, count: columnCount + 1)
+        for entry in entries { columnStarts[entry.column + 1] += 1 }
+        for column in 0..<columnCount { columnStarts[column + 1] += columnStarts[column] }
+        var next = columnStarts
+        var byColumn = Array(repeating: (row: 0, value: 0.0), count: entries.count)
+        for row in 0..<starts.count - 1 {
+            for (column, value) in entries[starts[row]..<starts[row + 1]] {
+                byColumn[next[column]] = (row, value)
+                next[column] += 1
+            }
+        }
+        return (columnStarts, byColumn)
+    }
+}
+
+/// Numbers columns in the order in which they first occur. A `Dictionary` takes ten times as long, for its strong hash.
+private struct ColumnNumbers {
+    private(set) var count = 0
+    /// A table with linear probing. Free slots have the column -1.
+    private var slots = Array(repeating: (column: -1, number: 0), count: 1 << 16)
+
+    mutating func number(of column: Int) -> Int {
+        let place = place(of: column)
+        if slots[place].column == column { return slots[place].number }
+        slots[place] = (column, count)
+        count += 1
+        if 4 * count > 3 * slots.count {
+            let old = slots
+            slots = Array(repeating: (column: -1, number: 0), count: 4 * old.count)
+            for slot in old where slot.column >= 0 { slots[self.place(of: slot.column)] = slot }
+        }
+        return count - 1
+    }
+
+    private func place(of column: Int) -> Int {
+        var place = Int((UInt64(column) &* 0x9E37_79B9_7F4A_7C15) >> 32) & (slots.count - 1)
+        while slots[place].column != column && slots[place].column >= 0 { place = (place + 1) & (slots.count - 1) }
+        return place
     }
 }
 
