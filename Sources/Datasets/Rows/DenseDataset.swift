@@ -108,7 +108,11 @@ public final class DenseDataset: Sendable {
         let values = try PageBuffer<Float>(count: rows.count * columns.count)
         let labels = try PageBuffer<Float>(count: rows.count)
         for (r, row) in rows.enumerated() {
-            precondition(row.values.count == columns.count, "row \(r): \(row.values.count) values of \(columns.count)")
+            guard row.values.count == columns.count else {
+                throw InputError(
+                    at: "\(name), row \(r)", found: "\(row.values.count) values",
+                    expected: "\(columns.count), one for each column")
+            }
             for (c, value) in row.values.enumerated() { unsafe values.pointer[r * columns.count + c] = value }
             unsafe labels.pointer[r] = row.label
         }

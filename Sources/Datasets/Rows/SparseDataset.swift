@@ -91,7 +91,11 @@ public final class SparseDataset: Sendable {
         for (r, row) in rows.enumerated() {
             var least = 0
             for (index, value) in row.features {
-                precondition(Int(index) >= least, "row \(r): feature \(index) after \(least - 1)")
+                guard Int(index) >= least else {
+                    throw InputError(
+                        at: "\(name), row \(r)", found: "feature \(index) after \(least - 1)",
+                        expected: "ascending features")
+                }
                 least = Int(index) + 1
                 unsafe indices.pointer[next] = index
                 unsafe values.pointer[next] = value
@@ -101,7 +105,9 @@ public final class SparseDataset: Sendable {
             unsafe labels.pointer[r] = row.label
             unsafe rowOffsets.pointer[r + 1] = next
         }
-        if let featureCount { precondition(seen <= featureCount, "feature \(seen - 1) of \(featureCount)") }
+        if let featureCount, seen > featureCount {
+            throw InputError(at: name, found: "feature \(seen - 1)", expected: "features below \(featureCount)")
+        }
         self.init(
             name: name, featureCount: featureCount ?? seen,
             nonzeros: NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values),

@@ -5,6 +5,10 @@ public import Measurement
 public import Messaging
 public import Platform
 
+extension ADPSGD {
+    public func run(_ worker: RankWorker, over link: Communicator) throws { try runKept(worker, over: link) }
+}
+
 extension ASGD {
     public func run(_ worker: RankWorker, over link: Communicator) throws { try runKept(worker, over: link) }
 }

@@ -18,7 +18,7 @@ extension RunPlan {
         if let linear = capabilities.linear, hasLockedWindows, options.stepRule.clipNorm == nil {
             return .derivatives(linear)
         }
-        return servers.isSingleWindow ? sparseRows.map(GradientStore.coordinates) ?? .vectors : .vectors
+        return servers.isSingleWindow ? rowsOfSparseGradients.map(GradientStore.coordinates) ?? .vectors : .vectors
     }
 
     /// The ratings problem, if each gradient in `store` comes from a single rating and there is no `GradientProbe`; nil
@@ -30,9 +30,15 @@ extension RunPlan {
         return problem as? RatingsProblem
     }
 
+    /// Whether a worker whose gradients have this format needs an x and a gradient with all parameters.
+    func needsOwnVectors(for store: GradientStore) -> Bool {
+        if case .derivatives = store { return false }
+        return singleRatings(in: store) == nil || options.replay != nil
+    }
+
     /// The format for gradients that a worker delays on purpose.
     var storeOfDelayedGradients: GradientStore {
-        guard let sparseRows, !options.stepRule.needsOptimizer else { return .vectors }
+        guard let sparseRows = rowsOfSparseGradients, !options.stepRule.needsOptimizer else { return .vectors }
         if let linear = capabilities.linear, options.batchSize == 1 { return .derivatives(linear) }
         return .coordinates(sparseRows)
     }
@@ -40,7 +46,7 @@ extension RunPlan {
     /// The problem, if `SparseGradients` can compute its gradients in less memory than dense vectors take; otherwise
     /// nil. Compute traces rule out `SparseGradients`, because they time dense vectors. So do large minibatches, which
     /// are summed in double precision.
-    private var sparseRows: (any SparseRowProblem)? {
+    var rowsOfSparseGradients: (any SparseRowProblem)? {
         guard let problem = capabilities.sparseRows, problem.hasSparseGradients, options.stepRule.clipNorm == nil,
             !options.keepsComputeTrace, !options.clock.sendsMessages, !keepsRoundingErrors, options.batchSize <= 1_024,
             options.batchSize * problem.largestRow.parameters <= problem.parameterCount

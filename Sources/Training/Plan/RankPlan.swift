@@ -14,6 +14,8 @@ final class RankPlan: Sendable {
     /// The same algorithm, if its progress is measured by counting its gradients.
     let counting: (any CountingAlgorithm)?
     var submitting: (any SubmittingAlgorithm)? { algorithm as? any SubmittingAlgorithm }
+    /// The problem, if the ranks take sparse steps.
+    let sparseRows: (any SparseRowProblem)?
     /// The algorithm's server and clients, if it is federated.
     let federation: Federation?
     /// Whether a step is a round of a server and its clients.
@@ -50,6 +52,7 @@ final class RankPlan: Sendable {
         self.stepSize = stepSize
         gradientServer = algorithm as? any GradientServerAlgorithm
         counting = algorithm as? any CountingAlgorithm
+        sparseRows = (algorithm as? any StepsSparsely)?.sparseRows
         federation = (algorithm as? any FederatedAlgorithm)?.federation
         hasRounds = federation != nil || (algorithm as? any RoundLeader)?.minibatchesPerRound != nil
         exchange = algorithm.exchange
@@ -74,7 +77,7 @@ final class RankPlan: Sendable {
         recording = RankRecording(
             run, exchange, steps, windows: chunks.count, isFederated: federation != nil,
             hasMutex: gradientServer?.layout.hasFairLock == false)
-        workerFloats = if case .derivatives = gradientServer?.store { 0 } else { d }
+        workerFloats = gradientServer.map { run.needsOwnVectors(for: $0.store) } ?? true ? d : 0
         startSpread = try run.startSpread()
         preparesAtStart = !Algorithm.builtIn.contains { $0 == type(of: algorithm) }
         if let processes { try run.check(algorithm, in: processes) }

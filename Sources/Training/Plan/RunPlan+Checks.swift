@@ -11,6 +11,7 @@ extension RunPlan {
     ) throws(InputError) -> RunPlan {
         try options.check()
         try TrainingRun.check(penalty: problem.summary.l2)
+        try problem.capabilities.checkLabels?()
         guard workers >= 1 else {
             throw InputError(at: .workers, found: "\(workers)", expected: "at least 1")
         }

@@ -42,9 +42,13 @@ extension RunPlan {
             guard facts.options.contains(.denseMessages), problem.hasSparseGradients, !exchange.sendsZeros,
                 let collective = CompressedCollective(rawValue: plain.name)
             else { return plain }
+            // Between threads, encoding takes longer than sending the zeros. The ring gives the same bits either way.
+            // Servers would round differently, so that the clock would change the model.
+            if collective == .ring && !options.clock.sendsMessages { return plain }
             // This codec is lossless.
             return try CompressedMean(
-                CodecConfiguration(parsing: "nonzeros"), by: collective, hasFeedback: false, for: self)
+                CodecConfiguration(parsing: "nonzeros"), by: CompressedExchange(collective), hasFeedback: false,
+                for: self)
         }
     }
 
@@ -103,17 +107,16 @@ extension RunPlan {
         _ codec: CodecConfiguration, by collectives: [CompressedCollective] = CompressedCollective.allCases,
         insteadOfOthers: String = "", hasFeedback: Bool
     ) throws(InputError) -> CompressedMean {
-        var (names, standard) = (collectives.map(\.rawValue), collectives[0].rawValue)
+        var (ways, standard) = (collectives.map(CompressedExchange.init), CompressedExchange(collectives[0]))
         if collectives.contains(.natural) {
-            names.append(Pattern.allGather.rawValue)
+            ways.append(.allGather)
             if let own = try layered(codec)?.makeCodec(count: problem.parameterCount) {
-                standard = own is any SummedCodec ? CompressedCollective.natural.rawValue : Pattern.allGather.rawValue
+                standard = own is any SummedCodec ? CompressedExchange(.natural) : .allGather
             }
         }
-        let collective = CompressedCollective(
-            rawValue: try collectiveName(among: names, or: insteadOfOthers) ?? standard)
+        let name = try collectiveName(among: ways.map(\.name), or: insteadOfOthers)
         return try CompressedMean(
-            codec, by: collective ?? .natural, gathers: collective == nil, hasFeedback: hasFeedback, for: self)
+            codec, by: ways.first { $0.name == name } ?? standard, hasFeedback: hasFeedback, for: self)
     }
 
     /// The value of `--collective`, if it is given. Throws unless it is one of `names`.

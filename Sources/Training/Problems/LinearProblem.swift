@@ -312,6 +312,16 @@ private final class LinearGradients: MinibatchGradients {
 }
 
 extension SparseDataset {
+    /// Throws unless all labels are -1 or +1. Rows that `binary` has mapped are not read again.
+    func requireSigns() throws(InputError) {
+        guard classes == nil, let row = (0..<rowCount).first(where: { unsafe abs(rows.labels[$0]) != 1 }) else {
+            return
+        }
+        throw InputError(
+            at: "\(name), row \(row)", found: unsafe "the label \(rows.labels[row])",
+            expected: "-1 or +1 for a classifier; SparseDataset.binary maps other labels")
+    }
+
     /// The values of a column in all rows. `column` is the number of a feature in the file, counted from 1. Nil stands
     /// for the labels.
     ///

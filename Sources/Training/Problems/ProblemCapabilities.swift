@@ -36,6 +36,8 @@ internal import SwitchModel
     /// the number of parameters.
     var host: HostedProblem?
     var isHosted: Bool { host != nil }
+    /// Throws if the labels do not suit the loss.
+    var checkLabels: (@Sendable () throws(InputError) -> Void)?
     /// Extra entries for the record of a run.
     var figures: [AlgorithmFigure] = []
 }
@@ -49,6 +51,12 @@ extension LinearProblem {
                 LinearProblem(objective: objective, train: try train.relabelled { -$0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
             constantLoss: { [self] in train.constantLoss(objective.loss, on: test) })
+        if objective.loss != .squared {
+            capabilities.checkLabels = { [self] () throws(InputError) in
+                try train.requireSigns()
+                try test?.requireSigns()
+            }
+        }
         if objective.intercept {
             capabilities.withoutIntercept = { [self] () throws(InputError) in
                 LinearProblem(

@@ -21,7 +21,9 @@ public final class SoftmaxProblem: MinibatchProblem {
         l2: Double = 0, intercept: Bool = true, train: SparseDataset, test: SparseDataset? = nil
     ) throws(InputError) {
         guard let labels = train.classLabels, test == nil || test?.classLabels == labels else {
-            preconditionFailure("\(train.name): labels are not classes, or the test rows have other classes")
+            throw InputError(
+                at: train.name, found: "labels that are not classes, or test rows with other classes",
+                expected: "rows from SparseDataset.classified")
         }
         objective = SoftmaxObjective(classes: labels.count, l2: l2, intercept: intercept)
         self.train = train

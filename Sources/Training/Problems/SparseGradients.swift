@@ -14,7 +14,7 @@ struct ParameterRun: BitwiseCopyable {
 }
 
 /// A problem in which the gradient of a row is 0 except at a few coordinates.
-protocol SparseRowProblem: InPlaceProblem {
+protocol SparseRowProblem: InPlaceProblem, ListsGradients {
     /// The maximum number of `ParameterRun`s in a row, and the maximum number of parameters.
     var largestRow: (runs: Int, parameters: Int) { get }
     /// Writes the parameters of a row to `runs`, and returns the number of runs.

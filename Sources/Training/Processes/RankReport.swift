@@ -23,7 +23,7 @@ struct RankReport {
         self.traffic = traffic
         coding = CodingTotals(of: worker)
         seconds = activity.seconds
-        model = hasModel ? worker.pauses.model.elements : []
+        model = hasModel ? worker.pauses.parameters : []
         computeSeconds = isLast ? worker.minibatches.seconds : []
         events = isLast ? activity.events : []
     }

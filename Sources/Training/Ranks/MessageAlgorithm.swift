@@ -212,6 +212,8 @@ public struct ExchangeShape: Sendable {
     /// For each of `programs`, the share of the gradient computation that must be done before it can start: see
     /// `LayerSizes.shares(overlaps:)`.
     var computeShares = [1.0]
+    /// Whether messages are lists of nonzeros, and are counted as such.
+    var sendsLists = false
     /// Whether the exchange averages models by `RankWorker.modelWeights`.
     var weighsModels = false
     /// The seconds that a step spends on fetching and updating, in addition to computing the gradient.

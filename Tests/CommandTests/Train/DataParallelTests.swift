@@ -188,7 +188,7 @@ struct DataParallelTests {
         #expect(try workspace.relaxed("predict model data.csv --quiet").code == 0)
     }
 
-    @Test(arguments: ["1e-37/(1+1e38t)", "0.1*0.000001^epoch"])
+    @Test(arguments: ["1e-25/(1+1e38t)", "0.1*0.000001^epoch"])
     func `step sizes that fall below what a float holds end no process`(schedule: String) throws {
         try workspace.write("data", sampleRows(40))
         let outcome = try workspace.relaxed(

@@ -62,7 +62,10 @@ import Testing
         #expect(found.parameters == native.parameters)
         #expect(found.record.points.map(\.loss) == native.record.points.map(\.loss))
         #expect(found.record.points.map(\.consensusDistance) == native.record.points.map(\.consensusDistance))
-        #expect(found.record.exchange?.compressionRatio == native.record.exchange?.compressionRatio)
+        // Only messages between processes leave out their zeros.
+        if found.record.exchange?.codec != "nonzeros" {
+            #expect(found.record.exchange?.compressionRatio == native.record.exchange?.compressionRatio)
+        }
         for name in ["omegaNormSquared", "mixingToSteps"] {
             let (own, other): (Double?, Double?) = (
                 found.record.exchange?.figures[name], native.record.exchange?.figures[name]

@@ -15,7 +15,7 @@ public import Platform
 /// vectors, so workers cannot deadlock on any graph. An update is one worker's step. Its tau is the number of times
 /// that others changed x_n between the read and the step.
 @_documentation(visibility: internal)
-public struct ADPSGD: MessageAlgorithm {
+public struct ADPSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "ad-psgd",
         summary: "dsgd with one random neighbour at a time, without waiting",
@@ -53,7 +53,17 @@ public struct ADPSGD: MessageAlgorithm {
         return neighbours[Int(stream.next(upperBound: UInt64(neighbours.count)))]
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public struct State {
+        /// The gradient at the coordinates of the rows; nil if it is a whole vector.
+        let rows: SparseGradients?
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        guard plan.sparseRows() != nil, let problem = plan.rowsOfSparseGradients else { return State(rows: nil) }
+        return State(rows: try SparseGradients(problem, plan, worker.sampler))
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let rank = communicator.rank
         let own = communicator.window(.parameters, on: rank)
         let neighbours = (0..<graph.period).map { graph.targets(of: rank, round: $0) }
@@ -61,8 +71,7 @@ public struct ADPSGD: MessageAlgorithm {
         var windows: [Int: Window] = [:]
         var number: UInt64 = 0
         while let step = try worker.nextStep() {
-            var expected = try own.pull(into: worker.x)
-            try worker.computeGradient()
+            var expected = try state.computeGradient(of: worker, at: own)
             let round = neighbours[Int(number % UInt64(graph.period))]
             if !round.isEmpty {
                 let partner = Self.partner(of: rank, step: number, among: round, seed: plan.options.seed)
@@ -71,10 +80,28 @@ public struct ADPSGD: MessageAlgorithm {
                 try other.average(with: own)
                 expected += 1
             }
-            let version = try own.push(worker.gradient) { x, g in x.descend(step.size, along: g) }
+            let version = try own.push(worker.gradient) { x, g in state.descend(x, step.size, along: g) }
             communicator.countUpdate()
             worker.recordStaleness(version - expected)
             number += 1
         }
+    }
+}
+
+extension ADPSGD.State {
+    /// Reads the worker's own model, and computes the gradient there. Returns the version that was read.
+    fileprivate func computeGradient(of worker: RankWorker, at own: Window) throws -> UInt64 {
+        guard let rows else {
+            let version = try own.pull(into: worker.x)
+            try worker.computeGradient()
+            return version
+        }
+        let version = try own.pull(floats: rows.choose(worker.sampler)) { rows.copy(from: $0, to: worker.x) }
+        try worker.compute { rows.compute(at: worker.x, worker.gradient) }
+        return version
+    }
+
+    fileprivate func descend(_ x: Vector, _ stepSize: Float, along gradient: Vector) {
+        if let rows { rows.descend(x, stepSize) } else { x.descend(stepSize, along: gradient) }
     }
 }

@@ -99,3 +99,11 @@ public struct DSGD: StatefulAlgorithm {
         }
     }
 }
+
+extension DSGD: StepsSparsely {
+    /// A sparse step would take the penalty at the mixed model, but `mix-step` takes it at the worker's old one.
+    var sparseRows: (any SparseRowProblem)? {
+        guard sent == .models, let rows = plan.sparseRows() else { return nil }
+        return order == .stepMix || rows.listShape.penalty == 0 ? rows : nil
+    }
+}

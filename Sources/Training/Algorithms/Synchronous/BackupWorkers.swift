@@ -9,7 +9,7 @@ public import Platform
 /// The other gradients are dropped, and their workers continue with x_(t+1). An iteration takes the m-th shortest of N
 /// computations, then the exchange. If a worker is always slow, its rows are never used.
 @_documentation(visibility: internal)
-public struct BackupWorkers: StatefulAlgorithm {
+public struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
     public static let facts = AlgorithmFacts(
         name: "backup-workers", summary: "each step uses the gradients of the fastest workers only",
         section: "Chen et al. 2016", theorem: .stochasticGradient,
@@ -21,32 +21,33 @@ public struct BackupWorkers: StatefulAlgorithm {
 
     private let take: Int
     private let fastest: FastestWorkers
+    let sparseRows: (any SparseRowProblem)?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let fewestBackups = run.options.hasVersion04Defaults ? 0 : 1
         let standard = max(1, run.workers - max(fewestBackups, run.workers / 10))
         take = try settings.integer("take", default: standard, in: 1...run.workers)
         fastest = FastestWorkers(run)
+        sparseRows = run.sparseRows(listing: take)
     }
 
     public func ranks(workers: Int) -> Int { fastest.ranks(workers: workers) }
     public var serverEnds: Bool { true }
     public var gradientsTaken: Int? { take }
-    public var exchange: ExchangeShape { fastest.exchange }
+    public var exchange: ExchangeShape { fastest.exchange(sendsLists: sparseRows != nil) }
 
     public struct State {
-        let models: [Vector]
+        let traffic: any RoundTraffic
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        State(models: try fastest.makeModels(for: worker))
+        State(traffic: try fastest.makeTraffic(for: worker, take: take))
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         var count = 0
-        try fastest.run(worker, models: state.models, over: communicator) { _, gradient in
-            if count == 0 { worker.gradient.fill(with: 0) }
-            worker.gradient.add(times: gradient)
+        try unsafe fastest.run(worker, state.traffic, over: communicator) { _, gradient in
+            unsafe state.traffic.add(gradient, isFirst: count == 0, to: worker)
             count += 1
             return count == take
         } step: { step in

@@ -39,7 +39,7 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
         }
         // Ignore `--collective`, which is meant for the other algorithms of a comparison. Any other collective would
         // compress the sum a second time.
-        compressed = try CompressedMean(codec, by: .natural, hasFeedback: false, for: run)
+        compressed = try CompressedMean(codec, by: CompressedExchange(.natural), hasFeedback: false, for: run)
     }
 
     public var exchange: ExchangeShape { compressed.exchange }
@@ -64,7 +64,7 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
         let mean = state.mean
         while let step = try worker.nextStep() {
             try worker.computeGradient()
-            momentum.scale(by: beta)
+            momentum.decay(by: beta)
             momentum.add(1 - beta, times: g)
             g.copy(from: momentum)
             g.add(-1, times: own)

@@ -20,7 +20,7 @@ public struct GradientAggregation: StatefulAlgorithm {
     private let plan: RunPlan
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        reducer = try run.reducer()
+        reducer = try run.reducerOfSparseSteps()
         plan = run
     }
 
@@ -38,4 +38,8 @@ public struct GradientAggregation: StatefulAlgorithm {
             try stages.update { worker.descend(step.size, share: share) }
         }
     }
+}
+
+extension GradientAggregation: StepsSparsely {
+    var sparseRows: (any SparseRowProblem)? { reducer.sparseRows }
 }

@@ -27,7 +27,7 @@ public struct ModelAggregation: StatefulAlgorithm {
     private let plan: RunPlan
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        reducer = try run.reducer()
+        reducer = try run.reducerOfSparseSteps(changesOf: 1)
         plan = run
     }
 
@@ -46,4 +46,8 @@ public struct ModelAggregation: StatefulAlgorithm {
             try stages.communicate("average models") { try state.mean.averageModels(worker, step, over: communicator) }
         }
     }
+}
+
+extension ModelAggregation: StepsSparsely {
+    var sparseRows: (any SparseRowProblem)? { reducer.sparseRows }
 }

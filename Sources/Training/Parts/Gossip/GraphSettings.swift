@@ -36,14 +36,23 @@ public struct GraphSettings: Sendable {
     public init(
         _ settings: inout NamedSettings, for run: RunPlan, weights rule: MixingRule = .standard
     ) throws(InputError) {
+        try self.init(&settings, workers: run.workers, seed: run.options.seed, weights: rule)
+        try Self.check(run.options.faults, on: graph)
+    }
+
+    /// Reads the settings for N `workers`, outside a run.
+    package init(
+        _ settings: inout NamedSettings, workers: Int, seed: UInt64, weights rule: MixingRule = .standard
+    ) throws(InputError) {
         let place = settings.place
-        let (graph, choice) = try Self.graph(&settings, for: run)
+        let choice = try Self.choice(&settings)
+        let graph = try choice.make(workers: workers, seed: seed, at: place)
         let weights = try settings.choice("weights", MixingRule.self, default: rule)
         mixing = try Mixing(graph, weights, at: place)
         let allowsDisconnected = try settings.choice("anyway", Answer.self) == .yes
         guard let diameter = graph.diameter, mixing.isConnected || allowsDisconnected else {
             throw InputError(
-                at: place, found: "\(choice.description) of \(run.workers) workers, which are not all connected",
+                at: place, found: "\(choice.description) of \(workers) workers, which are not all connected",
                 expected: "a graph whose rho is below 1, so that models can agree"
                     + (graph.diameter == nil ? "" : " (anyway=yes allows this one)"))
         }
@@ -59,14 +68,21 @@ public struct GraphSettings: Sendable {
     static func graph(
         _ settings: inout NamedSettings, for run: RunPlan
     ) throws(InputError) -> (graph: any Graph, choice: GraphChoice) {
-        let choice = try GraphChoice(settings.value("topology") ?? .text("ring"), at: settings.place)
+        let choice = try choice(&settings)
         let graph = try choice.make(workers: run.workers, seed: run.options.seed, at: settings.place)
-        for (a, b) in run.options.faults.cutLinks where !graph.links(a, b) && !graph.links(b, a) {
-            throw InputError(
-                at: .faults, found: "a cut of the link \(a)-\(b)",
-                expected: "a link of the graph \(choice.description)")
-        }
+        try check(run.options.faults, on: graph)
         return (graph, choice)
+    }
+
+    private static func choice(_ settings: inout NamedSettings) throws(InputError) -> GraphChoice {
+        try GraphChoice(settings.value("topology") ?? .text("ring"), at: settings.place)
+    }
+
+    private static func check(_ faults: Faults, on graph: any Graph) throws(InputError) {
+        for (a, b) in faults.cutLinks where !graph.links(a, b) && !graph.links(b, a) {
+            throw InputError(
+                at: .faults, found: "a cut of the link \(a)-\(b)", expected: "a link of the graph \(graph.name)")
+        }
     }
 
     /// Returns the graph that the setting `topology` names, and its diameter. The diameter is raised to 1 if it is 0.
@@ -91,7 +107,7 @@ public struct GraphSettings: Sendable {
     }
 
     /// Throws unless W is symmetric and the same in every round.
-    func requireSymmetric(for algorithm: String, at place: String) throws(InputError) {
+    package func requireSymmetric(for algorithm: String, at place: String) throws(InputError) {
         guard mixing.period == 1, !mixing.graph.isDirected, mixing.isSymmetric else {
             throw InputError(
                 at: place, found: "\(algorithm) on \(mixing.graph.name)",

@@ -50,7 +50,6 @@ private struct MeanOfModels: ModelAverage {
     func closingStep(of worker: RankWorker) -> UInt64? { nil }
 
     func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
-        worker.weigh(worker.x)
         try mean.averageModels(worker, step, over: communicator)
     }
 }
@@ -79,8 +78,11 @@ private struct MeanOfChanges: ModelAverage {
 }
 
 extension RankWorker {
-    /// Multiplies a model, or a part of it, by N times this worker's share of the rows.
+    /// N times this worker's share of the rows; nil if all shares are equal, and for a server.
+    var weightOfModel: Float? { isServer ? nil : modelWeights.map { Float($0.values[rank]) } }
+
+    /// Multiplies a model, or a part of it, by `weightOfModel`.
     func weigh(_ model: Vector) {
-        if let modelWeights, !isServer { model.scale(by: Float(modelWeights.values[rank])) }
+        if let weightOfModel { model.scale(by: weightOfModel) }
     }
 }

@@ -10,10 +10,9 @@ internal import SwitchModel
 
 /// A codec, and the collective that averages compressed vectors.
 struct CompressedMean: Reducer {
-    let collective: CompressedCollective
+    private let way: CompressedExchange
+    var collective: CompressedCollective { way.collective }
     let codec: CodecConfiguration
-    /// Whether the collective is `all-gather`.
-    private let gathers: Bool
     private let hasFeedback: Bool
     /// Whether the codec compresses a whole model layer by layer, using the shapes of its tensors.
     private let usesLayers: Bool
@@ -22,15 +21,14 @@ struct CompressedMean: Reducer {
 
     /// Throws if the codec does not suit the collective.
     init(
-        _ codec: CodecConfiguration, by collective: CompressedCollective, gathers: Bool = false, hasFeedback: Bool,
+        _ codec: CodecConfiguration, by way: CompressedExchange, hasFeedback: Bool,
         for plan: RunPlan
     ) throws(InputError) {
         let layered = try plan.layered(codec)
         self.codec = layered ?? codec
         usesLayers = layered != nil
         elements = plan.problem.parameterCount
-        self.collective = collective
-        self.gathers = gathers
+        self.way = way
         self.hasFeedback = hasFeedback
         self.plan = plan
         if collective == .natural { _ = try average(rank: 0) }
@@ -48,9 +46,11 @@ struct CompressedMean: Reducer {
 
     private func average(rank: Int) throws(InputError) -> CompressedAverage {
         try CompressedAverage(
-            collective, gathers: gathers, codec: codec, hasFeedback: hasFeedback, elements: elements, rank: rank,
+            exchange: way, codec: codec, hasFeedback: hasFeedback, elements: elements, rank: rank,
             workers: plan.workers, seed: plan.options.seed, codecTime: plan.options.clock.codecTime)
     }
+
+    var compressed: CompressedMean? { self }
 
     func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction { try makeAverage(for: worker) }
 
@@ -94,7 +94,7 @@ struct CompressedMean: Reducer {
 
     private func shape(isPush: Bool, then rest: [any RankPrograms]) -> ExchangeShape {
         var shape = ExchangeShape(
-            name: gathers ? Pattern.allGather.rawValue : collective.rawValue,
+            name: way.name,
             pattern: collective.pattern ?? .ringAllReduce)
         shape.bytes = (try? average(rank: 0).largestEncodedBytes) ?? 4 * plan.problem.parameterCount
         shape.varies = true

@@ -7,28 +7,21 @@ internal import SwitchModel
 
 /// The sum of whole vectors, by one of the AllReduce algorithms or by the hierarchical exchange.
 struct PlainSum: Reducer, Reduction {
-    enum Collective {
-        case flat(AllReduceAlgorithm)
-        case hierarchical(Hierarchy)
-    }
-
-    private let collective: Collective
+    let collective: SumCollective
     private let elements: Int
     /// The number of workers, N.
     let terms: Int
     var isExact: Bool { true }
 
-    init(_ collective: Collective, for plan: RunPlan) {
+    init(_ collective: SumCollective, for plan: RunPlan) {
         self.collective = collective
         elements = plan.problem.parameterCount
         terms = plan.workers
     }
 
-    var name: String { if case .flat(let algorithm) = collective { algorithm.rawValue } else { Hierarchy.name } }
+    var name: String { collective.name }
 
-    func ranks(workers: Int) -> Int {
-        if case .flat(let algorithm) = collective { algorithm.ranks(workers: workers) } else { workers }
-    }
+    func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
 
     var exchange: ExchangeShape { shape(elements: elements) }
 
@@ -48,11 +41,7 @@ struct PlainSum: Reducer, Reduction {
 
     /// Replaces the floats in `range` by their sums over all workers.
     @inline(__always) func sum(_ vector: Vector, in range: Range<Int>, over communicator: Communicator) throws {
-        let floats = unsafe FloatVector(rebasing: vector.floats[range])
-        switch collective {
-        case .flat(let algorithm): try unsafe communicator.allReduce(floats, by: algorithm)
-        case .hierarchical(let hierarchy): try unsafe communicator.hierarchicalAllReduce(floats, in: hierarchy)
-        }
+        try unsafe collective.sum(FloatVector(rebasing: vector.floats[range]), over: communicator)
     }
 
     func reduce(
@@ -70,6 +59,7 @@ struct PlainSum: Reducer, Reduction {
     }
 
     func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        worker.weigh(worker.x)
         try sum(worker.x, in: 0..<worker.x.count, over: communicator)
         worker.x.scale(by: share)
     }

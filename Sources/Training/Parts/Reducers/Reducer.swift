@@ -18,6 +18,10 @@ protocol Reducer: Sendable {
     /// algorithm should combine changes rather than models.
     var isExact: Bool { get }
 
+    /// The problem, if the reducer needs ranks that take sparse steps. Default: nil.
+    var sparseRows: (any SparseRowProblem)? { get }
+    /// The reducer itself, if it has a codec.
+    var compressed: CompressedMean? { get }
     /// The number of ranks for N workers, a server included.
     func ranks(workers: Int) -> Int
 
@@ -34,6 +38,8 @@ protocol Reducer: Sendable {
 }
 
 extension Reducer {
+    var sparseRows: (any SparseRowProblem)? { nil }
+    var compressed: CompressedMean? { nil }
     func exchange(toServersThen pull: any RankPrograms) -> ExchangeShape { exchange }
     func resized(to elements: Int) -> any Reducer { self }
 
@@ -58,7 +64,8 @@ protocol Reduction {
         _ worker: RankWorker, _ step: RankWorker.Step, _ stages: IterationStages, over communicator: Communicator)
         throws
 
-    /// Replaces x by the mean of the workers' models. All workers must have made `step` from the same model.
+    /// Replaces x by the mean of the workers' models. All workers must have made `step` from the same model. An exact
+    /// reducer applies `RankWorker.modelWeights`.
     func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws
 }
 

@@ -19,74 +19,65 @@ struct FastestWorkers {
 
     func ranks(workers: Int) -> Int { workers + 1 }
 
-    var exchange: ExchangeShape {
-        ExchangeShape(
+    func exchange(sendsLists: Bool) -> ExchangeShape {
+        var shape = ExchangeShape(
             name: "fastest-workers", pattern: .parameterServer,
             bytes: Communicator.numberedBytes(of: plan.problem.parameterCount))
+        shape.sendsLists = sendsLists && !plan.hasPorts
+        return shape
     }
 
-    /// The number of models that the server keeps: those that workers may still be reading, and the next one.
-    private static var modelCount: Int { Communicator.messagesUnderWay + 1 }
-
-    /// The server's copies of the model. A worker has none.
-    func makeModels(for worker: RankWorker) throws(InputError) -> [Vector] {
-        if worker.isServer { return try worker.makeVectors(Self.modelCount) }
-        // Count the memory for the copies of gradients that wait in mailboxes.
-        if plan.hasMailboxes {
-            try MemoryCount.add(Communicator.numberedBytes(of: worker.x.count), times: Communicator.messagesUnderWay)
-        }
-        return []
+    /// A rank's messages. With sparse steps, each step must be the mean of `take` gradients.
+    func makeTraffic(for worker: RankWorker, take: Int) throws(InputError) -> any RoundTraffic {
+        if let steps = worker.sparse { return ListTraffic(steps: steps, share: 1 / Float(take)) }
+        return try DenseTraffic(for: worker, plan)
     }
 
     /// Runs the loop. On the server, `accept` receives each gradient that was computed at the current model, and
     /// returns true once it has enough. Then `step` updates the model.
     func run(
-        _ worker: RankWorker, models: [Vector], over communicator: Communicator,
-        accept: (_ worker: Int, _ gradient: Span<Float>) -> Bool, step: (RankWorker.Step) -> Void
+        _ worker: RankWorker, _ traffic: any RoundTraffic, over communicator: Communicator,
+        accept: (_ worker: Int, _ gradient: UnsafeRawBufferPointer) -> Bool, step: (RankWorker.Step) -> Void
     ) throws {
         if worker.isServer {
-            try serve(worker, models, over: communicator, accept, step)
+            try unsafe serve(worker, traffic, over: communicator, accept, step)
         } else {
-            try work(worker, over: communicator)
+            try work(worker, traffic, over: communicator)
         }
     }
 
     private func serve(
-        _ server: RankWorker, _ models: [Vector], over communicator: Communicator,
-        _ accept: (_ worker: Int, _ gradient: Span<Float>) -> Bool, _ take: (RankWorker.Step) -> Void
+        _ server: RankWorker, _ traffic: any RoundTraffic, over communicator: Communicator,
+        _ accept: (_ worker: Int, _ gradient: UnsafeRawBufferPointer) -> Bool, _ take: (RankWorker.Step) -> Void
     ) throws {
         let workers = Array(0..<server.workers)
-        var lent = [[Communicator.Posted]](repeating: [], count: Self.modelCount)
         while let step = try server.nextStep() {
             var isEnough = false
             while !isEnough {
-                isEnough = try communicator.receiveNumbered(count: server.x.count, from: workers) { n, t, gradient in
-                    t == step.t && accept(n, gradient)
+                isEnough = try unsafe communicator.receiveNumbered(from: workers) { n, t, gradient in
+                    unsafe t == step.t && accept(n, gradient)
                 }
             }
             take(step)
             // Discard late gradients before sending the new model. Each worker then has few unread messages at the
             // server, so its sends do not block.
             try communicator.discard(from: workers)
-            let slot = Int(step.t % UInt64(Self.modelCount))
-            for message in lent[slot] { try communicator.complete(message) }
-            models[slot].copy(from: server.x)
-            lent[slot] = []
-            for n in workers { lent[slot].append(try communicator.post(models[slot], to: n)) }
+            try traffic.publish(server, step: step.t, over: communicator)
         }
         try communicator.completeAll()
     }
 
-    private func work(_ worker: RankWorker, over communicator: Communicator) throws {
+    private func work(_ worker: RankWorker, _ traffic: any RoundTraffic, over communicator: Communicator) throws {
         // A worker receives exactly one model per step, so it ends with the last model that the server sends.
         while let step = try worker.nextStep() {
-            if try communicator.tryReceive(into: worker.x, from: worker.server) {
+            func follow(_ message: UnsafeRawBufferPointer) { unsafe traffic.follow(message, step, on: worker) }
+            if try unsafe communicator.tryReceive(from: worker.server, follow) != nil {
                 worker.skipGradient()
             } else {
                 if try worker.computeGradient(untilMessageFrom: worker.server) {
-                    try communicator.send(worker.gradient, number: step.t, to: worker.server)
+                    try traffic.sendGradient(of: worker, step: step.t, over: communicator)
                 }
-                try communicator.receive(into: worker.x, from: worker.server)
+                try unsafe communicator.receive(from: worker.server, follow)
             }
         }
     }

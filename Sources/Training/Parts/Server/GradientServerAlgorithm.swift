@@ -55,6 +55,9 @@ extension GradientServerAlgorithm {
                     problem, plan, worker.sampler, rank: worker.rank, chunks: worker.chunks, pipelined: layout.pipelined
                 ))
         case .coordinates(let problem):
+            if let ratings = plan.singleRatings(in: store), plan.options.replay == nil {
+                return OutgoingGradients(rating: try worker.makeVector(count: ratings.largestRow.parameters))
+            }
             // Two slots: a push already reads the coordinates of the next minibatch while it applies the current one.
             return OutgoingGradients(rows: try SparseGradients(problem, plan, worker.sampler, slots: 2))
         case .vectors:
@@ -77,7 +80,9 @@ extension GradientServerAlgorithm {
     {
         if let order = worker.schedule.replay { return ReplayLink(self, worker, gradients, order, over: communicator) }
         if let steps = gradients.steps { return SparseLink(self, worker, steps, over: communicator) }
-        if let ratings = plan.singleRatings(in: store) { return RatingLink(self, worker, ratings, over: communicator) }
+        if let copy = gradients.rating, let ratings = plan.singleRatings(in: store) {
+            return RatingLink(self, worker, ratings, copy: copy, over: communicator)
+        }
         if !layout.isSingleWindow { return StreamLink(self, worker, gradients, over: communicator) }
         return communicator.spansProcesses
             ? RemoteLink(self, worker, gradients, over: communicator)
@@ -89,6 +94,8 @@ extension GradientServerAlgorithm {
 @_documentation(visibility: internal) public struct OutgoingGradients {
     var steps: SparseSteps?
     var rows: SparseGradients?
+    /// For single ratings: room for the parameters of one user and one item.
+    var rating: Vector?
     /// With several whole vectors in flight: a buffer for each.
     var inFlight: [Vector] = []
 }

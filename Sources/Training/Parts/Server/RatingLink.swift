@@ -12,22 +12,21 @@ internal import Objectives
     private let ratings: UnsafePointer<Rating>
     private let sampler: RowSampler
     private let (weight, penalty): (Float, Float)
-    /// The user's factors, the item's factors and both biases, as they were read from the server. They are stored at
-    /// the start of the worker's x.
+    /// The user's factors, the item's factors and both biases, as they were read from the server.
     private let copy: UnsafeMutablePointer<Float>
     /// The rating whose gradient is pushed next, and the rating whose parameters that push reads.
     private var (current, next): (Rating, Rating)
     private var error: Float = 0
 
-    /// `problem` must outlive the link.
+    /// `problem` and `copy` must outlive the link.
     init(
-        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ problem: RatingsProblem,
+        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ problem: RatingsProblem, copy: Vector,
         over communicator: Communicator
     ) {
         (shape, sampler) = (problem.shape, worker.sampler)
         (weight, penalty) = (Float(worker.sampler.weight), Float(problem.shape.l2))
         unsafe ratings = problem.train.rows
-        unsafe copy = worker.x.floats.baseAddress!
+        unsafe self.copy = copy.floats.baseAddress!
         let first = problem.train[worker.sampler.nextRow()]
         (current, next) = (first, first)
         super.init(algorithm, worker, OutgoingGradients(), over: communicator)

@@ -10,5 +10,5 @@ final class RankZeroSource: EvaluatedModelSource {
     init(_ ranks: LocalRanks) { worker = ranks.workers[0] }
 
     var steps: UInt64 { worker.ended }
-    func parameters(_ own: OwnModels?) -> [Float] { worker.x.elements }
+    func parameters(_ own: OwnModels?) -> [Float] { worker.pauses.parameters(in: worker.x) }
 }

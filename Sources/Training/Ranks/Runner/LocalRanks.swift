@@ -159,7 +159,7 @@ final class LocalRanks: RankGroup {
     func collect() {}
 
     func model(of worker: RankWorker, atEndOf segment: Int?) -> [Float] {
-        segment.map { worker.pauses.takeModel(atEndOf: $0) } ?? worker.pauses.model.elements
+        segment.map { worker.pauses.takeModel(atEndOf: $0) } ?? worker.pauses.parameters
     }
 
     func traffic(of rank: Int) -> Communicator.AllTraffic? { run?.traffic(of: rank) }

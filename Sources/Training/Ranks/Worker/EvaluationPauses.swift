@@ -27,6 +27,8 @@ final class EvaluationPauses: @unchecked Sendable {
     private let isServer: Bool
     /// The model of this worker that is evaluated: x, unless its algorithm sets another vector before the run.
     var model: Vector
+    /// The factor that `model` lacks: see `SparseDescent`.
+    var scale: Float = 1
     private var segment = 0
     /// The first step after the current segment.
     private(set) var next: UInt64 = 0
@@ -41,6 +43,16 @@ final class EvaluationPauses: @unchecked Sendable {
         self.rank = rank
         self.isServer = isServer
         model = x
+    }
+
+    /// A copy of the model's parameters as they are now.
+    var parameters: [Float] { parameters(in: model) }
+
+    /// A copy of the parameters in `model` or in x. The vector is not scaled in place, because evaluations would then
+    /// change the run's rounding.
+    func parameters(in vector: Vector) -> [Float] {
+        let scale = scale
+        return unsafe scale == 1 ? vector.elements : vector.floats.map { scale * $0 }
     }
 
     func begin(_ schedule: RankSchedule) { next = schedule.end(ofSegment: 0) }
@@ -72,7 +84,7 @@ final class EvaluationPauses: @unchecked Sendable {
             if schedule.arrivals(atEndOf: segment) == schedule.workers { return true }
             // This worker continues without a pause. Save its x, so that the evaluation gets all workers' models after
             // the same step.
-            (models[segment], absences[segment]) = (model.elements, absence)
+            (models[segment], absences[segment]) = (parameters, absence)
             return false
         // Only the first worker to arrive pauses, because it has made the segment's last update. When the others
         // arrive, the evaluation is over.
@@ -81,7 +93,7 @@ final class EvaluationPauses: @unchecked Sendable {
     }
 
     /// Returns this worker's x at the end of `segment`: the saved copy or, if this worker was the last to arrive, x as it is.
-    func takeModel(atEndOf segment: Int) -> [Float] { models.removeValue(forKey: segment) ?? model.elements }
+    func takeModel(atEndOf segment: Int) -> [Float] { models.removeValue(forKey: segment) ?? parameters }
 
     /// Returns the absence that was saved with the model at the end of `segment`. If `segment` is nil, returns the
     /// latest absence.

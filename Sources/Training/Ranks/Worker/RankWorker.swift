@@ -1,6 +1,7 @@
 // The state of one rank. Its own thread uses it while the run advances; the coordinator uses it before the run, in pauses and afterwards.
 
 public import Collectives
+internal import Kernels
 internal import Measurement
 public import Messaging
 internal import Objectives
@@ -29,7 +30,9 @@ public final class RankWorker: @unchecked Sendable {
     let minibatches: Minibatches
     /// The problem, if a program in C or Python computes its gradients.
     let host: HostedProblem?
-    /// The optimizer of this rank's own steps; nil if it makes none.
+    /// Makes this rank's steps if they are sparse; nil if they use `gradient` and an optimizer.
+    let sparse: SparseDescent?
+    /// The optimizer of this rank's own dense steps; nil if it makes none.
     private let optimizer: (any Optimizer)?
     let recorder: UpdateRecorder
     let pauses: EvaluationPauses
@@ -114,8 +117,9 @@ public final class RankWorker: @unchecked Sendable {
         gradient = try Vector(count: d)
         minibatches = try Minibatches(samplers, plan)
         host = plan.run.capabilities.host
+        sparse = try plan.sparseRows.map(SparseDescent.init)
         optimizer =
-            d == 0 || plan.gradientServer != nil || plan.federation != nil
+            d == 0 || sparse != nil || plan.gradientServer != nil || plan.federation != nil
             ? nil : try options.stepRule.makeOptimizer(for: 0..<d, keepsRoundingErrors: plan.run.keepsRoundingErrors)
         completed = plan.recording.discardsSteps && !isServer ? try CompletedSteps(parameters: d) : nil
         recorder = try UpdateRecorder(rank: rank, isServer: isServer, windows: chunks.count, plan.recording)
@@ -155,7 +159,7 @@ public final class RankWorker: @unchecked Sendable {
     func end() {
         run.noteTime()
         enter(.waiting)
-        if let completed, run.hasEndedWallWaits { (ended, stoppedSteps) = completed.restore(x) }
+        if let completed, run.hasEndedWallWaits { (ended, stoppedSteps, pauses.scale) = completed.restore(x) }
     }
 
     /// The next step of this rank's loop, or nil if the run is over.
@@ -170,7 +174,7 @@ public final class RankWorker: @unchecked Sendable {
         enter(.computing)
         let run = run!
         ended = begun
-        completed?.save(x, ended: begun, stopped: stoppedSteps, run.communicator)
+        completed?.save(x, scale: pauses.scale, ended: begun, stopped: stoppedSteps, run.communicator)
         let t = progress ?? (run.countsUpdates ? run.newestVersion : begun)
         if rank == 0 { run.show(done: t) }
         let end = run.endsBefore
@@ -217,18 +221,23 @@ public final class RankWorker: @unchecked Sendable {
             // charged.
             return try run.communicator.compute(seconds: 0) {}
         }
-        if isStopped { return gradient.fill(with: 0) }
-        try note(
-            finite: run.communicator.compute(seconds: computeSeconds) {
-                minibatches.timedGradient(at: x, into: gradient)
-            })
+        if isStopped { return clearGradient() }
+        try note(finite: run.communicator.compute(seconds: computeSeconds, nextGradient))
+    }
+
+    @inline(__always) private func nextGradient() -> Bool {
+        sparse?.computeGradient(of: sampler, at: x) ?? minibatches.timedGradient(at: x, into: gradient)
+    }
+
+    private func clearGradient() {
+        if let sparse { sparse.own.removeAll() } else { gradient.fill(with: 0) }
     }
 
     /// Like `computeGradient`, but stops if a message from `peer` arrives first. Returns whether the computation was completed.
     public func computeGradient(untilMessageFrom peer: Int) throws -> Bool {
         let found = try run.communicator.compute(seconds: computeSeconds, untilMessageFrom: peer) {
             defer { slowdown?.stall(step: begun &- 1) { run.communicator.hasMessage(from: peer) } }
-            return minibatches.timedGradient(at: x, into: gradient)
+            return nextGradient()
         }
         if let found { note(finite: found) }
         return found != nil
@@ -254,7 +263,7 @@ public final class RankWorker: @unchecked Sendable {
     }
 
     private func noteNotFinite() {
-        gradient.fill(with: 0)
+        clearGradient()
         sawNonFinite = true
         run.endSoon(after: ended)
     }
@@ -264,6 +273,11 @@ public final class RankWorker: @unchecked Sendable {
     public func descend(_ stepSize: Float, share: Float = 1, in range: Range<Int>? = nil) {
         if isStopped { return }
         enter(.computing)
+        // A server only sums the lists of sparse steps, so it needs no model.
+        if let sparse, !isServer {
+            sparse.descend(x, stepSize, share: share)
+            pauses.scale = Float(sparse.scale)
+        }
         optimizer?.descend(x, along: gradient, stepSize, share: share, in: range ?? 0..<x.count)
     }
 

@@ -21,7 +21,7 @@ import Testing
         var testDescription: String {
             "\(algorithm.name), \(collective), \(codec ?? "floats"), \(isDense ? "dense" : "sparse")"
         }
-        var usesCodec: Bool { codec != nil || !isDense }
+        var usesCodec: Bool { codec != nil || !isDense && collective != "ring-allreduce" }
     }
 
     static let cases: [Case] = [

@@ -188,6 +188,7 @@ import Testing
                 let training = try dataParallelRun(problem, algorithm, workers: workers) {
                     $0.exchange.collective = collective.rawValue
                     $0.exchange.sendsZeros = sendsZeros
+                    $0.clock = clockOptions("virtual")
                 }
                 return try training.run().record.exchange!.bytesPerIteration
             }

@@ -14,7 +14,7 @@ public import Platform
 /// With `period=adaptive`, H falls in proportion to the norm of the gradient. With `participants`, only a random share
 /// of the workers computes in each period, and a server averages their models. That server also tolerates faults.
 @_documentation(visibility: internal)
-public struct LocalSGD: StatefulAlgorithm {
+public struct LocalSGD: StatefulAlgorithm, StepsSparsely {
     public static let facts = AlgorithmFacts(
         name: "local-sgd", summary: "workers make H steps alone, then average their models",
         section: "6.4; Stich 2019", theorem: .decentralization,
@@ -33,6 +33,7 @@ public struct LocalSGD: StatefulAlgorithm {
     private let average: PeriodicAverage
     private let isAdaptive: Bool
     private let sampled: SampledAverage?
+    let sparseRows: (any SparseRowProblem)?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         isAdaptive = settings.word("period", "adaptive")
@@ -47,9 +48,13 @@ public struct LocalSGD: StatefulAlgorithm {
         let period = try settings.integer(
             isAdaptive ? "first" : "period", default: isAdaptive ? 32 : 8, in: 1...1_000_000)
         sampled = try SampledAverage(&settings, for: run)
-        average = PeriodicAverage(
-            period: period, reducer: sampled == nil ? try run.reducer() : PlainSum(.flat(.parameterServer), for: run)
-        )
+        let reducer: any Reducer =
+            if sampled != nil { PlainSum(.flat(.parameterServer), for: run) } else if isAdaptive {
+                try run.reducer()
+            } else { try run.reducerOfSparseSteps(changesOf: period) }
+        average = PeriodicAverage(period: period, reducer: reducer)
+        // The steps can be sparse even if a period changes so much that whole models are averaged.
+        sparseRows = sampled == nil && !isAdaptive && reducer.isExact ? run.sparseRows() : nil
     }
 
     public func ranks(workers: Int) -> Int { average.ranks(workers: workers) }

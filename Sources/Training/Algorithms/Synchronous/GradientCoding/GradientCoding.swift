@@ -50,7 +50,7 @@ public struct GradientCoding: StatefulAlgorithm {
 
     public func ranks(workers: Int) -> Int { fastest.ranks(workers: workers) }
     public var serverEnds: Bool { true }
-    public var exchange: ExchangeShape { fastest.exchange }
+    public var exchange: ExchangeShape { fastest.exchange(sendsLists: false) }
 
     public func partitions(rank: Int, of ranks: Int, workers: Int) -> [Int] {
         rank < workers ? code.partitions(of: rank) : []
@@ -60,7 +60,7 @@ public struct GradientCoding: StatefulAlgorithm {
     private var waiting: Int { max(0, code.cyclic - tolerated) }
 
     public struct State {
-        let models: [Vector]
+        let traffic: DenseTraffic
         /// On the server: the sums that await decoding.
         let sums: [Vector]
         /// On the server of an approximate code: the mean share of the partitions that a step has used.
@@ -70,7 +70,7 @@ public struct GradientCoding: StatefulAlgorithm {
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
         if !worker.isServer { worker.minibatches.factors = code.coefficients(of: worker.rank) }
         return try State(
-            models: fastest.makeModels(for: worker), sums: worker.makeVectors(worker.isServer ? waiting : 0))
+            traffic: DenseTraffic(for: worker, plan), sums: worker.makeVectors(worker.isServer ? waiting : 0))
     }
 
     public func report(of state: State) -> Double? { state.coveredShare }
@@ -104,7 +104,9 @@ public struct GradientCoding: StatefulAlgorithm {
         var answers = 0
         var covered = code.cyclic
         var total = 0
-        try fastest.run(worker, models: state.models, over: communicator) { n, gradient in
+        try unsafe fastest.run(worker, state.traffic, over: communicator) { n, message in
+            let floats = unsafe message.assumingMemoryBound(to: Float.self)
+            let gradient = unsafe Span(_unsafeElements: floats)
             if groups.isEmpty && owners.isEmpty { sum.fill(with: 0) }
             if n < code.repeated {
                 if groups.insert(code.group(of: n)).inserted {

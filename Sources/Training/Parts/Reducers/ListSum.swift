@@ -1,0 +1,91 @@
+// Sums the workers' sparse gradients, or the sparse changes of their models. The thread of each rank uses this code.
+
+internal import Collectives
+internal import Kernels
+internal import Messaging
+internal import Platform
+
+/// The sum of lists of nonzeros, for ranks that take sparse steps.
+struct ListSum: Reducer {
+    private let rows: any SparseRowProblem
+    private let plain: PlainSum
+    /// The reducer whose bytes and times a modelled clock charges; nil on the other clocks.
+    private let priced: (any Reducer)?
+    private let sumsChanges: Bool
+    private let elements: Int
+    private let isBetweenThreads: Bool
+
+    init(
+        _ rows: any SparseRowProblem, by plain: PlainSum, pricedAs priced: (any Reducer)?, sumsChanges: Bool,
+        for plan: RunPlan
+    ) {
+        self.rows = rows
+        self.plain = plain
+        self.priced = priced
+        self.sumsChanges = sumsChanges
+        elements = plan.problem.parameterCount
+        isBetweenThreads = plan.hasLockedWindows
+    }
+
+    var sparseRows: (any SparseRowProblem)? { rows }
+    var terms: Int { plain.terms }
+    var isExact: Bool { true }
+
+    func ranks(workers: Int) -> Int { plain.ranks(workers: workers) }
+
+    var exchange: ExchangeShape {
+        if let priced { return priced.exchange }
+        var shape = plain.exchange
+        shape.varies = true
+        shape.sendsLists = true
+        if shape.pattern == nil && shape.pairs == nil { shape.pairs = terms * (terms - 1) }
+        // Each list is in flight only once, and all of them together are shorter than one dense vector.
+        shape.mostUnderWay = 1
+        return shape
+    }
+
+    func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction {
+        guard let steps = worker.sparse else { preconditionFailure("lists need an algorithm that steps sparsely") }
+        let width = steps.own.width
+        if sumsChanges { steps.changes = SparseVector(width: width) }
+        let average = try priced?.compressed?.makeAverage(for: worker)
+        let sum = SparseSum(
+            by: plain.collective, elements: elements, width: width, workers: terms,
+            price: average.map(SparseSum.Price.nonzeros) ?? .dense, isBetweenThreads: isBetweenThreads)
+        return Member(steps: steps, sum: sum, plain: plain)
+    }
+
+    private struct Member: Reduction {
+        let steps: SparseDescent
+        let sum: SparseSum
+        /// Sums other vectors than the rank's gradient and model.
+        let plain: PlainSum
+
+        func reduce(
+            _ vector: Vector, of worker: RankWorker, step t: UInt64, stepSize: Float, over communicator: Communicator
+        ) throws {
+            guard vector === worker.gradient else {
+                return try plain.reduce(vector, of: worker, step: t, stepSize: stepSize, over: communicator)
+            }
+            steps.gradient = try sum.sum(steps.own, over: communicator)
+        }
+
+        func reduceToServers(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) {
+            preconditionFailure("servers that keep the model take dense steps")
+        }
+
+        /// Each worker returns to the last average, and adds the mean of all changes. Subtracting its own changes would
+        /// round differently on each worker.
+        func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+            guard let changes = steps.changes else { preconditionFailure("the reducer was made for gradients") }
+            let x = unsafe worker.x.floats.baseAddress!
+            communicator.unpriced {
+                unsafe changes.undo(in: x)
+                if let weight = worker.weightOfModel { changes.scale(by: weight) }
+            }
+            let total = try sum.sum(changes, over: communicator)
+            if !worker.isServer { unsafe total.entries.add(to: x, scaledBy: plain.share) }
+            changes.removeAll()
+        }
+    }
+}

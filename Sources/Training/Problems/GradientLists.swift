@@ -1,0 +1,152 @@
+// Writes the gradient of a minibatch as a list of nonzeros. Each worker's thread calls this code for its own list.
+
+internal import Datasets
+internal import Kernels
+internal import Objectives
+
+/// A problem that can list the nonzeros of a gradient without a dense vector. Summing them in one would double the cache
+/// misses of a step.
+protocol ListsGradients {
+    var listShape: GradientListShape { get }
+
+    /// Appends `weight` times the mean gradient of some rows, at the model `scale` times `x`. Returns false if it is not
+    /// finite. `scratch` must have room for `listShape.scratchCount` floats.
+    ///
+    /// The list leaves out the term `listShape.penalty` times the model.
+    func listGradient(
+        of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, times scale: Float, weight: Float,
+        into list: SparseVector, _ scratch: UnsafeMutablePointer<Float>
+    ) -> Bool
+}
+
+/// What the lists of a problem look like.
+struct GradientListShape {
+    /// The number of floats in an entry.
+    let width: Int
+    /// The mean number of entries for a row.
+    let entriesPerRow: Double
+    let scratchCount: Int
+    /// The weight of an L2 penalty on all parameters. A list makes up for the parameters that have none.
+    let penalty: Double
+}
+
+extension LinearProblem: ListsGradients {
+    var listShape: GradientListShape { train.listShape(outputs: 1, l2: objective.l2) }
+
+    func listGradient(
+        of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, times scale: Float, weight: Float,
+        into list: SparseVector, _ scratch: UnsafeMutablePointer<Float>
+    ) -> Bool {
+        let step = unsafe step(on: parameterPointer(x))
+        let intercept = objective.intercept ? train.featureCount : nil
+        return unsafe LinearScores(step: step, rows: train.rows, x: x, scale: scale, intercept: intercept)
+            .listGradient(of: chosen, weight: weight, into: list, scratch)
+    }
+}
+
+extension SoftmaxProblem: ListsGradients {
+    var listShape: GradientListShape { train.listShape(outputs: objective.classes, l2: objective.l2) }
+
+    func listGradient(
+        of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, times scale: Float, weight: Float,
+        into list: SparseVector, _ scratch: UnsafeMutablePointer<Float>
+    ) -> Bool {
+        let step = unsafe SoftmaxStep(train, objective, on: parameterPointer(x))
+        let intercept = objective.intercept ? train.featureCount * objective.classes : nil
+        return unsafe LinearScores(step: step, rows: train.rows, x: x, scale: scale, intercept: intercept)
+            .listGradient(of: chosen, weight: weight, into: list, scratch)
+    }
+}
+
+extension SparseDataset {
+    fileprivate func listShape(outputs: Int, l2: Double) -> GradientListShape {
+        GradientListShape(
+            width: outputs, entriesPerRow: Double(nonzeroCount) / Double(max(1, rowCount)), scratchCount: 2 * outputs,
+            penalty: l2)
+    }
+}
+
+/// A model whose scores are linear in sparse rows. Its parameters are `scale` times `x`.
+@unsafe private struct LinearScores<Step: RowStep> {
+    /// A step on `x`.
+    let step: Step
+    let rows: CSRRows
+    let x: UnsafePointer<Float>
+    let scale: Float
+    /// The index of the first intercept; nil if there is none.
+    let intercept: Int?
+
+    @inline(__always) func listGradient(
+        of chosen: UnsafeBufferPointer<Int>, weight: Float, into list: SparseVector,
+        _ scratch: UnsafeMutablePointer<Float>
+    ) -> Bool {
+        let width = unsafe step.outputCount
+        let (outputs, ofIntercept) = unsafe (scratch, scratch + width)
+        // The caller shrinks all parameters by the penalty, but the intercept has none.
+        for k in 0..<width { unsafe ofIntercept[k] = intercept.map { unsafe -step.l2 * scale * x[$0 &+ k] } ?? 0 }
+        let share = weight / Float(max(1, chosen.count))
+        var isFinite = true
+        for i in 0..<chosen.count {
+            unsafe prefetch(after: i, of: chosen)
+            let row = unsafe chosen[i]
+            unsafe step.predict(row, into: outputs)
+            for k in 0..<width { unsafe outputs[k] *= scale }
+            if unsafe !step.differentiate(row, outputs) { isFinite = false }
+            for k in 0..<width {
+                unsafe outputs[k] *= share
+                unsafe ofIntercept[k] += outputs[k]
+            }
+            let start = unsafe rows.rowOffsets[row]
+            unsafe list.appendProducts(
+                rows.indices + start, rows.values + start, count: rows.rowOffsets[row &+ 1] &- start, times: outputs)
+        }
+        if let intercept = unsafe intercept { unsafe list.append(ofIntercept, count: width, at: intercept) }
+        return isFinite
+    }
+
+    /// Prefetches the position of a far row, the features of a nearer one, and the weights of a still nearer one. Each
+    /// of these needs the one before.
+    @inline(__always) private func prefetch(after i: Int, of chosen: UnsafeBufferPointer<Int>) {
+        if i &+ 8 < chosen.count { unsafe step.prefetchRowOffset(of: chosen[i &+ 8]) }
+        if i &+ 5 < chosen.count { unsafe step.prefetch(chosen[i &+ 5]..<chosen[i &+ 5] &+ 1) }
+        if i &+ 2 < chosen.count { unsafe step.prefetchWeights(of: chosen[i &+ 2]) }
+    }
+}
+
+extension RatingsProblem: ListsGradients {
+    /// The penalty is part of each rating's loss, so the list has all of it.
+    var listShape: GradientListShape {
+        GradientListShape(
+            width: 1, entriesPerRow: Double(2 * shape.factors + 2), scratchCount: shape.factors, penalty: 0)
+    }
+
+    func listGradient(
+        of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, times scale: Float, weight: Float,
+        into list: SparseVector, _ scratch: UnsafeMutablePointer<Float>
+    ) -> Bool {
+        precondition(scale == 1, "only a penalty on all parameters scales the model")
+        let step = unsafe RatingStep(shape, ratings: train.rows, model: parameterPointer(x))
+        let (factors, share) = (shape.factors, weight / Float(chosen.count))
+        let decay = share * Float(shape.l2)
+        var isFinite = true
+        for i in 0..<chosen.count {
+            let row = unsafe chosen[i]
+            let error = unsafe share * (step.prediction(row) - step.target(row))
+            isFinite = isFinite && error.isFinite
+            func appendFactors(_ own: Int, partner: Int) {
+                for k in 0..<factors { unsafe scratch[k] = error * x[partner &+ k] + decay * x[own &+ k] }
+                unsafe list.append(scratch, count: factors, at: own)
+            }
+            func appendBias(_ own: Int) {
+                unsafe scratch[0] = error * shape.biasUnit + decay * x[own]
+                unsafe list.append(scratch, count: 1, at: own)
+            }
+            let (user, item) = unsafe (Int(step.ratings[row].user), Int(step.ratings[row].item))
+            appendFactors(user * factors, partner: shape.itemFactors + item * factors)
+            appendFactors(shape.itemFactors + item * factors, partner: user * factors)
+            appendBias(shape.userBiases + user)
+            appendBias(shape.itemBiases + item)
+        }
+        return isFinite
+    }
+}
