@@ -156,7 +156,7 @@ public struct Advisor {
             // Avoids 0 / 0 if gradients take no time.
             slowedBy = price.secondsPerGradient == alike ? 1 : price.secondsPerGradient / alike
         }
-        let codecTime = try advice.clock(for: candidate, over: cost).codecTime
+        let codecTime = try advice.clock(for: candidate, workers: workers, over: cost).codecTime
         let codingTime = candidate.codec.flatMap { advice.codingTimes[$0.description] }
         var faster = (candidate.relaxation == .compression ? codingTime : nil).map {
             NetworkAdvice(
@@ -222,7 +222,7 @@ public struct Advisor {
         let candidate = row.candidate
         row.measured = try runs.measure(
             candidate, workers: workers, stepSize: free.stepSize,
-            clock: clock(for: candidate, over: cost, straggler: straggler),
+            clock: clock(for: candidate, workers: workers, over: cost, straggler: straggler),
             evaluationsPerEpoch: free.evaluationsPerEpoch
         ) { progress(candidate, $0) }
     }
@@ -232,7 +232,13 @@ public struct Advisor {
     public mutating func clock(
         for candidate: Candidate, over cost: NetworkCost, straggler: Straggler = .none
     ) throws(InputError) -> ClockOptions {
-        var clock = try advice.clock(for: candidate, over: cost, straggler: straggler)
+        try clock(for: candidate, workers: 1, over: cost, straggler: straggler)
+    }
+
+    private mutating func clock(
+        for candidate: Candidate, workers: Int, over cost: NetworkCost, straggler: Straggler
+    ) throws(InputError) -> ClockOptions {
+        var clock = try advice.clock(for: candidate, workers: workers, over: cost, straggler: straggler)
         if let runs { try clock.price(runs.parameterCount, as: advice.parameters) }
         return clock
     }

@@ -17,6 +17,8 @@ public struct NetworkAdvice {
     private let codecSecondsPerMegabyte: Double?
     /// The codec times measured on this machine, by the description of the codec.
     public private(set) var codingTimes: [String: CodingTime] = [:]
+    /// The same, also by the length of the vectors that were encoded.
+    private var timesByLength: [String: [Int: CodingTime]] = [:]
 
     /// `codecSecondsPerMegabyte` is the time to encode or decode a megabyte of floats; nil to measure each codec on
     /// this machine.
@@ -30,23 +32,33 @@ public struct NetworkAdvice {
     public mutating func clock(
         for candidate: Candidate, over cost: NetworkCost, straggler: Straggler = .none
     ) throws(InputError) -> ClockOptions {
+        try clock(for: candidate, workers: 1, over: cost, straggler: straggler)
+    }
+
+    /// The same for N `workers`, each of which encodes the vector in N chunks.
+    package mutating func clock(
+        for candidate: Candidate, workers: Int, over cost: NetworkCost, straggler: Straggler = .none
+    ) throws(InputError) -> ClockOptions {
         var clock = ClockOptions()
         clock.kind = .virtual(cost)
         clock.computeSeconds = computeSeconds
         clock.straggler = straggler
         if let codec = candidate.codec {
-            clock.codecTime = .perMegabyte(seconds: try codingSeconds(codec))
+            clock.codecTime = .perMegabyte(seconds: try codingSeconds(codec, length: max(1, parameters / workers)))
         }
         return clock
     }
 
     /// The codec's seconds per megabyte of floats, as given by the caller or else measured. Measured times are rounded,
     /// so that the advice is reproducible.
-    private mutating func codingSeconds(_ codec: CodecConfiguration) throws(InputError) -> Double {
+    private mutating func codingSeconds(_ codec: CodecConfiguration, length: Int) throws(InputError) -> Double {
         if let codecSecondsPerMegabyte { return codecSecondsPerMegabyte }
         let name = codec.description
         let time =
-            if let known = codingTimes[name] { known } else { try codec.measuredCodingTime(elements: parameters) }
+            if let known = timesByLength[name]?[length] { known } else {
+                try codec.measuredCodingTime(elements: length)
+            }
+        timesByLength[name, default: [:]][length] = time
         codingTimes[name] = time
         return time.secondsPerMegabyte.roundedToStep
     }
@@ -70,12 +82,14 @@ public struct NetworkAdvice {
             let slowest = (0..<workers).map { straggler.factor(rank: $0, step: 0) }.max() ?? 1
             return try IterationCost(
                 of: plain, parameters: max(1, parameters / fragments), workers: workers,
-                clock: clock(for: candidate, over: cost, straggler: straggler), exchange: candidate.exchangeOptions
+                clock: clock(for: candidate, workers: workers, over: cost, straggler: straggler),
+                exchange: candidate.exchangeOptions
             ).streamed(fragments: fragments, delay: delay, period: period, stepSeconds: slowest * computeSeconds)
         }
         return try IterationCost(
             of: candidate.algorithm, parameters: parameters, workers: workers,
-            clock: clock(for: candidate, over: cost, straggler: straggler), exchange: candidate.exchangeOptions)
+            clock: clock(for: candidate, workers: workers, over: cost, straggler: straggler),
+            exchange: candidate.exchangeOptions)
     }
 
     /// The mean factor by which the slowest worker lengthens a period of `period` steps. The mean is taken over as many

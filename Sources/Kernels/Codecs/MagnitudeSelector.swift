@@ -13,7 +13,7 @@ public import Platform
 /// all floats that reach a slightly lower magnitude. The exact threshold is then found among these floats. If the
 /// sample is misleading (many equal values, or bad luck), the threshold is found in the whole vector.
 ///
-/// Finding an exact threshold takes eleven passes. Each pass counts how many floats reach each of seven candidates,
+/// Finding an exact threshold takes up to eleven passes. Each pass counts how many floats reach each of seven candidates,
 /// which determines three more of the threshold's 31 bits. No branch depends on the floats.
 @_documentation(visibility: internal)
 @safe public struct MagnitudeSelector: ~Copyable {
@@ -28,6 +28,8 @@ public import Platform
     /// The bit pattern of infinity, the smallest magnitude that is not finite.
     private static let infinity: UInt32 = 0x7F80_0000
     private static let largestSample = 1 << 14
+    /// In shorter vectors, a sample saves no time.
+    private static let shortestSampled = 512
     /// The number of floats that are processed while they are in the first-level cache.
     private static let tile = 1 << 12
 
@@ -75,7 +77,7 @@ public import Platform
     private mutating func chooseLargest(_ k: Int, of x: UnsafePointer<Float>, _ feedback: Feedback?) -> Cut {
         let count = selection.count
         let values = unsafe feedback.map { unsafe UnsafePointer($0.u) } ?? x
-        if count > Self.tile {
+        if count > Self.tile || count >= Self.shortestSampled && 8 * k <= count {
             let size = unsafe takeSample(x, feedback)
             // The k-th largest float is expected at rank `expected` in the sample. Take the threshold from four
             // standard errors further down, so that `collect` rarely finds fewer than k floats.
@@ -183,7 +185,7 @@ public import Platform
 
     /// Fills the sample and returns its size.
     private func takeSample(_ x: UnsafePointer<Float>, _ feedback: Feedback?) -> Int {
-        let size = min(Self.largestSample, selection.count / 32)
+        let size = min(Self.largestSample, max(64, selection.count / 32))
         let step = selection.count / size
         for i in 0..<size {
             // Jitter the sample's positions, because evenly spaced ones could coincide with a pattern in the vector.
@@ -200,9 +202,11 @@ public import Platform
 
     /// Estimates the `rank`-th largest magnitude of the sample, to about one percent.
     private func roughMagnitude(atRank rank: Int, _ size: Int) -> UInt32 {
-        var (low, high) = (UInt32(0), Self.infinity)
-        for _ in 0..<5 where high - low >= 8 { _ = unsafe narrow(&low, &high, around: rank, sample, size) }
-        return low
+        var search = Search(low: 0, high: Self.infinity, reachingLow: size)
+        for _ in 0..<5 where search.high - search.low >= 8 && search.reachingLow != rank {
+            unsafe narrow(&search, around: rank, sample, size)
+        }
+        return search.low
     }
 
     /// The k-th largest magnitude if it equals `other.magnitude`; otherwise nil.
@@ -214,39 +218,46 @@ public import Platform
         return unsafe Cut(magnitude: other.magnitude, ties: k - counts[1])
     }
 
+    /// The range low ..< high in which a threshold lies, and how many magnitudes reach its ends.
+    private struct Search {
+        var low, high: UInt32
+        var reachingLow: Int
+        var reachingHigh = 0
+    }
+
     /// The k-th largest magnitude.
     private func cut(at k: Int, of x: UnsafePointer<Float>, count: Int) -> Cut {
-        var low = UInt32(0)
-        var high = UInt32(1) << 31
-        var above = 0
-        while high - low > 1 { above = max(above, unsafe narrow(&low, &high, around: k, x, count)) }
-        return Cut(magnitude: low, ties: k - above)
+        @inline(__always) func magnitude(_ i: Int) -> UInt32 { unsafe x[i].bitPattern & (UInt32.max >> 1) }
+        var (least, most) = (UInt32.max >> 1, UInt32(0))
+        for i in 0..<count { (least, most) = (min(least, magnitude(i)), max(most, magnitude(i))) }
+        var search = Search(low: min(least, most), high: most + 1, reachingLow: count)
+        while search.reachingLow != k {
+            if search.high - search.low == 1 { return Cut(magnitude: search.low, ties: k - search.reachingHigh) }
+            unsafe narrow(&search, around: k, x, count)
+        }
+        // Exactly k magnitudes reach `low`, so the smallest of them is the threshold. Those below `low` wrap around.
+        var (distance, ties) = (UInt32.max, UInt32(0))
+        for i in 0..<count { distance = min(distance, magnitude(i) &- search.low) }
+        let threshold = search.low &+ distance
+        for i in 0..<count { ties &+= magnitude(i) == threshold ? 1 : 0 }
+        return Cut(magnitude: threshold, ties: Int(ties))
     }
 
-    /// Narrows the search range low ..< high for the threshold to an eighth. Invariant: at least k magnitudes reach
-    /// `low`, and fewer than k reach `high`. Returns how many reach the new `high`, or 0 if `high` is unchanged.
-    private func narrow(
-        _ low: inout UInt32, _ high: inout UInt32, around k: Int, _ x: UnsafePointer<Float>, _ count: Int
-    ) -> Int {
-        let width = high - low
+    /// Narrows the search to an eighth. Invariant: at least k magnitudes reach `low`, and fewer than k reach `high`.
+    private func narrow(_ search: inout Search, around k: Int, _ x: UnsafePointer<Float>, _ count: Int) {
+        let width = search.high - search.low
         for j in 0..<7 {
             let step = width >= 8 ? UInt32(UInt64(width) * UInt64(j + 1) / 8) : min(width, UInt32(j + 1))
-            unsafe thresholds[j] = low + step
+            unsafe thresholds[j] = search.low + step
         }
         unsafe countMagnitudes(x, count)
-        return settle(&low, &high, k)
-    }
-
-    private func settle(_ low: inout UInt32, _ high: inout UInt32, _ k: Int) -> Int {
         for j in 0..<7 {
             guard unsafe counts[j] >= k else {
-                guard unsafe thresholds[j] < high else { return 0 }
-                unsafe high = thresholds[j]
-                return unsafe counts[j]
+                (search.high, search.reachingHigh) = unsafe (thresholds[j], counts[j])
+                return
             }
-            unsafe low = thresholds[j]
+            (search.low, search.reachingLow) = unsafe (thresholds[j], counts[j])
         }
-        return 0
     }
 
     // MARK: Choosing
