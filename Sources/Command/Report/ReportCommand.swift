@@ -15,7 +15,7 @@ struct ReportCommand: VerbCommand {
         more: """
             The page opens without a network connection. The name of the --out file selects the format of a single \
             figure: .svg, .pdf, .png or .csv. Drawing needs gnuplot, and a timeline as PDF or PNG needs rsvg-convert. \
-            Without --figure, a .csv or .tex file gets the table of runs.
+            Without --figure, a .csv file gets the table of runs, and a .tex or .md file the tables of runs and benchmarks.
 
             Names of figures: MEASURE-AXIS, with loss, accuracy or gradient-norm, and epochs, iterations, seconds, \
             virtual-seconds or bytes. If runs differ in a setting: loss-by-NAME, and the heat map \
@@ -62,9 +62,9 @@ struct ReportCommand: VerbCommand {
         if given.out == nil {
             try OutputTargets.requireOwn(out, mark: ReportFigures.originTitle, option: "\(Options.output.out)")
         }
-        try FigureFile.refuseOtherFormats(out)
+        let (isLaTeX, isMarkdown) = (out.lowercased().hasSuffix(".tex"), out.lowercased().hasSuffix(".md"))
+        if !isMarkdown { try FigureFile.refuseOtherFormats(out) }
         given.noteIfNamedAsCompressed(out)
-        let isLaTeX = out.lowercased().hasSuffix(".tex")
         var figures = try ReportFigures(
             try records.map { path throws(InputError) in
                 try StoredRecord(readingFrom: path).mappingIdentities(\.reparsed)
@@ -86,12 +86,16 @@ struct ReportCommand: VerbCommand {
             } else {
                 try file.write(drawn, theme: theme ?? .light)
             }
-        } else if named != nil || isLaTeX {
-            guard
-                let table = isLaTeX
-                    ? figures.runsLaTeX(given.targetLoss, title: given.pageTitle)
-                    : figures.runsCSV(targetLoss: given.targetLoss)
-            else {
+        } else if isLaTeX || isMarkdown {
+            let tables = figures.paperTables.map { $0.titled(given.pageTitle) }
+            if tables.isEmpty {
+                throw InputError(
+                    at: place, found: "records without training runs or benchmarks", expected: "such records")
+            }
+            let text = tables.map { isLaTeX ? $0.latex : $0.markdown }.joined(separator: "\n")
+            try AtomicFile.write(text, to: out, option: "\(Options.output.out)")
+        } else if named != nil {
+            guard let table = figures.runsCSV(targetLoss: given.targetLoss) else {
                 throw InputError(
                     at: place, found: "records without training runs",
                     expected: "such runs, or \(Options.tools.figure) to write the numbers of a figure")

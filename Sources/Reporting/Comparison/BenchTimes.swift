@@ -21,7 +21,7 @@ struct BenchTimes: Decodable, Sendable {
     /// Two reference times that hardly depend on our code: a cache line transfer, and a round trip of 8 bytes.
     let cacheLineSeconds: Double?
     let pingPongSeconds: Double?
-    /// The settings on which times depend, by name. The first two describe the CPUs that were used.
+    /// The settings on which times depend, by name. The first five describe the machine and its CPUs.
     let settings: [(name: String, value: String?)]
 
     private struct Record: Decodable {
@@ -45,12 +45,12 @@ struct BenchTimes: Decodable, Sendable {
         let workers: Int?
         let bytes: Int
         let seconds, encodeSeconds, decodeSeconds: Times?
-        let roundSeconds: [Double]?
+        let roundSeconds, encodeRoundSeconds, decodeRoundSeconds: [Double]?
         let copyBytesPerSecond, encodeBytesPerSecond, decodeBytesPerSecond: Double?
 
         /// The timing of one operation of this row; nil if the row has none. If `times` is missing, the time is derived
         /// from `rate`.
-        func timing(_ operation: String?, _ times: Times?, rate: Double? = nil) -> Timing? {
+        func timing(_ operation: String?, _ times: Times?, rate: Double? = nil, rounds: [Double]?) -> Timing? {
             guard let seconds = times?.p50Seconds ?? rate.map({ Double(bytes) / $0 }), Self.isUsable(seconds)
             else { return nil }
             // Older records have no worker count for codecs, which then ran on one worker.
@@ -59,7 +59,7 @@ struct BenchTimes: Decodable, Sendable {
                 workers: operation != nil && workers == 1 ? nil : workers, distance: distance, bytes: bytes)
             return Timing(
                 subject: subject, seconds: seconds, minimumSeconds: Self.usable(times?.minimumSeconds),
-                roundSeconds: (roundSeconds ?? []).filter(Self.isUsable),
+                roundSeconds: (rounds ?? []).filter(Self.isUsable),
                 copyBytesPerSecond: Self.usable(copyBytesPerSecond))
         }
 
@@ -71,13 +71,21 @@ struct BenchTimes: Decodable, Sendable {
     init(from decoder: any Decoder) throws {
         let record = try Record(from: decoder)
         timings =
-            record.rows.compactMap { $0.timing(nil, $0.seconds) }
-            + record.rows.compactMap { $0.timing("encode", $0.encodeSeconds, rate: $0.encodeBytesPerSecond) }
-            + record.rows.compactMap { $0.timing("decode", $0.decodeSeconds, rate: $0.decodeBytesPerSecond) }
+            record.rows.compactMap { $0.timing(nil, $0.seconds, rounds: $0.roundSeconds) }
+            + record.rows.compactMap {
+                $0.timing("encode", $0.encodeSeconds, rate: $0.encodeBytesPerSecond, rounds: $0.encodeRoundSeconds)
+            }
+            + record.rows.compactMap {
+                $0.timing("decode", $0.decodeSeconds, rate: $0.decodeBytesPerSecond, rounds: $0.decodeRoundSeconds)
+            }
         clock = record.clock ?? "native"
         (cacheLineSeconds, pingPongSeconds) = (Row.usable(record.cacheLineSeconds), Row.usable(record.pingPongSeconds))
         settings = [
             ("processor", record.machine?.processor), ("placement", record.placement?.policy),
+            ("number of CPUs", record.machine.map { "\($0.onlineCPUs)" }),
+            // The memory that a kernel reports varies a little between two starts of a machine.
+            ("memory", record.machine.map { "\(($0.memoryBytes / (1 << 29) + 1) / 2) GiB" }),
+            ("kernel", record.machine?.kernel),
             ("build", record.toolchain.map { $0.debug ? "debug" : "release" }), ("input", record.input),
             ("latency", record.cost?.latencySeconds.map(Quantity.seconds)),
             ("time per megabyte", record.cost?.secondsPerMegabyte.map(Quantity.seconds)),
@@ -87,7 +95,7 @@ struct BenchTimes: Decodable, Sendable {
     }
 
     func usesSameCPUs(as other: BenchTimes) -> Bool {
-        zip(settings, other.settings).prefix(2).allSatisfy { $0.value == $1.value }
+        zip(settings, other.settings).prefix(5).allSatisfy { $0.value == $1.value }
     }
 }
 

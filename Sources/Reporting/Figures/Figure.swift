@@ -90,7 +90,7 @@ public struct Figure: Sendable {
         var pointNames: [String] = []
         /// The x beyond which a point's label is drawn to its left, so that the label stays inside the plot.
         static func rightEdge(of curves: [Curve]) -> Double {
-            0.9 * (curves.filter { !$0.isDashed }.flatMap(\.points).map(\.x).max() ?? 0)
+            0.45 * (curves.filter { !$0.isDashed }.flatMap(\.points).map(\.x).max() ?? 0)
         }
         /// Whether errors are drawn as bars instead of a band.
         var hasErrorBars = false

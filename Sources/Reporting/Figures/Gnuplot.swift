@@ -383,7 +383,9 @@ extension Figure {
                 case .steps: "steps linewidth 1.8 \(dash)"
                 case .points: "points pointtype \(curve.marker.gnuplot) pointsize 0.8"
                 }
-            let name = named.contains(curve.label) ? "notitle" : "title \(Gnuplot.text(curve.label))"
+            // A dashed line of one point is not visible.
+            let isHidden = curve.isDashed && curve.style == .line && points.count == 1
+            let name = isHidden || named.contains(curve.label) ? "notitle" : "title \(Gnuplot.text(curve.label))"
             plots.append("$d\(index) using 1:2\(curve.barWidths.isEmpty ? "" : ":3") with \(style) \(color) \(name)")
         }
         return script + "plot " + (plots.isEmpty ? "NaN notitle" : plots.joined(separator: ", ")) + "\n"

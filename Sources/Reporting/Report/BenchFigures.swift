@@ -1,6 +1,8 @@
 // Makes the figures of benchmarks, which show time and bandwidth against the size of a vector. Any thread may use this
 // code.
 
+import Platform
+
 extension ReportFigures {
     /// The non-empty figures for `bench collectives`, `bench codecs` and `bench mailboxes`.
     var benches: [Figure] {
@@ -20,6 +22,7 @@ extension ReportFigures {
                 "bench-time", title: "Time against size",
                 caption: "The median time of one operation.",
                 y: "seconds", sweeps, { $0.seconds?.p50Seconds }, limit: \.predictedSeconds, isPrediction: true),
+            Self.byWorkers(sweeps),
             rate(
                 "bench-bandwidth", "Bandwidth against size",
                 sweeps.contains { $0.rows[0].mailbox != nil }
@@ -33,6 +36,36 @@ extension ReportFigures {
                 "bench-decode", "Decoding against size", "Gigabytes of floats decoded per second.", ofCodecs: true,
                 \.decodeBytesPerSecond),
         ].filter { !$0.isEmpty }
+    }
+
+    /// The time against N, at the largest size that all sweeps have. Empty unless an operation has several N.
+    private static func byWorkers(_ sweeps: [BenchSweep]) -> Figure {
+        let timed = sweeps.filter { $0.rows[0].seconds != nil && $0.rows[0].workers != nil }
+        let bytes = timed.compactMap(\.rows.last?.bytes).filter { $0 > 0 }.min() ?? 0
+        let hasFiles = Set(timed.map(\.file)).count > 1
+        func name(_ sweep: BenchSweep) -> String {
+            let row = sweep.rows[0]
+            return [row.algorithm, row.codec, row.distance, hasFiles ? "(\(sweep.file))" : nil].compactMap(\.self)
+                .joined(separator: " ")
+        }
+        let curves = timed.grouped(by: name).enumerated().compactMap { index, own -> Figure.Curve? in
+            let points = own.compactMap { sweep in
+                sweep.rows.last { $0.bytes == bytes || $0.bytes == 0 }
+                    .flatMap { row in row.seconds.map { Figure.Point(Double(row.workers ?? 1), $0.p50Seconds) } }
+            }
+            guard Set(points.map(\.x)).count > 1 else { return nil }
+            return CurveLook(color: Figure.Curve.color(ofSeries: index), dash: 0).curve(name(own[0]), points)
+        }
+        var x = Figure.Axis("workers N", .logarithmic)
+        let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
+        x.tics = counts.count <= 12 ? counts : []
+        x.ticNames = x.tics.map { Quantity.plain($0) }
+        let size = Int(exactly: bytes).map { Quantity.bytes($0) } ?? "\(bytes) bytes"
+        return Figure(
+            "bench-workers", title: "Time against the number of workers",
+            caption: "The median time of one operation on \(size).", x: x,
+            y: .init("seconds for \(size)", .logarithmic),
+            .curves(curves))
     }
 
     /// Makes a figure with a curve of `value` for each sweep, and dashed reference curves of `limit`. With
@@ -113,7 +146,8 @@ extension StoredRecord.BenchRow {
     /// The name without the distance.
     fileprivate var operation: String {
         let count = algorithm == nil && workers == 1 ? nil : workers
-        return [algorithm, mailbox, codec].compactMap(\.self).joined(separator: " ")
+        // A codec's full name may change with the size, which would cut its curve into points.
+        return [algorithm, mailbox, givenCodec ?? codec].compactMap(\.self).joined(separator: " ")
             + (count.map { ", N = \($0)" } ?? "")
     }
 

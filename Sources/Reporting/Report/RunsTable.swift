@@ -52,22 +52,11 @@ extension ReportFigures {
         return HTML.table(head, rows) + "<p>\(HTML.escaped(note))</p>\n"
     }
 
-    /// The table of runs as LaTeX that needs no package. Nil if there are no runs.
-    package func runsLaTeX(_ targetLoss: Double?, title: String?) -> String? {
+    /// The table of runs for a paper. Nil if there are no runs.
+    func runsPaperTable(_ targetLoss: Double?) -> PaperTable? {
         if groups.isEmpty { return nil }
         let (head, rows, note) = runsCells(targetLoss)
-        func line(_ cells: [String]) -> String { cells.map(\.asLaTeX).joined(separator: " & ") + #" \\"# }
-        return #"""
-            \begin{table}
-            \caption{\#(((title.map { $0 + ". " } ?? "") + note).asLaTeX)}
-            \begin{tabular}{l\#(String(repeating: "r", count: head.count - 1))}
-            \#(line(head))
-            \hline
-            \#(rows.map(line).joined(separator: "\n"))
-            \end{tabular}
-            \end{table}
-
-            """#
+        return PaperTable(head: head, rows: rows, caption: note)
     }
 
     /// The table of runs as CSV, with the mean and the standard error of each column. Nil if there are no runs.
@@ -100,21 +89,5 @@ extension ReportFigures {
                 + numbers.map { $0.flatMap { $0.isFinite ? NumberText.exact($0) : nil } ?? "" } + marks
         }
         return ([head] + lines).map { $0.joined(separator: ",") + "\n" }.joined()
-    }
-}
-
-extension String {
-    fileprivate var asLaTeX: String {
-        let names: [Unicode.Scalar: String] = [
-            "\\": "backslash", "~": "asciitilde", "^": "asciicircum", "<": "less", ">": "greater", "|": "bar",
-            "±": "pm",
-        ]
-        return printable.unicodeScalars.map { letter in
-            if let name = names[letter] { return "\\text\(name){}" }
-            // Put brackets and stars in braces. At the start of a row, LaTeX would read them as arguments of the
-            // preceding line break.
-            return "#$%&_{}".unicodeScalars.contains(letter)
-                ? "\\\(letter)" : "[*".unicodeScalars.contains(letter) ? "{\(letter)}" : "\(letter)"
-        }.joined()
     }
 }

@@ -30,7 +30,11 @@ public struct StoredRecord: Decodable, Sendable {
         let encodedBytes: Double?
         let relativeSquaredError: Double?
         let givenCodec: String?
+        let resultRelativeSquaredError: Double?
         let breakEvenBytesPerSecond: Double?
+        let ratio: Double?
+        let rho: Double?
+        let secondsToTenth: Double?
     }
 
     /// One message of a simulation, in seconds.

@@ -1,0 +1,73 @@
+// Makes the tables of benchmarks and of staleness studies for a paper. Any thread may use this code.
+
+import Measurement
+import Platform
+
+extension ReportFigures {
+    /// The tables that the records have: of runs, of the cost of staleness, and of benchmarks.
+    package var paperTables: [PaperTable] {
+        [runsPaperTable(targetLoss), studyTable].compactMap(\.self) + records.compactMap(Self.table)
+    }
+
+    private var studyTable: PaperTable? {
+        let series = groups.map { StudiedSeries($0.runs) }
+        guard series.contains(where: { !$0.pairs.isEmpty }) else { return nil }
+        let rows = zip(groups, series).map { group, one in
+            [
+                group.algorithm, "\(one.workers)",
+                one.speedUp.map { Quantity.estimate($0.value, $0.standardError) } ?? "-",
+                CostVerdict(one)?.cell ?? "-", one.pairs.isEmpty ? "-" : "\(one.pairs.count)",
+            ]
+        }
+        return PaperTable(
+            head: ["algorithm", "N", "speed-up", "cost of staleness", "pairs"], rows: rows,
+            caption: "The speed-up is in rows per second, over one worker. The cost is the loss minus that of a twin "
+                + "with the same rows and no staleness. ± is one standard error."
+                + (series.contains(where: \.lackedCores) ? " In some runs, workers lacked cores." : ""))
+    }
+
+    /// The table of one record of a benchmark. It leaves out the columns for which no row has a value.
+    private static func table(of record: StoredRecord) -> PaperTable? {
+        guard let times = record.benchTimes, !times.timings.isEmpty else { return nil }
+        let rows = record.content.totals ?? record.content.rows ?? []
+        let network = times.settings.filter { ["latency", "time per megabyte"].contains($0.name) }
+            .compactMap { name, value in value.map { "\(name) \($0)" } }
+        let place =
+            times.clock == "virtual" || times.clock == "wall"
+            ? "on a modelled network (\(network.joined(separator: ", ")))"
+            : "on \(record.content.machine?.processor ?? "real threads")"
+        var warnings = (record.content.warnings ?? []).map { " Warning: \($0)." }
+        if times.clock == "native", let cpus = record.content.machine?.onlineCPUs,
+            rows.contains(where: { $0.workers ?? 0 > cpus })
+        {
+            warnings.append(" Where N exceeds \(cpus), workers took turns on the CPUs.")
+        }
+        typealias Column = (head: String, cell: (StoredRecord.BenchRow) -> String?)
+        func number(_ value: Double?) -> String? { value.map { Quantity.number($0, digits: 3) } }
+        let columns: [Column] = [
+            (
+                "contestant",
+                { [$0.algorithm, $0.mailbox, $0.givenCodec ?? $0.codec].compactMap(\.self).joined(separator: " ") }
+            ),
+            ("N", { $0.workers.map { "\($0)" } }), ("distance", \.distance),
+            ("size", { Int(exactly: $0.bytes).map { Quantity.bytes($0) } }),
+            ("time", { $0.seconds.map { Quantity.seconds($0.p50Seconds) } }),
+            ("encode (GB/s)", { number($0.encodeBytesPerSecond.map { $0 / 1e9 }) }),
+            ("decode (GB/s)", { number($0.decodeBytesPerSecond.map { $0 / 1e9 }) }),
+            ("ratio", { number($0.ratio) }),
+            ("error", { number($0.relativeSquaredError ?? $0.resultRelativeSquaredError) }),
+            ("rho", { number($0.rho) }),
+            ("tenfold", { $0.secondsToTenth.map(Quantity.seconds) }),
+        ]
+        let shown = columns.filter { column in rows.contains { column.cell($0) != nil } }
+        let meanings = [
+            "ratio": " The ratio is the size of a vector over that of its message.",
+            "error": " The error is the squared error over the vector's squared norm.",
+            "rho": " rho is the factor by which a round shrinks the workers' disagreement.",
+            "tenfold": " Tenfold is the time to reduce the workers' disagreement tenfold.",
+        ]
+        return PaperTable(
+            head: shown.map(\.head), rows: rows.map { row in shown.map { $0.cell(row) ?? "-" } },
+            caption: "Medians \(place)." + (shown.compactMap { meanings[$0.head] } + warnings).joined())
+    }
+}
