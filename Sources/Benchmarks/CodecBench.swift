@@ -1,7 +1,11 @@
 // Holds the workers of `relaxed bench codecs` and their vectors. The main thread uses this code.
 
+package import Compression
 package import Datasets
+import Kernels
 package import Platform
+import Reporting
+import Training
 
 /// One worker's vectors, on that worker's memory node. All codecs of a benchmark run use the same vectors.
 final class CodecArena: Sendable {
@@ -43,13 +47,6 @@ package struct CodecBench: Sendable {
         arenas = try Self.onWorkers(of: team) { try CodecArena(count: count, rank: $0) }
     }
 
-    /// Fills the workers' input vectors from `input`. All later measurements use these vectors, at every size.
-    package func load(_ input: CodecInput, seed: UInt64) {
-        let count = arenas[0].input.count
-        unsafe input.fill(arenas[0].input.pointer, count: count, seed: seed)
-        share(count)
-    }
-
     /// Loads a tensor of floats as the input of the following sweeps. The tensor must have at least one element.
     ///
     /// If an element is not finite, this returns an error that names the element, and the input is unusable.
@@ -58,21 +55,58 @@ package struct CodecBench: Sendable {
         var values = unsafe MutableSpan(_unsafeStart: input, count: count)
         if let fault = try file.convert(tensor, into: &values) { return fault }
         for i in 0..<CodecArena.margin { unsafe input[count + i] = input[i] }
-        share(count + CodecArena.margin)
+        share(0..<count + CodecArena.margin)
         return nil
     }
 
-    package func run(_ sweep: CodecSweep) throws -> CodecSweep.Outcome {
-        let lockstep = Lockstep(count: team.count)
-        return try Self.onWorkers(of: team) { rank -> CodecSweep.Outcome? in
-            try sweep.run(on: arenas[rank], rank: rank, in: lockstep)
-        }[0]!
+    /// Measures the sweeps in the rounds of `harness`, which share each sweep's time. An outcome is nil if a stop request
+    /// came before it. Without `input`, the sweeps encode the loaded tensor. `guarding` runs each measurement, and may
+    /// explain its errors.
+    package func run(
+        _ sweeps: [CodecSweep], of input: CodecInput? = nil, in harness: inout BenchHarness,
+        guarding: (CodecConfiguration, () throws -> Void) throws -> Void = { try $1() }
+    ) throws -> [CodecSweep.Outcome?] {
+        let (rounds, stop) = (harness.rounds, harness.stop)
+        var (stream, filled) = (RandomStream(seed: sweeps.first?.seed ?? 0), 0)
+        let found = try harness.measure(sweeps, on: team.placement, label: \.label) { whole, round in
+            // Drawing a long input takes seconds, so it grows with the sweeps, and can be stopped.
+            while let input, filled < whole.count + CodecArena.margin {
+                if stop.isRequested { throw CancellationError() }
+                let range = filled..<min(filled + 1 << 20, whole.count + CodecArena.margin)
+                unsafe input.fill(arenas[0].input.pointer, range, from: &stream)
+                share(range)
+                filled = range.upperBound
+            }
+            var effort = whole.effort
+            effort.divide(among: rounds, isFirst: round == 0)
+            var part = CodecSweep(
+                configuration: whole.configuration, shape: whole.shape, seed: whole.seed, effort: effort)
+            part.stop = stop
+            var result: (times: CodecSweep.Times, outcome: CodecSweep.Outcome?) = ([], nil)
+            try guarding(whole.configuration) { result = try run(part, findsErrors: round == 0) }
+            return result
+        }
+        return found.map { rounds in
+            guard var outcome = rounds.first?.outcome else { return nil }
+            let times = rounds.map(\.times)
+            outcome.speed = CodecSweep.Speed(times[0].indices.map { operation in times.flatMap { $0[operation] } })
+            outcome.roundSeconds = times.map(CodecSweep.Speed.init).map { ($0.encode.p50Seconds, $0.decode.p50Seconds) }
+            return outcome
+        }
     }
 
-    /// Copies the first `count` elements of worker 0's input to the other workers.
-    private func share(_ count: Int) {
+    private func run(_ sweep: CodecSweep, findsErrors: Bool) throws -> (CodecSweep.Times, CodecSweep.Outcome?) {
+        let lockstep = Lockstep(count: team.count)
+        return try Self.onWorkers(of: team) { rank in
+            try sweep.run(on: arenas[rank], rank: rank, in: lockstep, findsErrors: findsErrors)
+        }[0]
+    }
+
+    /// Copies some elements of worker 0's input to the other workers.
+    private func share(_ range: Range<Int>) {
         team.run { rank in
-            if rank > 0 { unsafe arenas[rank].input.pointer.update(from: arenas[0].input.pointer, count: count) }
+            let (own, first) = unsafe (arenas[rank].input.pointer, arenas[0].input.pointer)
+            if rank > 0 { unsafe (own + range.lowerBound).update(from: first + range.lowerBound, count: range.count) }
         }
     }
 
@@ -86,5 +120,17 @@ package struct CodecBench: Sendable {
             results.withLock { $0[rank] = result }
         }
         return try results.withLock { $0 }.map { try $0!.get() }
+    }
+}
+
+extension CodecSweep {
+    fileprivate var label: String { "\(configuration) \(Quantity.bytes(4 * count))" }
+}
+
+extension CodecSweep.Outcome {
+    /// The codec as a contestant, whose time is that of encoding and decoding.
+    package var entry: Contest.Entry {
+        Contest.Entry(
+            name: configuration.description, bytes: 4 * count, roundSeconds: roundSeconds.map { $0.encode + $0.decode })
     }
 }

@@ -28,6 +28,13 @@ package struct CodecEffort: Sendable {
         }
     }
 
+    /// Makes this the effort for one of the benchmark's rounds. A given number of timed rounds applies to each of them.
+    mutating func divide(among count: Int, isFirst: Bool) {
+        seconds /= Double(count)
+        leastRounds = (leastRounds + count - 1) / count
+        if !isFirst { warmups = min(1, warmups) }
+    }
+
     /// The default effort for each tensor of a file. `counts` has the number of elements of each tensor.
     ///
     /// All tensors together get as much time as one vector. In real use a tensor is encoded only once, so the codec is

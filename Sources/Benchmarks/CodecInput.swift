@@ -38,20 +38,19 @@ package enum CodecInput: Sendable {
         if case .recorded(let values, _) = self { values.count } else { nil }
     }
 
-    /// Writes `count` elements. With the same seed, a longer vector begins with the same elements as a shorter one.
-    func fill(_ vector: UnsafeMutablePointer<Float>, count: Int, seed: UInt64) {
-        var stream = RandomStream(seed: seed)
+    /// Writes the elements in `range`. `stream` must have made the elements before them.
+    func fill(_ vector: UnsafeMutablePointer<Float>, _ range: Range<Int>, from stream: inout RandomStream) {
         switch self {
         case .heavyTailed:
-            for i in 0..<count { unsafe vector[i] = Float(1e-3 * stream.nextStudentT()) }
+            for i in range { unsafe vector[i] = Float(1e-3 * stream.nextStudentT()) }
         case .normal:
-            for i in 0..<count { unsafe vector[i] = Float(stream.nextNormal()) }
+            for i in range { unsafe vector[i] = Float(stream.nextNormal()) }
         case .sparse:
-            for i in 0..<count {
+            for i in range {
                 unsafe vector[i] = stream.next(upperBound: 100) == 0 ? Float(stream.nextNormal()) : 0
             }
         case .recorded(let values, _):
-            for i in 0..<count { unsafe vector[i] = values[i % values.count] }
+            for i in range { unsafe vector[i] = values[i % values.count] }
         }
     }
 }

@@ -6,6 +6,7 @@ import Glibc
 import Kernels
 package import Measurement
 import Platform
+import Training
 
 /// Measures one codec at one size.
 package struct CodecSweep: Sendable {
@@ -16,6 +17,8 @@ package struct CodecSweep: Sendable {
     let count: Int
     let seed: UInt64
     let effort: CodecEffort
+    /// After this request, the sweep throws `CancellationError`.
+    var stop = StopRequest()
 
     package init(configuration: CodecConfiguration, shape: [Int], seed: UInt64, effort: CodecEffort) {
         self.configuration = configuration
@@ -35,11 +38,16 @@ package struct CodecSweep: Sendable {
         /// The number of workers that were timed at once.
         package let workers: Int
         package let draws: Int
-        package let speed: Speed
+        package internal(set) var speed: Speed
         package let accuracy: Accuracy
         /// The number of inconsistent results that `check` found; nil if it did not run.
         package let wrong: Int?
+        /// The median time to encode and to decode, for each round.
+        package internal(set) var roundSeconds: [(encode: Double, decode: Double)] = []
     }
+
+    /// The times of the operations of `Speed`, in the order of its properties.
+    typealias Times = [[Double]]
 
     /// For each operation, the time until all workers have finished one call.
     package struct Speed: Sendable {
@@ -66,8 +74,8 @@ package struct CodecSweep: Sendable {
         package let bound: Double?
     }
 
-    /// Every worker times the codec, and worker 0 then measures its errors. Returns nil on the other workers.
-    func run(on arena: CodecArena, rank: Int, in lockstep: Lockstep) throws -> Outcome? {
+    /// Every worker times the codec. With `findsErrors`, worker 0 then measures its errors. The outcome is nil otherwise.
+    func run(on arena: CodecArena, rank: Int, in lockstep: Lockstep, findsErrors: Bool) throws -> (Times, Outcome?) {
         var codec: (any Codec)?
         var message: Message?
         try lockstep.time(rank: rank) {
@@ -78,21 +86,22 @@ package struct CodecSweep: Sendable {
         let name = codec!.name
         let isUnbiased = codec!.isUnbiased
         let bytes = unsafe message!.buffer.pointer
-        let speed = try unsafe measureSpeed(codec!, arena, message: bytes, rank: rank, in: lockstep)
-        guard rank == 0 else { return nil }
+        let times = try unsafe measureSpeed(codec!, arena, message: bytes, rank: rank, in: lockstep)
+        guard rank == 0, findsErrors else { return (times, nil) }
         // `take()` hands the codec over, so that its buffers are freed before `check` creates more codec instances.
         let accuracy = try unsafe measureAccuracy(codec.take()!, arena, message: bytes)
         let wrong = effort.isChecked ? try unsafe check(arena, message: bytes) : nil
-        return Outcome(
+        let outcome = Outcome(
             configuration: configuration, name: name, isUnbiased: isUnbiased, count: count, workers: lockstep.count,
-            draws: effort.draws, speed: speed, accuracy: accuracy, wrong: wrong)
+            draws: effort.draws, speed: Speed(times), accuracy: accuracy, wrong: wrong)
+        return (times, outcome)
     }
 
     // MARK: Speed
 
     private func measureSpeed(
         _ codec: any Codec, _ arena: CodecArena, message: UnsafeMutablePointer<UInt8>, rank: Int, in lockstep: Lockstep
-    ) throws -> Speed {
+    ) throws -> Times {
         func window(_ call: Int) -> UnsafePointer<Float> {
             unsafe UnsafePointer(arena.input.pointer) + CodecArena.windowStep * (call % CodecArena.windows)
         }
@@ -113,17 +122,20 @@ package struct CodecSweep: Sendable {
         let seconds = try time(operations, rank: rank, in: lockstep)
         // Store `total`, because the compiler would remove the timed reads if their result were unused.
         unsafe target[0] = total
-        return Speed(
-            encode: seconds[0], decode: seconds[1], decodeAdd: seconds[2], copy: seconds[3],
-            copyPastCaches: seconds[4], read: seconds[5])
+        return seconds
     }
 
     /// Measures the time per call of each operation. The operations take turns, and each call gets its index as an
     /// argument.
-    private func time(_ operations: [(Int) throws -> Void], rank: Int, in lockstep: Lockstep) throws -> [Samples] {
+    private func time(_ operations: [(Int) throws -> Void], rank: Int, in lockstep: Lockstep) throws -> Times {
         func time(_ k: Int, calls: Range<Int>) throws -> UInt64 {
             let operation = operations[k]
-            return max(1, try lockstep.time(rank: rank) { for call in calls { try operation(call) } })
+            let nanoseconds = try lockstep.time(rank: rank) {
+                for call in calls { try operation(call) }
+            }
+            // All workers must decide alike, so the request goes through a step of its own, outside the timed one.
+            try lockstep.time(rank: rank) { if stop.isRequested { throw CancellationError() } }
+            return max(1, nanoseconds)
         }
         // Each sample times a batch of calls that lasts at least about this many nanoseconds, so that the cost of
         // reading the clock is negligible. With several workers the batch is longer, because they need microseconds to
@@ -148,7 +160,7 @@ package struct CodecSweep: Sendable {
                 elapsed += sample
             }
         }
-        return seconds.map(Samples.init)
+        return seconds
     }
 
     // MARK: Accuracy
@@ -159,6 +171,7 @@ package struct CodecSweep: Sendable {
         let input = unsafe UnsafePointer(arena.input.pointer)
         var lengths = 0
         func draw(_ step: Int, into target: UnsafeMutablePointer<Float>) throws {
+            if stop.isRequested { throw CancellationError() }
             let codec = effort.startsAnew && codec.hasMemory ? try configuration.makeCodec(shape: shape) : codec
             let length = try unsafe codec.encode(input, step: UInt64(step), seed: seed, into: message)
             try unsafe codec.decode(message, length, into: target)
@@ -220,6 +233,13 @@ package struct CodecSweep: Sendable {
             if !isAdded { wrong += 1 }
         }
         return wrong
+    }
+}
+
+extension CodecSweep.Speed {
+    init(_ times: CodecSweep.Times) {
+        let all = times.map(Samples.init)
+        self.init(encode: all[0], decode: all[1], decodeAdd: all[2], copy: all[3], copyPastCaches: all[4], read: all[5])
     }
 }
 

@@ -7,6 +7,8 @@ package import Platform
 package func copyRate(bytes: Int, team: WorkerTeam) throws -> Double {
     let source = try PageBuffer<UInt8>(count: bytes, hugePages: true)
     let target = try PageBuffer<UInt8>(count: bytes, hugePages: true)
+    // Pages that were never written all map to one page of zeros, which would stay in the caches.
+    unsafe source.pointer.update(repeating: 1, count: bytes)
     let repeats = min(10_000, max(2, (16 << 20) / bytes))
     let rates = (0..<5).map { _ in
         let seconds = team.run { rank in

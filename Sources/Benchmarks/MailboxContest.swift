@@ -3,6 +3,7 @@
 
 import Messaging
 package import Platform
+package import Training
 
 /// A way to pass vectors from one rank to another.
 package enum MailboxContest: String, CaseIterable, Sendable {
@@ -23,8 +24,43 @@ package enum MailboxContest: String, CaseIterable, Sendable {
     package var name: String { rawValue }
     package var isRoundTrip: Bool { [.roundTrip, .ringRoundTrip, .oneSlotRoundTrip].contains(self) }
 
+    /// The memory for messages of `bytes`, and for the memcpy next to them. `ringBytes` is the size of the ring.
+    package func memoryBytes(bytes: Int, ringBytes: Int) -> Int {
+        // A rank has a vector, and each direction a buffer for every message in flight.
+        let buffers = Communicator.messagesUnderWay
+        return switch self {
+        case .communicator: (2 + buffers) * bytes
+        case .roundTrip: (2 + 2 * buffers) * bytes
+        case .ring: max(2 * bytes, 2 * ringBytes)
+        case .ringRoundTrip: 4 * bytes
+        case .window, .latestValue, .oneSlotRoundTrip: 3 * bytes
+        }
+    }
+
+    /// Times `batches` batches of messages, after `warmUps` untimed ones. A stop request or `deadline` ends them early.
+    package func measure(
+        bytes: Int, capacity: Int, batches: Int, warmUps: Int, team: WorkerTeam, stop: StopRequest,
+        deadline: UInt64 = .max
+    ) throws -> MailboxRound {
+        let count = min(isRoundTrip ? 3_000 : 50_000, max(4, Self.batchBytes / bytes))
+        let capacity = min(capacity, max(1, Self.batchBytes / bytes))
+        var seconds: [Double] = []
+        var wrong = 0
+        for batch in 0..<warmUps + batches where seconds.isEmpty || monotonicNanoseconds() < deadline {
+            if stop.isRequested { throw CancellationError() }
+            let (time, bad) = try exchange(bytes: bytes, count: count, capacity: capacity, team: team)
+            wrong += bad
+            if batch >= warmUps { seconds.append(time / Double(count)) }
+        }
+        return MailboxRound(
+            messages: count, seconds: seconds, wrong: wrong, copyBytesPerSecond: try copyRate(bytes: bytes, team: team))
+    }
+
+    /// The most bytes of a batch and of the ring, unless the messages are huge.
+    package static let batchBytes = 64 << 20
+
     /// Passes `count` vectors of `bytes` bytes. Returns how long it took, and how many vectors arrived damaged.
-    package func exchange(bytes: Int, count: Int, capacity: Int, team: WorkerTeam) throws -> (
+    private func exchange(bytes: Int, count: Int, capacity: Int, team: WorkerTeam) throws -> (
         seconds: Double, wrong: Int
     ) {
         switch self {
@@ -90,5 +126,22 @@ package enum MailboxContest: String, CaseIterable, Sendable {
             }
         }
         return wrong
+    }
+}
+
+/// The measurements of one mailbox at one size, in one round.
+package struct MailboxRound {
+    /// The number of messages or round trips in a batch.
+    package let messages: Int
+    /// For each batch, the mean time of a message.
+    package let seconds: [Double]
+    package let wrong: Int
+    package let copyBytesPerSecond: Double
+
+    package init(messages: Int, seconds: [Double], wrong: Int, copyBytesPerSecond: Double) {
+        self.messages = messages
+        self.seconds = seconds
+        self.wrong = wrong
+        self.copyBytesPerSecond = copyBytesPerSecond
     }
 }

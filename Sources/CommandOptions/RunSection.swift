@@ -22,7 +22,7 @@ private let shortened = "Make fewer iterations, so that all sizes together take 
 private let repeated = "Repeat each run with this many seeds, or with the seeds of a list such as 1,2,7."
 private let roundsOfSweep = """
     Repeat the whole sweep this many times, at most 1000. -n and -w apply to each round. `bench compare` estimates the \
-    noise from the rounds. Default: 5; with -n or --clock, 1.
+    noise from the rounds. Default: 5; with -n, --clock or a file of tensors, 1.
     """
 
 public final class RunSection: OptionSection {
@@ -83,8 +83,10 @@ public final class RunSection: OptionSection {
     public let rounds = count(
         "rounds",
         "With local steps, as in fedavg and diloco: end after this many rounds, instead of --epochs.",
-        [.train, .staleness, .benchCollectives, .benchMailboxes],
-        OptionTraits(rare: true, help: [.benchCollectives: roundsOfSweep, .benchMailboxes: roundsOfSweep]))
+        .training.union(Set<Verb>.benchmarks),
+        OptionTraits(
+            rare: true,
+            help: [.benchCodecs: roundsOfSweep, .benchCollectives: roundsOfSweep, .benchMailboxes: roundsOfSweep]))
 
     public let steps = count(
         "steps", "End when the workers have computed this many minibatches each, on average. It replaces --epochs.",

@@ -22,9 +22,9 @@ import Training
     private struct WithoutExample: Decodable {
         struct Figures: Decodable {
             let processes, ranksPerProcess: Int?
-            let cutsLayers: Bool?
+            let cutsLayers, sendsLists: Bool?
             let unreadOptions: String?
-            let pollingCoreShare, computeLostShare, workersPerCPU, modelledSeconds: Double?
+            let pollingCoreShare, computeLostShare, workersPerCPU, modelledSeconds, passOverRows: Double?
         }
         let exchange: Figures?
         let workerChoice: RunRecord.WorkerChoice?
@@ -50,6 +50,8 @@ import Training
         let cacheLineSeconds: Double?
         let warnings: [String]?
     }
+    private struct Warned: Decodable { let warnings: [String]? }
+
     private struct Surveyed: Decodable {
         /// A row of `bench`, whose keys the schema has there.
         struct Row: Decodable { init(from decoder: any Decoder) {} }
@@ -167,13 +169,14 @@ import Training
                 [
                     "bench collectives --workers 2 -b 16 -e 16 -n 1 --rounds 2 --algorithm hierarchical",
                     "bench collectives --workers 2 -b 16 -e 16 -n 1 --codec sign",
+                    "bench collectives --clock virtual --workers 4 -b 16 -e 16 -n 1 --algorithm gossip",
                     "bench collectives --clock virtual --workers 2 -b 16 -e 64 -n 1 --fit",
                 ]
             ),
             (
-                "bench-codecs", [],
+                "bench-codecs", [Warned.self],
                 [
-                    "bench codecs -b 64 -e 64 -n 1 --codec qsgd",
+                    "bench codecs -b 64 -e 64 -n 1 --rounds 2 --codec qsgd",
                     "bench codecs --input tensors -n 1 --draws 2 --codec bf16 --max-error 0",
                 ]
             ),

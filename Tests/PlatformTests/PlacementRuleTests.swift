@@ -30,6 +30,13 @@ import Testing
         #expect(crowded.oversubscription == 2)
     }
 
+    @Test func `across-sockets splits evenly although one socket has fewer usable caches`() throws {
+        let machine = try DescribedMachine.smallCaches(packages: 2, nodes: 4)
+        try machine.write("proc/self/status", "Cpus_allowed_list:\t0-9")
+        let chosen = try cpus("across-sockets", workers: 4, on: machine.topology())
+        #expect(chosen.count { $0 < 8 } == 2)
+    }
+
     @Test func `a distance avoids the part where other programs run`() throws {
         var topology = try DescribedMachine.smallCaches(packages: 2, nodes: 4).topology()
         topology.busyCPUs = [17: 1]

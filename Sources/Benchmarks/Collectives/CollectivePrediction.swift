@@ -1,21 +1,27 @@
 // Predicts the times of a sweep of collectives with the switch model. Any thread may use this code.
 
 import Collectives
+import Graphs
 import Messaging
 package import SwitchModel
+import Training
 
 extension CollectiveSweep {
     /// The number of messages in one iteration. With a codec it is an upper bound.
     package var messageCount: Int {
         if let hierarchy { return workers * hierarchy.rounds }
+        if let gossip { return Int(gossip.figures.degree * Double(workers)) }
         if collective == .pairs { return workers / 2 * 2 }
         return boundingPattern?.messageCount(workers: workers, updates: 0) ?? 0
     }
 
     /// The collective's message pattern. For a compressed collective, this is the pattern of the uncompressed exchange.
     private var boundingPattern: Pattern? {
-        guard case .compressed(let compressed, _) = collective else { return collective.pattern }
-        return compressed.pattern ?? .ringAllReduce
+        switch collective {
+        case .compressed(let exchange, _): exchange.collective.pattern ?? .ringAllReduce
+        case .lists(let algorithm, _): algorithm.pattern
+        default: collective.pattern
+        }
     }
 
     /// The step numbers of the timed iterations at the size `sizes[size]`. The straggler model uses a step number to
@@ -45,6 +51,7 @@ extension CollectiveSweep {
 
     private func programs(elements: Int) -> any RankPrograms {
         if let hierarchy { return hierarchy.programs(VectorChunks(elements: elements, count: workers)) }
+        if let gossip { return NeighbourPrograms(gossip.mixing.graph, round: 0, megabytes: Double(4 * elements) / 1e6) }
         guard let pattern = boundingPattern else {
             return PairPrograms(rankCount: workers, megabytes: Double(4 * elements) / 1e6)
         }

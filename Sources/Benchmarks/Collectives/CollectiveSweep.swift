@@ -3,10 +3,12 @@
 
 package import Collectives
 import Compression
+import Graphs
 package import Messaging
 package import Platform
 package import SwitchModel
 import Synchronization
+import Training
 
 /// Times a collective. Before each iteration, the ranks rewrite their vectors, wait for each other, and compute.
 package struct CollectiveSweep: Sendable {
@@ -35,6 +37,10 @@ package struct CollectiveSweep: Sendable {
     /// The seed of the codec and of its input.
     package var seed: UInt64 = 1
     package var codecTime = CodecTime.measured
+    /// After this request, the sweep ends with the sizes that it has finished.
+    var stop = StopRequest()
+    /// The graph of gossip and its figures. `prepare` sets them.
+    private(set) var gossip: (mixing: Mixing, figures: GraphMixing)?
 
     package init(
         collective: SweptCollective, workers: Int, clock: FabricClock, computeSeconds: Double, straggler: Straggler,
@@ -68,6 +74,8 @@ package struct CollectiveSweep: Sendable {
         var copySeconds: [Double] = []
         var check = CollectiveCheck(wrong: 0)
         var compressionRatio: Double?
+        /// The bytes that the rank sent in the timed iterations.
+        var sentBytes = 0
 
         init() {}
 
@@ -77,36 +85,75 @@ package struct CollectiveSweep: Sendable {
             ends = message.takeAll()
             copySeconds = message.takeAll()
             check.wrong = message.take()
+            sentBytes = message.take()
         }
 
         func add(to message: inout ControlMessage) {
             for values in [starts, ends, copySeconds] { message.add(all: values) }
             message.add(check.wrong)
+            message.add(sentBytes)
         }
     }
 
-    /// The number of extra vectors that a rank needs. A ring exchange needs two, for the neighbours' vectors. Other
-    /// collectives need one, as the target of the memcpy measurement. On a modelled clock, no extra vector is needed
-    /// unless there is a codec to check.
-    private var others: Int { clock.isModel && collective.codec == nil ? 0 : collective == .ringExchange ? 2 : 1 }
+    /// Makes what all ranks share. Throws if the graph or the codec does not suit the collective, N or a size. Errors about
+    /// the collective are at `place`.
+    package mutating func prepare(at place: String) throws(InputError) {
+        if let mixing = try collective.graph(workers: workers, seed: seed, at: place)?.mixing {
+            // `ring-exchange` is also run with thousands of workers, whose eigenvalues would take long.
+            gossip = (mixing, GraphMixing(mixing, findsRho: collective != .ringExchange))
+        }
+        for bytes in sizes {
+            do { _ = try codedMessages(rank: 0, elements: bytes / 4) } catch {
+                guard error.place == "\(Setting.collective)" else { throw error }
+                throw InputError(at: place, found: error.found, expected: error.expected)
+            }
+        }
+    }
+
+    /// Sets the iterations for real threads: enough for a stable median, but within `seconds` for each size and round.
+    /// With many workers or on a busy machine, an iteration can take a thousand times as long as planned.
+    package mutating func planIterations(rounds: Int, seconds: Double = .infinity) {
+        iterations = sizes.map { max(min(max((256 << 20) / (workers * $0 + (16 << 10)), 20), 5_000) / rounds, 4) }
+        secondsPerSize = min(seconds, 0.2 / Double(min(rounds, BenchHarness.usualRounds)))
+        warmupSeconds = secondsPerSize / 4
+    }
+
+    /// Whether a rank needs a second vector: for memcpy, for mixing, or to check a codec.
+    private var needsSpare: Bool { !clock.isModel || collective.codec != nil || gossip != nil }
 
     /// The approximate memory for the ranks' vectors and the messages between them.
     package var memoryBytes: Int {
-        let vectors = 1 + others + (clock.isModel ? 1 : 0) + (collective.codec == nil ? 0 : 2)
-        return min(collective.ranks(workers: workers), processes?.ranksPerProcess ?? .max) * vectors
-            * (sizes.max() ?? 0)
+        // The virtual clock copies each message. Codecs have messages, their own buffers and residuals.
+        let copies = clock.isModel ? Int((gossip?.figures.degree ?? 1).rounded(.up)) : 0
+        var vectors = 1 + (needsSpare ? 1 : 0) + copies + (collective.codec == nil ? 0 : 4)
+        switch collective {
+        case .allReduce(.recursiveDoubling): vectors += 1
+        // Chunks that wrap around are copied.
+        case .allReduce(.halvingDoubling) where workers.nonzeroBitCount > 1: vectors += 4
+        // An entry takes two floats, and a rank has up to six lists that are as long as the sum.
+        case .lists(_, let density): vectors += 1 + Int(12 * density * Double(workers))
+        default: break
+        }
+        let ranks = min(collective.ranks(workers: workers), processes?.ranksPerProcess ?? .max)
+        return (ranks * vectors).multiplied(by: sizes.max() ?? 0)
     }
 
-    /// One rank's codecs for vectors of `bytes`; nil without a codec. Throws if the codec does not suit the collective
-    /// or the size.
-    package func compressedAverage(rank: Int, bytes: Int) throws(InputError) -> CompressedAverage? {
-        guard case .compressed(let compressed, let codec) = collective else { return nil }
-        return try CompressedAverage(
-            compressed, codec: codec, hasFeedback: false, elements: bytes / 4, rank: rank, workers: workers, seed: seed,
-            codecTime: clock.isModel ? codecTime : .none)
+    /// One rank's codecs; nil without a codec. As in training, the average of a biased codec has error feedback.
+    private func codedMessages(rank: Int, elements: Int) throws(InputError) -> CodedMessages? {
+        let time = clock.isModel ? codecTime : .none
+        switch collective {
+        case .compressed(let exchange, let codec):
+            return try CompressedAverage(
+                exchange: exchange, codec: codec, hasFeedback: !codec.makeCodec(count: elements).isUnbiased,
+                elements: elements, rank: rank, workers: workers, seed: seed, codecTime: time)
+        case .gossip(_, let codec?):
+            return try CompressedGossip(
+                codec: codec, elements: elements, rank: rank, workers: workers, seed: seed, codecTime: time)
+        default: return nil
+        }
     }
 
-    /// Runs one round, and returns a result for each size. `placement` places this process's ranks; it is nil if the
+    /// Runs one round, and returns a result for each size that was finished. `placement` places this process's ranks; it is nil if the
     /// process has no ranks. If there are several processes, only process 0 gets results.
     package func run(placement: Placement?, isChecked: Bool) throws -> (round: [CollectiveRound], timeline: Timeline?) {
         let fabric = try Fabric(
@@ -125,7 +172,7 @@ package struct CollectiveSweep: Sendable {
             if !group.isLeader { return ([], nil) }
             times += all.dropFirst(times.count)
         }
-        return (sizes.indices.map { i in round(of: times.map { $0[i] }, isChecked: isChecked) }, fabric.timeline)
+        return (times[0].indices.map { i in round(of: times.map { $0[i] }, isChecked: isChecked) }, fabric.timeline)
     }
 
     private func round(of all: [Times], isChecked: Bool) -> CollectiveRound {
@@ -142,36 +189,60 @@ package struct CollectiveSweep: Sendable {
             seconds: seconds, rankSeconds: busy.map { Samples(zip($0.ends, $0.starts).map(-)).p50Seconds },
             lateSeconds: all[0].late.isEmpty ? [] : iterations.map { i in all.map { $0.late[i] }.max()! },
             copySeconds: all.map { Samples($0.copySeconds).p50Seconds }.max()!, check: isChecked ? check : nil,
-            compressionRatio: all[0].compressionRatio)
+            compressionRatio: all[0].compressionRatio, sentBytes: all.reduce(0) { $0 + $1.sentBytes })
     }
 
     // MARK: One rank
 
     private func measureSizes(_ communicator: Communicator, _ cuts: [Cuts], isChecked: Bool) throws -> [Times] {
-        let longest = sizes.max()! / 4
-        let memory = try PageBuffer<Float>(count: longest, hugePages: true)
-        let room = try PageBuffer<Float>(count: others * longest, hugePages: true)
-        return try sizes.indices.map { i in
-            let vector = unsafe FloatVector(start: memory.pointer, count: sizes[i] / 4)
-            let spares = unsafe (0..<others).map {
-                unsafe FloatVector(start: room.pointer + $0 * longest, count: vector.count)
-            }
-            func measureAll(_ timed: some TimedCollective) throws -> Times {
+        var all: [Times] = []
+        for i in sizes.indices {
+            let vector = try Vector(count: sizes[i] / 4)
+            let spare = try Vector(count: needsSpare ? vector.count : 0)
+            func measureAll(_ timed: some TimedCollective) throws -> Times? {
                 var times = try measure(timed, communicator, count: iterations[i], cuts[i])
+                // A stop request may come before the first timed iteration.
+                if times.ends.isEmpty { return nil }
                 times.compressionRatio = timed.compressionRatio
                 if !clock.isModel {
                     times.copySeconds = try unsafe measureCopy(
-                        communicator, from: vector, to: spares[0], times.ends.count)
+                        communicator, from: vector.floats, to: spare.floats, times.ends.count)
                 }
                 if isChecked { times.check = try timed.check() }
                 return times
             }
-            guard let average = try compressedAverage(rank: communicator.rank, bytes: sizes[i]) else {
-                return try unsafe measureAll(ExactCollective(self, communicator, vector: vector, neighbours: spares))
-            }
-            return try unsafe measureAll(
-                CompressedAllReduce(average, seed: seed, communicator, vector: vector, spare: spares[0]))
+            guard let times = try measureAll(part(of: communicator, vector: vector, spare: spare)) else { break }
+            all.append(times)
         }
+        return all
+    }
+
+    /// The part with which this rank would exchange such a vector in training.
+    func part(of communicator: Communicator, vector: Vector, spare: Vector) throws(InputError) -> any TimedCollective {
+        let coded = try codedMessages(rank: communicator.rank, elements: vector.count)
+        if let mixing = gossip?.mixing {
+            return GossipRound(
+                mixing, through: coded as? CompressedGossip, seed: seed, communicator, vector: vector, spare: spare)
+        }
+        if let average = coded as? CompressedAverage {
+            return CompressedAllReduce(average, seed: seed, communicator, vector: vector, spare: spare)
+        }
+        guard case .lists(let algorithm, let density) = collective else {
+            return ExactCollective(self, communicator, vector: vector, spare: spare)
+        }
+        // A sum of lists needs an element for each worker.
+        let elements = max(workers, vector.count)
+        var price = SparseSum.Price.dense
+        if clock.isModel, let priced = CompressedCollective(rawValue: algorithm.rawValue) {
+            price = .nonzeros(
+                try CompressedAverage(
+                    priced, codec: CodecConfiguration(parsing: NonzerosCodec.facts.name), hasFeedback: false,
+                    elements: elements, rank: communicator.rank, workers: workers, seed: seed))
+        }
+        let sum = SparseSum(
+            by: .flat(algorithm), elements: elements, width: 1, workers: workers, price: price,
+            isBetweenThreads: !clock.isModel && processes == nil)
+        return ListAllReduce(sum, elements: elements, density: density, workers: workers, seed: seed, communicator)
     }
 
     private func measure(_ timed: some TimedCollective, _ communicator: Communicator, count: Int, _ cuts: Cuts) throws
@@ -190,12 +261,15 @@ package struct CollectiveSweep: Sendable {
             if processes != nil {
                 if times.ends.count == 4 { try agree(on: cuts, before: iteration, after: times, communicator) }
             } else if communicator.rank == 0 {
-                if let start = times.starts.first {
+                if stop.isRequested {
+                    cuts.end.min(iteration, ordering: .relaxed)
+                } else if let start = times.starts.first {
                     if end - start > secondsPerSize { cuts.end.store(iteration, ordering: .relaxed) }
                 } else if end - firstStart > warmupSeconds {
                     cuts.firstTimed.store(iteration, ordering: .relaxed)
                 }
             }
+            let sentBefore = communicator.sent.bytes
             let start = try communicator.beginTogether()
             if iteration >= cuts.end.load(ordering: .relaxed) { break }
             if computeSeconds > 0, communicator.rank < workers {
@@ -206,6 +280,7 @@ package struct CollectiveSweep: Sendable {
             if iteration < min(warmups, cuts.firstTimed.load(ordering: .relaxed)) { continue }
             times.starts.append(start)
             times.ends.append(end)
+            times.sentBytes += communicator.sent.bytes - sentBefore
             if case .wall = clock { times.late.append(communicator.largestLatenessSeconds) }
             if times.ends.count == count { break }
         }
@@ -227,7 +302,8 @@ package struct CollectiveSweep: Sendable {
         _ communicator: Communicator, from source: FloatVector, to target: FloatVector, _ count: Int
     ) throws -> [Double] {
         var seconds: [Double] = []
-        for iteration in 0...min(count, 200) {
+        // Limit the bytes, too, because a stop request is not noticed here.
+        for iteration in 0...min(count, 200, max(2, (64 << 20) / max(1, source.count))) {
             unsafe source.update(repeating: Float(iteration))
             try communicator.barrier()
             let start = communicator.now

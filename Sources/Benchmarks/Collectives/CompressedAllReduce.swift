@@ -2,61 +2,42 @@
 
 import Collectives
 import Compression
-import Kernels
 import Messaging
 import Platform
 
-/// Averages the workers' compressed vectors. The vectors hold heavy-tailed random numbers, which resemble gradients.
-@safe final class CompressedAllReduce: TimedCollective {
-    /// The random numbers repeat after this many elements, because drawing more would take longer than the benchmark.
-    /// The period is prime, so that no two buckets or rows of a codec are equal.
-    private static let period = 65_521
-
+/// Averages the workers' compressed vectors.
+final class CompressedAllReduce: TimedCollective {
     private let average: CompressedAverage
     private let communicator: Communicator
-    private let vector: FloatVector
-    private let spare: FloatVector
-    private let numbers: [Float]
+    private let vector: Vector
+    private let spare: Vector
+    private let input: HeavyTailedInput
 
     /// `spare` is as long as `vector`.
-    init(
-        _ average: CompressedAverage, seed: UInt64, _ communicator: Communicator, vector: FloatVector,
-        spare: FloatVector
-    ) {
-        (self.average, self.communicator) = (average, communicator)
-        unsafe self.vector = vector
-        unsafe self.spare = spare
-        var stream = RandomStream(seed: seed &* 65_537 &+ UInt64(communicator.rank))
+    init(_ average: CompressedAverage, seed: UInt64, _ communicator: Communicator, vector: Vector, spare: Vector) {
+        self.average = average
+        self.communicator = communicator
+        self.vector = vector
+        self.spare = spare
         // A dedicated server has no gradient.
         let scale = communicator.rank < average.workers ? 1e-3 : 0
-        numbers = (0..<min(Self.period, vector.count + 1_024)).map { _ in Float(scale * stream.nextStudentT()) }
+        input = HeavyTailedInput(count: vector.count, seed: seed, rank: communicator.rank, scale: scale)
     }
 
-    var compressionRatio: Double? {
-        average.encodedBytes > 0 ? Double(average.uncompressedBytes) / Double(average.encodedBytes) : nil
-    }
+    var compressionRatio: Double? { average.compressionRatio }
 
-    /// Each iteration starts at a different offset in the random numbers. Otherwise the processor would learn to
-    /// predict the codec's branches.
-    func prepare(iteration: Int) {
-        unsafe numbers.withUnsafeBufferPointer { numbers in
-            var (from, to) = (61 * (iteration & 15), 0)
-            while unsafe to < vector.count {
-                let count = unsafe min(numbers.count - from, vector.count - to)
-                unsafe copy(into: vector.baseAddress! + to, from: numbers.baseAddress! + from, count: count)
-                (from, to) = (0, to + count)
-            }
-        }
-    }
+    func prepare(iteration: Int) { input.fill(vector, iteration: iteration) }
 
     func perform(from start: Double, iteration: Int) throws -> Double {
-        try unsafe average.average(vector, step: UInt64(iteration), over: communicator)
+        try unsafe average.average(vector.floats, step: UInt64(iteration), over: communicator)
         return communicator.now
     }
 
     /// Counts the elements that are not finite or that differ from rank 0's result.
     func check() throws -> CollectiveCheck {
-        let (vector, spare) = unsafe (vector, spare)
+        let (vector, spare) = unsafe (vector.floats, spare.floats)
+        // Without the residuals of error feedback, the error is that of a single step.
+        average.reset()
         prepare(iteration: 0)
         _ = unsafe spare.update(fromContentsOf: vector)
         try unsafe communicator.allReduce(spare, by: .tree)

@@ -12,19 +12,20 @@ import SwitchModel
     private let workers: Int
     private let hierarchy: Hierarchy?
     private let communicator: Communicator
-    private let vector: FloatVector
-    /// Buffers as long as `vector`, into which the ring exchange and `pairs` copy what they receive. Empty on modelled
-    /// clocks, where copies take no time.
-    private let neighbours: [FloatVector]
+    private let whole: Vector
+    /// As long as the vector; `pairs` copies what it receives into it. Empty on modelled clocks, where copies take no time.
+    private let spare: Vector
 
-    init(_ sweep: CollectiveSweep, _ communicator: Communicator, vector: FloatVector, neighbours: [FloatVector]) {
+    init(_ sweep: CollectiveSweep, _ communicator: Communicator, vector: Vector, spare: Vector) {
         collective = sweep.collective
         workers = sweep.workers
         hierarchy = sweep.hierarchy
         self.communicator = communicator
-        unsafe self.vector = vector
-        unsafe self.neighbours = neighbours
+        whole = vector
+        self.spare = spare
     }
+
+    private var vector: FloatVector { unsafe whole.floats }
 
     func prepare(iteration: Int) {
         unsafe vector.update(repeating: Float((communicator.rank + 1) * (1 + (iteration & 7))))
@@ -32,35 +33,30 @@ import SwitchModel
 
     func perform(from start: Double, iteration: Int) throws -> Double {
         switch collective {
-        case .allReduce(let algorithm): try unsafe communicator.allReduce(vector, by: algorithm)
-        case .hierarchical: try unsafe communicator.hierarchicalAllReduce(vector, in: hierarchy!)
+        case .allReduce(let algorithm): try unsafe SumCollective.flat(algorithm).sum(vector, over: communicator)
+        case .hierarchical: try unsafe SumCollective.hierarchical(hierarchy!).sum(vector, over: communicator)
+        case .own(let own): try own.sum(whole, communicator)
         case .reduceScatter: try unsafe communicator.reduceScatter(vector)
         case .allGather: try unsafe communicator.allGather(vector)
         case .broadcast: try unsafe communicator.broadcast(vector)
         case .barrier: try communicator.barrier()
         // Only the MPI call is timed, without our lock around it.
         case .library: return start + (unsafe communicator.libraryAllReduce(vector))
-        case .ringExchange, .pairs:
-            try unsafe exchange { place, _, found in
-                if unsafe neighbours.isEmpty || found.isEmpty { return }
-                unsafe copy(into: neighbours[place].baseAddress!, from: found.baseAddress!, count: found.count)
+        case .pairs:
+            try unsafe exchange { _, found in
+                if spare.count == 0 { return }
+                unsafe copy(into: spare.floats.baseAddress!, from: found.baseAddress!, count: found.count)
             }
-        case .compressed: preconditionFailure("\(collective.label) is not exact")
+        case .compressed, .lists, .gossip: preconditionFailure("\(collective.label) has a type of its own")
         }
         return communicator.now
     }
 
-    /// Performs the ring exchange or `pairs`, and calls `body` with each vector that arrives.
-    private func exchange(_ body: (_ place: Int, _ peer: Int, UnsafeBufferPointer<Float>) -> Void) throws {
-        let rank = communicator.rank
-        if collective == .ringExchange {
-            return try unsafe communicator.ringExchange(UnsafeBufferPointer(vector)) { side, found in
-                unsafe body(side == .left ? 0 : 1, (rank + (side == .left ? workers - 1 : 1)) % workers, found)
-            }
-        }
-        guard let partner = SweptCollective.partner(of: rank, workers: workers) else { return }
+    /// Performs `pairs`, and calls `body` with the vector that arrives.
+    private func exchange(_ body: (_ peer: Int, UnsafeBufferPointer<Float>) -> Void) throws {
+        guard let partner = SweptCollective.partner(of: communicator.rank, workers: workers) else { return }
         try unsafe communicator.exchange(UnsafeRawBufferPointer(vector), with: partner) {
-            unsafe body(0, partner, $0.assumingMemoryBound(to: Float.self))
+            unsafe body(partner, $0.assumingMemoryBound(to: Float.self))
         }
     }
 
@@ -83,9 +79,9 @@ import SwitchModel
         }
         func chunk(_ c: Int) -> Range<Int> { vector.count * c / workers..<vector.count * (c + 1) / workers }
         let found = UnsafeBufferPointer(vector)
-        if collective == .ringExchange || collective == .pairs {
+        if collective == .pairs {
             var count = 0
-            try unsafe exchange { _, peer, theirs in count += unsafe wrong(theirs, theirs.indices, factor: factor(peer))
+            try unsafe exchange { peer, theirs in count += unsafe wrong(theirs, theirs.indices, factor: factor(peer))
             }
             return CollectiveCheck(wrong: count)
         }

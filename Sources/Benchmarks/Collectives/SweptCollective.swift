@@ -2,6 +2,7 @@
 
 package import Collectives
 package import Compression
+import Reporting
 package import SwitchModel
 
 /// A collective that the benchmark can time: one of the AllReduce algorithms, or another exchange.
@@ -10,17 +11,27 @@ package enum SweptCollective: Hashable, Sendable {
     /// AllReduce within groups, then between them. If `groups` is nil, the groups follow the workers' placement.
     case hierarchical(groups: Int?)
     /// The mean of compressed vectors, with all encoding and decoding.
-    case compressed(CompressedCollective, CodecConfiguration)
-    case reduceScatter, allGather, broadcast, ringExchange, barrier
+    case compressed(CompressedExchange, CodecConfiguration)
+    /// The sum of lists of nonzeros, as in sparse steps. `density` is the share of a vector's elements that they have.
+    case lists(AllReduceAlgorithm, density: Double)
+    /// A round of gossip. `name` is `gossip` with the graph's settings, or `ring-exchange`.
+    case gossip(name: String, CodecConfiguration?)
+    /// A program's own AllReduce.
+    case own(OwnCollective)
+    case reduceScatter, allGather, broadcast, barrier
     /// Rank r exchanges its vector with rank r + N/2, all pairs at once. With an odd N, the last rank is idle.
     case pairs
     /// `MPI_Allreduce`, for comparison. Only `--clock mpi` has it.
     case library
 
+    static let gossipName = "gossip"
+    static let ringExchange = Self.gossip(name: Pattern.ringExchange.rawValue, nil)
+
     /// The collectives that can be selected by name alone, without settings.
     package static let allCases =
         AllReduceAlgorithm.allCases.map(Self.allReduce) + [
-            .hierarchical(groups: nil), .reduceScatter, .allGather, .broadcast, .ringExchange, .pairs, .barrier,
+            .hierarchical(groups: nil), .reduceScatter, .allGather, .broadcast, .ringExchange,
+            .gossip(name: gossipName, nil), .pairs, .barrier,
             .library,
         ]
 
@@ -31,8 +42,16 @@ package enum SweptCollective: Hashable, Sendable {
         case .reduceScatter: .reduceScatter
         case .allGather: .allGather
         case .broadcast: .broadcast
-        case .ringExchange: .ringExchange
-        case .hierarchical, .compressed, .barrier, .pairs, .library: nil
+        case .gossip: self == .ringExchange ? .ringExchange : nil
+        case .hierarchical, .compressed, .lists, .own, .barrier, .pairs, .library: nil
+        }
+    }
+
+    /// Whether a formula gives the latencies and bytes that its time consists of.
+    package var hasClosedForm: Bool {
+        switch self {
+        case .gossip, .lists, .own: pattern != nil
+        default: true
         }
     }
 
@@ -41,39 +60,56 @@ package enum SweptCollective: Hashable, Sendable {
         switch self {
         case .allReduce(let algorithm): algorithm.rawValue
         case .hierarchical(let groups): Hierarchy.name + (groups.map { ":groups=\($0)" } ?? "")
-        case .compressed(let collective, _): collective.rawValue
+        case .compressed(let exchange, _): exchange.name
+        case .lists(let algorithm, let density): "\(algorithm.rawValue):density=\(Quantity.plain(density))"
+        case .gossip(let name, _): name
+        case .own(let own): own.name
         case .barrier: "barrier"
         case .pairs: "pairs"
         case .library: "mpi-allreduce"
-        case .reduceScatter, .allGather, .broadcast, .ringExchange: pattern!.rawValue
+        case .reduceScatter, .allGather, .broadcast: pattern!.rawValue
         }
     }
 
-    package var codec: CodecConfiguration? { if case .compressed(_, let codec) = self { codec } else { nil } }
+    package var codec: CodecConfiguration? {
+        switch self {
+        case .compressed(_, let codec): codec
+        case .gossip(_, let codec): codec
+        default: nil
+        }
+    }
+
+    /// Whether the sizes of messages follow from the size of the vector, so that the switch model can predict them.
+    package var isPredictable: Bool { if case .lists = self { false } else { codec == nil } }
 
     /// The name, and the codec if there is one.
     package var label: String { name + (codec.map { " \($0)" } ?? "") }
 
     /// Whether the collective sends messages. A modelled clock charges time only for messages.
-    package var sendsMessages: Bool { ![.allReduce(.direct), .barrier, .library].contains(self) }
+    package var sendsMessages: Bool {
+        if case .lists(let algorithm, _) = self { return algorithm != .direct }
+        return ![.allReduce(.direct), .barrier, .library].contains(self)
+    }
 
     package func ranks(workers: Int) -> Int {
-        if case .compressed(let collective, _) = self { return collective.ranks(workers: workers) }
-        return pattern?.ranks(workers: workers) ?? workers
+        switch self {
+        case .compressed(let exchange, _): exchange.collective.ranks(workers: workers)
+        case .lists(let algorithm, _): algorithm.ranks(workers: workers)
+        default: pattern?.ranks(workers: workers) ?? workers
+        }
     }
 
     /// The number of ranks that take part, counted from rank 0. Only their times are reported.
     func busyRanks(workers: Int) -> Int { self == .pairs ? max(1, workers / 2 * 2) : ranks(workers: workers) }
 
     /// The ratio of bus bandwidth to algorithm bandwidth, as defined in PERFORMANCE.md of nccl-tests. It is the minimum
-    /// number of vectors that each worker must transfer.
+    /// number of vectors that each worker must transfer. For gossip, the graph decides: see `CollectiveRow`.
     package func busFactor(workers: Int) -> Double {
         let others = Double(workers - 1) / Double(workers)
         return switch self {
-        case .allReduce, .hierarchical, .compressed, .library: 2 * others
+        case .allReduce, .hierarchical, .compressed, .lists, .own, .library: 2 * others
         case .reduceScatter, .allGather: others
-        case .broadcast, .pairs: workers == 1 ? 0 : 1
-        case .ringExchange: workers == 1 ? 0 : 2
+        case .broadcast, .pairs, .gossip: workers == 1 ? 0 : 1
         case .barrier: 0
         }
     }
@@ -90,4 +126,13 @@ extension SweptCollective: Encodable {
         var container = encoder.singleValueContainer()
         try container.encode(name)
     }
+}
+
+/// An AllReduce of another package. Two are equal if their names are.
+package struct OwnCollective: Hashable, Sendable {
+    let name: String
+    let sum: BenchmarkRequest.AllReduce
+
+    package static func == (a: Self, b: Self) -> Bool { a.name == b.name }
+    package func hash(into hasher: inout Hasher) { hasher.combine(name) }
 }

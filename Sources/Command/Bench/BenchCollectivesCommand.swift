@@ -19,7 +19,9 @@ struct BenchCollectivesCommand: VerbCommand {
         more: """
             algbw is size / median time. busbw is the bus bandwidth of nccl-tests, the least that each worker must move \
             per second: algbw * 2 (N - 1) / N for AllReduce. --algorithm takes \(SweptCollective.names). Default: the \
-            first eight; with --clock mpi, ring-allreduce and mpi-allreduce; with --codec, multi-server.
+            first eight; with --clock mpi, ring-allreduce and mpi-allreduce; with --codec, multi-server. \
+            gossip alone compares all graphs, and takes the settings of dsgd, as in gossip:topology=torus. \
+            With density, as in ring-allreduce:density=0.001, an AllReduce sums lists of nonzeros.
             """)
 
     @OptionGroup var arguments: VerbArguments<Self>
@@ -30,8 +32,8 @@ struct BenchCollectivesCommand: VerbCommand {
     func run() throws {
         let grid = try arguments.grid()
         let output = try OutputPlan(given)
-        var rounds = try BenchRounds(given)
-        let plan = try CollectivePlan(grid.variants.map(\.given), rounds: rounds.count, keptEvents: output.keptEvents)
+        var harness = try given.harness()
+        let plan = try CollectivePlan(grid.variants.map(\.given), rounds: harness.rounds, keptEvents: output.keptEvents)
         if let option = [Options.files.svg, Options.files.trace].first(where: { given.has($0.facts) }),
             plan.parts.count > 1
         {
@@ -42,21 +44,24 @@ struct BenchCollectivesCommand: VerbCommand {
         output.note((grid.compared?.notes ?? []) + plan.notes)
 
         let workers = plan.placements[0].workers.count
-        let pingPong = given.clockKind != .native || workers < 2 || comparesDistances ? nil : try pingPongSeconds()
+        let pingPong =
+            given.clockKind != .native || workers < 2 || comparesDistances
+            ? nil : try pingPongSeconds(stop: harness.stop)
         let running = output.running()
-        let sweeps = try measure(plan, &rounds, output, running)
+        let sweeps = try measure(plan, &harness, output)
         if Processes.isFollower { return }
         let rows = sweeps.flatMap(\.self)
         let fits = sweeps.filter { given.fit != nil && ![.library, .barrier].contains($0[0].algorithm) }.map {
             CollectiveFit(of: $0, ports: plan.cost.ports, isOverMPI: given.processes != nil)
         }
-        if !output.isDetailed {
-            let entries = rows.compactMap { $0.entry(namingWorkers: plan.workerCounts.count > 1) }
-            running?.show(comparesDistances ? DistanceOutline(entries: entries).text : CollectiveOutline(sweeps).text)
+        let timesCodecs = try given.codec != nil && given.codingTime() ?? .measured == .measured
+        let isReproducible = given.clockKind == .virtual && !timesCodecs
+        // After an interruption, some contestants are missing.
+        if !harness.stop.isRequested {
+            running?.show(lines: CollectiveRow.answer(rows, isExact: isReproducible && !plan.hasRandomDelays))
         }
+        running?.show(table(of: sweeps, plan, isDetailed: output.isDetailed))
         if comparesDistances { running?.show(DistanceOutline.legend(plan.placements)) }
-        let warnings = CollectiveRow.warnings(rows, isSteady: given.clockKind != .virtual && !plan.hasRandomDelays)
-        running?.show(warnings.map { $0.wrapped() + "\n" }.joined())
         if let pingPong { running?.show("ping-pong: a round trip of 8 bytes takes \(Quantity.seconds(pingPong))\n") }
         for fit in fits {
             let line = fit.line(namingWorkers: plan.workerCounts.count > 1)
@@ -73,70 +78,53 @@ struct BenchCollectivesCommand: VerbCommand {
         let network: JSONObject = [
             "latencySeconds": cost.latencySeconds, "secondsPerMegabyte": cost.secondsPerMegabyte, "ports": cost.ports,
         ]
-        let timesCodecs = try given.codec != nil && given.codingTime() ?? .measured == .measured
         try output.finish(
             rows,
             [
                 "clock": given.clockKind.rawValue, "workers": workers,
                 "placement": comparesDistances ? nil : plan.placements[0],
-                "pingPongSeconds": pingPong, "cacheLineSeconds": rounds.cacheLineSeconds,
+                "pingPongSeconds": pingPong, "cacheLineSeconds": harness.cacheLineSeconds,
                 "fits": given.fit == nil ? nil : fits, "cost": isModel ? network : nil,
                 "computeSeconds": isModel ? given.compute ?? 0 : nil, "straggler": given.straggler,
             ],
             console.environment(
                 seed: plan.hasRandomDelays || given.codec != nil ? given.seed ?? 1 : nil,
-                isReproducible: given.clockKind == .virtual && !timesCodecs), running, warnings: warnings,
-            stop: rounds.stop)
+                isReproducible: isReproducible), running, warnings: CollectiveRow.warnings(rows), harness)
         if let measured { try MeasuredNetwork.save(measured) }
     }
 
-    /// Measures the rows of each part of the plan. With `--details`, they are printed during the last round. Only
-    /// process 0 gets rows.
-    private func measure(
-        _ plan: CollectivePlan, _ rounds: inout BenchRounds, _ output: OutputPlan, _ running: RunningOutput?
-    ) throws -> [[CollectiveRow]] {
-        var fields = CollectiveRow.details(
-            plan.collectives, isModel: given.clockKind.isModel, namesWorkers: plan.workerCounts.count > 1)
-        if comparesDistances { fields.insert(CollectiveRow.distanceField, at: 1) }
-        var table = RowTable(fields)
-        let details = output.isDetailed ? running : nil
-        details?.show(table.header)
-        var line = ProgressLine(isQuiet: output.isQuiet)
-        let steps = Double(rounds.count * plan.parts.count)
-        // The measurements, indexed by part, round and size.
-        var found = plan.parts.map { _ in [[CollectiveRound]]() }
-        var sweeps: [[CollectiveRow]] = []
-        /// Turns the rounds of the next part into rows.
-        func finishNext() {
-            let (part, times) = (plan.parts[sweeps.count], found[sweeps.count])
-            let rows = times[0].indices.map { i in
-                var row = CollectiveRow(
-                    times.map { $0[i] }, of: part.sweep, bytes: part.sweep.sizes[i],
-                    predictedSeconds: part.predictedSeconds?[i])
+    /// Measures the rows of each part of the plan. Only process 0 gets rows.
+    private func measure(_ plan: CollectivePlan, _ harness: inout BenchHarness, _ output: OutputPlan) throws
+        -> [[CollectiveRow]]
+    {
+        let isReal = given.clockKind == .native || given.clockKind == .wall
+        let sweeps = try harness.showingProgress(isQuiet: output.isQuiet) { harness in
+            try harness.rows(
+                of: plan.parts, on: isReal ? plan.placements.last : nil,
+                timesCacheLine: given.clockKind == .native && !comparesDistances, isChecked: given.checksResults
+            ) { try output.write($0, title: $1.collective.name, workers: $1.workers) }
+        }
+        return zip(plan.parts, sweeps).filter { !$1.isEmpty }.map { part, rows in
+            rows.map { row in
+                var row = row
                 row.compared = comparesDistances ? part.placement : nil
                 return row
             }
-            sweeps.append(rows)
-            if details != nil { line.clear() }
-            for row in rows { details?.show(table.line(row)) }
         }
-        let stop = rounds.stop
-        try rounds.run(across: given.clockKind == .native && !comparesDistances ? plan.placements[0] : nil) {
-            round, isLast in
-            for (index, part) in plan.parts.enumerated() where !stop.isRequested || found[0].isEmpty {
-                let (sweep, done) = (part.sweep, Double(round * plan.parts.count + index))
-                line.update(.init(label: "\(sweep.collective.label), N = \(sweep.workers)", fraction: done / steps))
-                let (times, timeline) = try sweep.run(
-                    placement: part.placement, isChecked: given.checksResults && round == 0)
-                if let timeline { try output.write(timeline, title: sweep.collective.name, workers: sweep.workers) }
-                found[index].append(times)
-                if isLast { finishNext() }
-            }
+    }
+
+    private func table(of sweeps: [[CollectiveRow]], _ plan: CollectivePlan, isDetailed: Bool) -> String {
+        let (rows, namesWorkers) = (sweeps.flatMap(\.self), plan.workerCounts.count > 1)
+        if rows.isEmpty { return "" }
+        guard isDetailed else {
+            let entries = rows.compactMap { $0.entry(namingWorkers: namesWorkers) }
+            return comparesDistances ? DistanceOutline(entries: entries).text : CollectiveOutline(sweeps).text
         }
-        while found.dropFirst(sweeps.count).first?.isEmpty == false { finishNext() }
-        line.clear()
-        details?.show(table.rest)
-        return sweeps
+        var fields = CollectiveRow.details(
+            rows.map(\.algorithm), isModel: given.clockKind.isModel, namesWorkers: namesWorkers)
+        if comparesDistances { fields.insert(CollectiveRow.distanceField, at: 1) }
+        if rows.contains(where: { $0.mixing?.rho != nil }) { fields += CollectiveRow.mixingFields }
+        return RowTable(fields).rendered(rows)
     }
 
     /// With `--clock mpi --fit`, returns and prints the first fitted network that has a bandwidth. If there is none, it
@@ -159,17 +147,16 @@ struct BenchCollectivesCommand: VerbCommand {
         return measured
     }
 
-    /// The median round-trip time of an 8-byte message between two workers, in seconds.
-    private func pingPongSeconds() throws -> Double {
-        let (team, count) = (try WorkerTeam(placement: given.place(workers: 2).placement), 500)
-        // Limit the total time, because on a busy machine each message can wait for a whole time slice.
-        let deadline = monotonicNanoseconds(in: 0.2)
-        var times: [Double] = []
-        while times.count < 2 || times.count < 40 && monotonicNanoseconds() < deadline {
-            times.append(try MailboxContest.roundTrip.exchange(bytes: 8, count: count, capacity: 1, team: team).seconds)
-        }
-        // The first batch warms up.
-        return Samples(times.dropFirst().map { $0 / Double(count) }).p50Seconds
+    /// The median time of a round trip of 8 bytes between two workers, as `bench mailboxes` measures it. Nil after a stop.
+    private func pingPongSeconds(stop: StopRequest) throws -> Double? {
+        let team = try WorkerTeam(placement: given.place(workers: 2).placement)
+        do {
+            // Limit the total time, because on a busy machine each message can wait for a whole time slice.
+            let round = try MailboxContest.roundTrip.measure(
+                bytes: 8, capacity: 1, batches: 5, warmUps: 0, team: team, stop: stop,
+                deadline: monotonicNanoseconds(in: 0.2))
+            return Samples(round.seconds).p50Seconds
+        } catch is CancellationError { return nil }
     }
 }
 

@@ -47,24 +47,27 @@ extension Array where Element: BenchRow {
 }
 
 extension OutputPlan {
-    /// Writes the results of a benchmark, and ends its output. Throws exit code 1 if a result is wrong, or the signal's
-    /// exit code if `stop` was requested.
+    /// Writes the warnings and the results of a benchmark, and ends its output. Throws exit code 1 if a result is wrong, or the signal's
+    /// exit code if the harness was stopped.
     func finish(
         _ rows: [some BenchRow], _ record: JSONObject, _ environment: RunEnvironment, _ running: RunningOutput?,
-        warnings: [String] = [], stop: StopRequest
+        warnings own: [String] = [], _ harness: BenchHarness
     ) throws {
-        let ending = stop.isRequested ? ["the benchmark was interrupted, so rows or rounds are missing"] : []
-        let all = warnings + ending
-        note(ending)
+        let all = harness.warnings + own
+        running?.show(lines: all)
         try writeJSON(record.merging(["rows": rows, "warnings": all.isEmpty ? nil : all]), environment)
         try writeCSV(rows)
         running?.end()
-        try Interruption.endOfRuns([], stop: stop)
+        try Interruption.endOfRuns([], stop: harness.stop)
         if rows.contains(where: { ($0.wrong ?? 0) > 0 }) { throw ExitCode(1) }
     }
 }
 
 extension Samples {
     /// `seconds` in microseconds, as text for a table.
-    static func microseconds(_ seconds: Double) -> String { Quantity.number(1e6 * seconds) }
+    static func microseconds(_ seconds: Double?) -> String { seconds.map { Quantity.number(1e6 * $0) } ?? "-" }
+}
+
+extension RunningOutput {
+    func show(lines: [String]) { show(lines.map { $0.printable.wrapped() + "\n" }.joined()) }
 }

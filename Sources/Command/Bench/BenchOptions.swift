@@ -1,8 +1,11 @@
 // Chooses the vector sizes for all benchmarks. The options are those of nccl-tests. Any thread may use these values.
 
+import Benchmarks
 import CommandOptions
+import Planning
 import Platform
 import Reporting
+import Training
 
 extension GivenOptions {
     /// The number of warm-up iterations for each size.
@@ -35,11 +38,19 @@ extension GivenOptions {
 
     /// Throws if the sweep needs more memory than is free: about `memory` bytes at the size `largest`.
     func requireMemory(_ memory: Int, at largest: Int) throws(InputError) {
-        guard let available = availableMemoryBytes(), memory > available else { return }
-        throw InputError(
-            at: "\(Options.sweep.e)",
-            found: "\(Quantity.bytes(largest)), which needs about \(Quantity.bytes(memory)) of memory",
-            expected: "at most \(Quantity.bytes(available)), the free memory")
+        try BenchHarness.requireMemory(memory, at: largest, for: "\(Options.sweep.e)")
+    }
+
+    /// The harness for `--rounds` and `--max-seconds`. Ctrl-C stops it. `usual` is the default number of rounds.
+    func harness(usual: Int = BenchHarness.usualRounds) throws(InputError) -> BenchHarness {
+        if let rounds = self.rounds, rounds > 1_000 {
+            throw InputError(at: "\(Options.run.rounds)", found: "\(rounds)", expected: "1 to 1000")
+        }
+        return BenchHarness(
+            rounds: self.rounds ?? (self.n == nil && clockKind == .native ? usual : 1),
+            mostSeconds: self.rounds == nil ? min(30, (self.maxSeconds ?? .infinity) * 0.6) : .infinity,
+            // With several processes there is no early stop, because they would have to agree on where to stop.
+            stop: processes == nil ? console.stopRequest() : StopRequest())
     }
 
     private static func bytes(_ text: String, option: String) throws(InputError) -> Int {
@@ -69,5 +80,17 @@ extension GivenOptions {
             found.append(item)
         }
         return found
+    }
+}
+
+extension BenchHarness {
+    /// Runs `body` while a line on the terminal shows the harness's progress.
+    mutating func showingProgress<Result>(isQuiet: Bool, _ body: (inout BenchHarness) throws -> Result) rethrows
+        -> Result
+    {
+        var line = ProgressLine(isQuiet: isQuiet)
+        progress = { line.update(.init(label: $0, fraction: $1)) }
+        defer { line.clear() }
+        return try body(&self)
     }
 }

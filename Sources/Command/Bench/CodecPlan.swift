@@ -12,21 +12,13 @@ struct CodecPlan {
     let given: GivenOptions
     let configurations: [CodecConfiguration]
     let workers: Int
-    /// Ctrl-C sets this request. The benchmark then ends with the rows measured so far.
-    let stop = console.stopRequest()
 
     var seed: UInt64 { given.seed ?? 1 }
     var hasSizes: Bool { given.b != nil || given.e != nil }
 
     init(_ given: GivenOptions) throws(InputError) {
         self.given = given
-        if let list = given.codec {
-            configurations = try list.split(separator: ";", omittingEmptySubsequences: false).map {
-                text throws(InputError) in try CodecConfiguration(parsing: String(text))
-            }
-        } else {
-            configurations = try CodecConfiguration.examples
-        }
+        configurations = if let listed = try given.codecList() { listed } else { try CodecConfiguration.examples }
         if let draws = given.draws, !draws.isMultiple(of: 2) {
             throw InputError(at: "\(Options.sweep.draws)", found: "\(draws)", expected: "an even number")
         }
@@ -54,21 +46,27 @@ struct CodecPlan {
         }
     }
 
-    /// Measures a codec on the input of `bench`. Options override the `usual` effort. `share` is the fraction of the
+    /// The measurement of a codec on one shape. Options override the `usual` effort. `share` is the fraction of the
     /// codec's time budget that this measurement gets.
-    func measure(
-        _ configuration: CodecConfiguration, shape: [Int], usual: CodecEffort, share: Double, on bench: CodecBench
-    ) throws -> CodecSweep.Outcome {
+    func sweep(_ configuration: CodecConfiguration, shape: [Int], usual: CodecEffort, share: Double) -> CodecSweep {
         var effort = usual
         // Give the timed rounds a quarter of the time limit. The rest is for warm-ups, error estimates and checks.
         if let limit = given.maxSeconds { effort.shorten(to: limit * share / Double(4 * configurations.count)) }
         (effort.rounds, effort.isChecked) = (given.n, given.checksResults)
         (effort.warmups, effort.draws) = (given.w ?? usual.warmups, given.draws ?? usual.draws)
-        return try bench.run(CodecSweep(configuration: configuration, shape: shape, seed: seed, effort: effort))
+        return CodecSweep(configuration: configuration, shape: shape, seed: seed, effort: effort)
     }
 }
 
 extension CodecConfiguration {
+    /// Runs `body`, which encodes some numbers with this codec. If the codec refuses the numbers, throws a `Refusal` that
+    /// explains why. `place` tells the user where the numbers came from.
+    func explainingRefusal(at place: String, _ body: () throws -> Void) throws {
+        if let error = try refusal(at: place, body) { throw Refusal(error: error) }
+    }
+
+    struct Refusal: Error { let error: InputError }
+
     /// Runs `body`, which encodes some numbers with this codec. If the codec refuses the numbers, returns an error that
     /// explains why; otherwise nil. `place` tells the user where the numbers came from.
     func refusal(at place: String, _ body: () throws -> Void) throws -> InputError? {

@@ -38,6 +38,7 @@ struct CodecRow: BenchRow {
 
     var json: JSONObject {
         let (error, bias) = (accuracy.squaredError, accuracy.squaredBias)
+        let rounds = outcome.roundSeconds.count > 1 ? outcome.roundSeconds : nil
         let subject: JSONObject = [
             "codec": outcome.name, "givenCodec": outcome.configuration.description, "tensor": tensor?.name,
             "shape": tensor?.shape, "type": tensor?.type.description, "workers": outcome.workers, "bytes": bytes,
@@ -56,7 +57,7 @@ struct CodecRow: BenchRow {
             "relativeSquaredErrorStandardError": relative(error.standardError),
             "relativeSquaredErrorBound": accuracy.bound.map(relative), "relativeSquaredBias": relative(bias.value),
             "relativeSquaredBiasStandardError": relative(bias.standardError), "squaredError": error.value,
-            "wrong": wrong,
+            "wrong": wrong, "encodeRoundSeconds": rounds?.map(\.encode), "decodeRoundSeconds": rounds?.map(\.decode),
         ])
     }
 
@@ -72,10 +73,10 @@ struct CodecRow: BenchRow {
         .number("break-even", unit: "GB/s") { $0.breakEven > 0 ? gigabytes($0.breakEven) : "-" }
     }
 
-    /// The short table of vectors, which is wide enough for codecs with these names.
-    static func outline(_ names: [String]) -> [TableField<Self>] {
+    /// The short table of vectors.
+    static var outline: [TableField<Self>] {
         [
-            .text("codec", width: names.map(\.count).max() ?? 0) { $0.outcome.configuration.description },
+            .text("codec") { $0.outcome.configuration.description },
             .number("ratio") { Quantity.number($0.ratio, digits: 3) },
             .number("encode") { gigabytes($0.rate($0.speed.encode)) },
             .number("decode") { gigabytes($0.rate($0.speed.decode)) },
@@ -84,18 +85,18 @@ struct CodecRow: BenchRow {
         ]
     }
 
-    /// The first table of `--details` for vectors, which is wide enough for codecs with these names.
-    static func speed(_ names: [String]) -> [TableField<Self>] {
+    /// The first table of `--details` for vectors.
+    static var speedFields: [TableField<Self>] {
         func times(_ name: String, _ samples: @escaping @Sendable (Self) -> Samples) -> [TableField<Self>] {
             [
                 .number(name, unit: "GB/s") { gigabytes($0.rate(samples($0))) },
                 .number("min", unit: "us") { Samples.microseconds(samples($0).minimumSeconds) },
                 .number("p50", width: 8) { Samples.microseconds(samples($0).p50Seconds) },
-                .number("p99", width: 8) { Samples.microseconds(samples($0).p99Seconds) },
+                .number("p99", width: 8) { Samples.microseconds(samples($0).supportedP99Seconds) },
             ]
         }
         let head: [TableField<Self>] = [
-            .text("codec", width: names.map(\.count).max() ?? 0) { $0.outcome.name },
+            .text("codec") { $0.outcome.name },
             .number("size", unit: "B", width: 8) { "\($0.bytes)" },
             .number("encoded", unit: "B") { Quantity.fixed($0.accuracy.encodedBytes, decimals: 0) },
             .number("ratio", width: 6) { Quantity.number($0.ratio) },

@@ -14,23 +14,51 @@ struct CollectiveOutline {
     private let hasCodecs: Bool
 
     /// The maximum number of table lines, which leaves room for the notes on one screen.
-    private static let mostLines = 26
+    private static let mostLines = 20
 
     init(_ all: [[CollectiveRow]]) {
-        sweeps = all.filter { $0[0].algorithm != .barrier }
+        // After an interruption, the last sweep may lack sizes.
+        let sized = all.filter { $0[0].algorithm != .barrier }
+        sweeps = sized.filter { $0.count == sized[0].count }
         barriers = all.map { $0[0] }.filter { $0.algorithm == .barrier }
         namesWorkers = Set(all.map { $0[0].workers }).count > 1
         hasCodecs = all.contains { $0[0].algorithm.codec != nil }
     }
 
     var text: String {
+        if !sweeps.isEmpty, sweeps.allSatisfy({ $0[0].mixing?.rho != nil }) {
+            return graphText + barrierNote.map { $0 + "\n" }.joined()
+        }
         let table = sweeps.isEmpty ? barrierTable : sweeps.count == 1 ? sizeTable : comparison
         return table.rendered(width: Terminal.shortWidth) + notes.map { $0.wrapped() + "\n" }.joined()
     }
 
+    /// One line for each graph at the largest size and N, those that mix fastest first.
+    private var graphText: String {
+        let most = sweeps.map { $0[0].workers }.max()
+        let rows = sweeps.compactMap(\.last).filter { $0.workers == most }
+            .sorted {
+                ($0.secondsToTenth ?? .infinity, $0.seconds.p50Seconds) < (
+                    $1.secondsToTenth ?? .infinity, $1.seconds.p50Seconds
+                )
+            }
+        let fields: [TableField<CollectiveRow>] = [
+            .text("graph") { String($0.algorithm.label.trimmingPrefix("gossip:topology=")) },
+            .number("messages") { Quantity.plain($0.mixing?.degree ?? 0, digits: 3) },
+            .number("round") { Quantity.seconds($0.seconds.p50Seconds) },
+        ]
+        let note =
+            "N = \(rows[0].workers), vectors of \(Quantity.bytes(rows[0].bytes)). messages: of a worker in a round; round: its "
+            + "median time; rho: the share of the disagreement that it leaves; tenfold: the time to reduce the workers' disagreement tenfold"
+            + (rows.count < sweeps.joined().count ? "; --details shows all sizes and N" : "")
+        let ratio = hasCodecs ? [CollectiveRow.codecFields[0]] : []
+        return TextTable(rows, fields + CollectiveRow.mixingFields + ratio).rendered(width: Terminal.shortWidth)
+            + note.wrapped() + "\n"
+    }
+
     private static var tail: [TableField<CollectiveRow>] {
         [
-            .number("p99.9") { Quantity.seconds($0.seconds.p999Seconds) },
+            .number("p99.9") { $0.seconds.supportedP999Seconds.map(Quantity.seconds) ?? "-" },
             .number("max") { Quantity.seconds($0.seconds.maximumSeconds) },
         ]
     }
@@ -109,11 +137,14 @@ struct CollectiveOutline {
                         + "Highest: \(name(best[0])), \(rate) GB/s"
         ]
         if shownSweeps.count < sweeps.count { notes.append("these are the fastest for each N; --details shows all") }
+        return notes + barrierNote + spread(sweeps.map { $0[$0.count - 1] })
+    }
+
+    private var barrierNote: [String] {
         let times = barriers.map {
             Quantity.seconds($0.seconds.p50Seconds) + (namesWorkers ? " (N = \($0.workers))" : "")
         }
-        if !times.isEmpty { notes.append("barrier: " + times.joined(separator: ", ")) }
-        return notes + spread(sweeps.map { $0[$0.count - 1] })
+        return times.isEmpty ? [] : ["barrier: " + times.joined(separator: ", ")]
     }
 
     /// A line that names the fastest and the slowest rank. It describes the row with the shortest median time at the

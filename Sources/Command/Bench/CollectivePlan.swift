@@ -13,15 +13,6 @@ import SwitchModel
 
 /// What `relaxed bench collectives` measures.
 struct CollectivePlan {
-    /// One collective at one worker count and placement.
-    struct Part {
-        let sweep: CollectiveSweep
-        /// The placement of this process's ranks; nil if it has no ranks.
-        let placement: Placement?
-        /// The predicted median time of each size; nil if there is no prediction.
-        let predictedSeconds: [Double]?
-    }
-
     let collectives: [SweptCollective]
     /// The worker counts in ascending order.
     let workerCounts: [Int]
@@ -32,7 +23,7 @@ struct CollectivePlan {
     let sizes: [Int]
     let cost: NetworkCost
     let hasRandomDelays: Bool
-    private(set) var parts: [Part] = []
+    private(set) var parts: [CollectivePart] = []
     private(set) var notes: [String] = []
 
     private let given: GivenOptions
@@ -45,8 +36,6 @@ struct CollectivePlan {
     private static let longestWait = 3600.0
     /// A limit on the default sizes: the vectors of all workers together take at most this many bytes.
     private static let mostBytes = 512 << 20
-    /// By default, all rounds of one size take about this long on the native clock.
-    private static let secondsPerSize = 0.2
 
     /// Throws if a sweep needs more memory than is free, if a modelled clock would have to carry more than
     /// `SimulateCommand.mostMessages` messages, or if the wall clock would run for more than an hour.
@@ -56,8 +45,12 @@ struct CollectivePlan {
         let given = variants[0]
         self.given = given
         cost = try given.networkCost()
-        let asked = try given.sizes(unit: 4, largest: given.clockKind == .mpi ? "4M" : "64M")
         collectives = try given.sweptCollectives()
+        // All graphs at all sizes would take minutes.
+        let isOneSize = given.b == nil && given.e == nil && collectives.contains(where: \.standsForAllGraphs)
+        let asked = try given.sizes(
+            unit: 4, smallest: isOneSize ? "1M" : "4",
+            largest: isOneSize ? "1M" : given.clockKind == .mpi ? "4M" : "64M")
         let counts = try Self.workerCounts(given, collectives)
         let placed = try variants.map { variant throws(InputError) in try variant.place(workers: counts?.last) }
         let most = placed[0].placement.workers.count
@@ -74,7 +67,8 @@ struct CollectivePlan {
                     + "memory; \(Options.sweep.e) sets the largest size")
         }
         for workers in workerCounts {
-            for collective in collectives {
+            for collective in collectives.flatMap({ $0.contestants(workers: workers, seed: given.seed ?? 1) }).distinct
+            {
                 for variant in variants {
                     let placement = try variant.place(ranks: collective.ranks(workers: workers))
                     try add(collective, workers: workers, on: placement, rounds: rounds, keptEvents: keptEvents)
@@ -140,7 +134,7 @@ struct CollectivePlan {
             throw InputError(at: "\(place) \(model.text)", "cannot be used with `relaxed bench collectives`")
         }
         if model != .none, given.compute ?? 0 == 0 { throw InputError(at: place, "needs \(Options.clock.compute)") }
-        if given.seed != nil, !model.isDrawn, given.codec == nil {
+        if given.seed != nil, !model.isDrawn, given.codec == nil, given.algorithm?.contains(":") != true {
             throw InputError(
                 at: "\(Options.run.seed)", "needs \(place) lognormal or exponential, or \(Options.exchange.codec)")
         }
@@ -165,32 +159,26 @@ struct CollectivePlan {
         if case .hierarchical(let groups) = collective {
             sweep.hierarchy = try hierarchy(groups: groups, workers: workers, placement)
         }
+        try given.requireMemory(sweep.memoryBytes, at: sweep.sizes.max() ?? 0)
+        try sweep.prepare(at: "\(Options.run.algorithm)")
         var predicted: [Double]?
         if isModel {
             predicted = try model(&sweep, straggler)
         } else {
-            let counts = sweep.sizes.map { min(max((256 << 20) / (workers * $0 + (16 << 10)), 20), 5_000) }
-            sweep.iterations = counts.map { given.n ?? max($0 / rounds, 4) }
-            // Limit the time per size. With many workers or on a busy machine, an iteration can take a thousand times
-            // as long as planned.
-            if given.n == nil {
-                // Half of a time limit is left for warm-ups and checks.
-                let share =
-                    (given.maxSeconds ?? .infinity)
-                    / Double(2 * collectives.count * workerCounts.count * placements.count * sizes.count * rounds)
-                sweep.secondsPerSize = min(share, Self.secondsPerSize / Double(min(rounds, 5)))
+            // Half of a time limit is left for warm-ups and checks.
+            let cases = collectives.count * workerCounts.count * placements.count * sizes.count * rounds
+            sweep.planIterations(rounds: rounds, seconds: (given.maxSeconds ?? .infinity) / Double(2 * cases))
+            if let n = given.n {
+                sweep.iterations = sweep.sizes.map { _ in n }
+                (sweep.secondsPerSize, sweep.warmupSeconds) = (.infinity, .infinity)
             }
-            if given.w == nil { sweep.warmupSeconds = sweep.secondsPerSize / 4 }
+            if given.w != nil { sweep.warmupSeconds = .infinity }
         }
+        // The graph's messages are known only now.
         try given.requireMemory(sweep.memoryBytes, at: sweep.sizes.max() ?? 0)
-        for bytes in sweep.sizes {
-            do { _ = try sweep.compressedAverage(rank: 0, bytes: bytes) } catch {
-                guard error.place == "\(Options.exchange.collective)" else { throw error }
-                throw InputError(at: "\(Options.run.algorithm)", found: error.found, expected: error.expected)
-            }
-        }
         parts.append(
-            Part(sweep: sweep, placement: placement, predictedSeconds: collective.codec == nil ? predicted : nil))
+            CollectivePart(
+                sweep: sweep, placement: placement, predictedSeconds: collective.isPredictable ? predicted : nil))
     }
 
     /// The groups of the hierarchical AllReduce. By default, each MPI process is a group. Within one process, groups
@@ -198,18 +186,9 @@ struct CollectivePlan {
     private func hierarchy(groups: Int?, workers: Int, _ placement: Placement?) throws(InputError) -> Hierarchy {
         let place = "\(Options.run.algorithm) \(Hierarchy.name)"
         let perProcess = given.processes?.ranksPerProcess ?? 1
-        guard let count = groups ?? (perProcess > 1 && workers.isMultiple(of: perProcess) ? workers / perProcess : nil)
-        else {
-            let real = given.clockKind == .native ? placement : nil
-            return try Hierarchy(following: (real ?? .unpinned(workers: workers)).workers, at: place)
-        }
-        guard workers.isMultiple(of: count) else {
-            throw InputError(
-                at: place, found: "\(count) groups of \(Quantity.plural(workers, "worker"))",
-                expected: "a number of groups that divides the number of workers")
-        }
-        let size = workers / count
-        return try Hierarchy(groups: (0..<count).map { Array($0 * size..<($0 + 1) * size) }, at: place)
+        let count = groups ?? (perProcess > 1 && workers.isMultiple(of: perProcess) ? workers / perProcess : nil)
+        let real = given.clockKind == .native ? placement : nil
+        return try Hierarchy(groups: count, following: (real ?? .unpinned(workers: workers)).workers, at: place)
     }
 
     /// Sets the iterations of a sweep on a modelled clock, and returns the predicted median time of each size.
@@ -244,7 +223,7 @@ struct CollectivePlan {
     private func modelledIterations(_ sweep: CollectiveSweep, predicted: Double, _ straggler: Straggler) -> Int {
         if let n = given.n { return n }
         if given.clockKind == .wall { return min(max(Int(1 / max(predicted, 1e-4)), 5), 200) }
-        let most = straggler.isDrawn ? 20 : sweep.collective.codec == nil ? 1 : 5
+        let most = straggler.isDrawn ? 20 : sweep.collective.isPredictable ? 1 : 5
         return min(max(300_000 / max(1, sweep.messageCount), 2), most)
     }
 

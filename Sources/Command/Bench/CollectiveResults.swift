@@ -8,7 +8,7 @@ import Reporting
 import SwitchModel
 
 extension CollectiveRow: PlacedBenchRow {
-    private var busFactor: Double { algorithm.busFactor(workers: workers) }
+    private var busFactor: Double { mixing?.degree ?? algorithm.busFactor(workers: workers) }
     /// The algorithm bandwidth (algbw), from which the bus bandwidth follows. Both use the median time, which
     /// interrupted iterations do not affect.
     var bytesPerSecond: Double { Double(bytes) / seconds.p50Seconds }
@@ -36,6 +36,7 @@ extension CollectiveRow: PlacedBenchRow {
             "fastestRank": fastest.rank, "fastestRankSeconds": fastest.seconds, "slowestRank": slowest.rank,
             "slowestRankSeconds": slowest.seconds, "codec": algorithm.codec?.description, "ratio": compressionRatio,
             "resultRelativeSquaredError": relativeSquaredError, "distance": distance, "cpus": compared?.cpuList,
+            "rho": mixing?.rho, "secondsToTenth": secondsToTenth, "sentBytes": sentBytes,
         ]
     }
 
@@ -61,12 +62,20 @@ extension CollectiveRow: PlacedBenchRow {
         ]
     }
 
+    /// The columns for gossip: rho, and the time to reduce the workers' disagreement tenfold.
+    static var mixingFields: [TableField<Self>] {
+        [
+            .number("rho") { $0.mixing?.rho.map { Quantity.fixed($0, decimals: 3) } ?? "-" },
+            .number("tenfold") { $0.secondsToTenth.map(Quantity.seconds) ?? "-" },
+        ]
+    }
+
     /// The table of `--details`.
     static func details(_ algorithms: [SweptCollective], isModel: Bool, namesWorkers: Bool) -> [TableField<Self>] {
         func time(_ name: String, unit: String? = nil, _ seconds: @escaping @Sendable (Self) -> Double?) -> TableField<
             Self
         > {
-            .number(name, unit: unit, width: 7) { seconds($0).map(Samples.microseconds) ?? "-" }
+            .number(name, unit: unit, width: 7) { Samples.microseconds(seconds($0)) }
         }
         var fields: [TableField<Self>] = [
             .text("algorithm", width: algorithms.map(\.label.count).max() ?? 0) { $0.algorithm.label },
@@ -75,7 +84,7 @@ extension CollectiveRow: PlacedBenchRow {
             .number("algbw", unit: "GB/s") { gigabytes($0.bytesPerSecond) },
             .number("busbw", unit: "GB/s") { gigabytes($0.busBytesPerSecond) }, wrongField,
             time("min") { $0.seconds.minimumSeconds }, time("p50") { $0.seconds.p50Seconds },
-            time("p99") { $0.seconds.p99Seconds },
+            time("p99") { $0.seconds.supportedP99Seconds },
         ]
         if namesWorkers { fields.insert(workersField, at: 1) }
         fields +=
@@ -86,7 +95,7 @@ extension CollectiveRow: PlacedBenchRow {
                 time("late", unit: "us") { $0.lateP50Seconds },
             ] : [.number("memcpy", unit: "GB/s") { gigabytes($0.copyBytesPerSecond) }]
         fields += [
-            time("p99.9") { $0.seconds.p999Seconds }, time("max") { $0.seconds.maximumSeconds },
+            time("p99.9") { $0.seconds.supportedP999Seconds }, time("max") { $0.seconds.maximumSeconds },
             time("fastest") { $0.fastest.seconds }, .number("rank") { "\($0.fastest.rank)" },
             time("slowest") { $0.slowest.seconds }, .number("rank") { "\($0.slowest.rank)" },
         ]
@@ -110,22 +119,10 @@ extension CollectiveRow: PlacedBenchRow {
         }.joined()
     }
 
-    /// If the mean is more than this many times the median, some iterations were interrupted.
-    private static let disturbance = 1.5
-
-    /// Lines on wrong results and on other programs that disturbed the measurement; empty if there is nothing to say.
-    /// `isSteady` says that iterations of one size should take equally long in real time.
-    static func warnings(_ rows: [Self], isSteady: Bool) -> [String] {
-        var notes: [String] = []
-        let disturbed = rows.count { $0.seconds.meanSeconds > disturbance * $0.seconds.p50Seconds }
-        if isSteady && disturbed > 0 {
-            notes.append(
-                "the machine is busy: in \(disturbed) of \(rows.count) rows the mean is more than "
-                    + "\(Quantity.plain(disturbance)) times the median. Repeat the measurement when it is idle")
-        }
+    /// A line on wrong results; empty if there are none.
+    static func warnings(_ rows: [Self]) -> [String] {
         let wrong = rows.reduce(0) { $0 + ($1.wrong ?? 0) }
-        if wrong > 0 { notes.append("\(Quantity.grouped(wrong)) elements of the results are wrong") }
-        return notes
+        return wrong > 0 ? ["\(Quantity.grouped(wrong)) elements of the results are wrong"] : []
     }
 }
 
@@ -145,7 +142,7 @@ struct CollectiveFit: Encodable {
         // middle sizes deviate from any straight line.
         let ends = rows.filter { $0.bytes <= max(256, rows[0].bytes) || 16 * $0.bytes >= rows[rows.count - 1].bytes }
         let rows = isOverMPI ? ends : rows
-        let samples = rows.compactMap { row -> NetworkFit.Sample? in
+        let samples = (algorithm.hasClosedForm ? rows : []).compactMap { row -> NetworkFit.Sample? in
             let (seconds, megabytes) = (row.seconds.p50Seconds, Double(row.bytes) / 1e6)
             if let groups = row.groups {
                 // The rings within and between the groups together move as many bytes as a single ring.
@@ -162,7 +159,9 @@ struct CollectiveFit: Encodable {
         distance = rows.first?.distance
         fit = NetworkFit(samples)
         reason =
-            if fit != nil { nil } else if samples.count < rows.count {
+            if fit != nil { nil } else if !algorithm.hasClosedForm {
+                "its time has no closed form"
+            } else if samples.count < rows.count {
                 "with \(workers) workers and \(ports.rawValue) ports its closed form is not linear in "
                     + "latency and transfer time"
             } else if workers == 1 { "one worker sends no messages" } else {

@@ -4,14 +4,6 @@ import Benchmarks
 import Platform
 import Reporting
 
-/// The measurements of one row in one round.
-struct MailboxRound {
-    let messages: Int
-    let seconds: [Double]
-    let wrong: Int
-    let copyBytesPerSecond: Double
-}
-
 /// The results for one way to pass messages, at one size and placement.
 struct MailboxRow: PlacedBenchRow {
     let mailbox: MailboxContest
@@ -53,18 +45,18 @@ struct MailboxRow: PlacedBenchRow {
         distance.map { .init(name: mailbox.name, bytes: bytes, distance: $0, seconds: seconds.p50Seconds) }
     }
 
-    /// Lines on other programs that disturbed the measurement, and on damaged messages. `load` is the share of the
-    /// workers' time that other programs took.
-    static func warnings(_ rows: [Self], load: Double) -> [String] {
-        var notes: [String] = []
-        if load >= SurveyFacts.largeLoad {
-            notes.append(
-                "the machine is busy: other programs took \(Quantity.percent(load)) of the cores' time. "
-                    + "Repeat the measurement when it is idle")
-        }
+    /// A line on damaged messages; empty if there are none.
+    static func warnings(_ rows: [Self]) -> [String] {
         let wrong = rows.reduce(0) { $0 + ($1.wrong ?? 0) }
-        if wrong > 0 { notes.append("\(Quantity.grouped(wrong)) messages arrived damaged") }
-        return notes
+        return wrong > 0 ? ["\(Quantity.grouped(wrong)) messages arrived damaged"] : []
+    }
+
+    /// The lines that name the fastest round trip. The other rows time different things, and do not compete.
+    static func answer(_ rows: [Self]) -> [String] {
+        let entries = rows.filter { $0.mailbox.isRoundTrip && $0.compared == nil }.map {
+            Contest.Entry(name: $0.mailbox.name, bytes: $0.bytes, roundSeconds: $0.roundSeconds)
+        }
+        return Contest(entries).lines()
     }
 
     /// The table of `--details`.
@@ -77,7 +69,7 @@ struct MailboxRow: PlacedBenchRow {
             .number("rate", unit: "GB/s") { Quantity.number($0.bytesPerSecond / 1e9, digits: 3) }, wrongField,
             .number("min", width: 7) { Samples.microseconds($0.seconds.minimumSeconds) },
             .number("p50", width: 7) { Samples.microseconds($0.seconds.p50Seconds) },
-            .number("p99", width: 7) { Samples.microseconds($0.seconds.p99Seconds) },
+            .number("p99", width: 7) { Samples.microseconds($0.seconds.supportedP99Seconds) },
             .number("memcpy", unit: "GB/s") { Quantity.number($0.copyBytesPerSecond / 1e9, digits: 3) },
         ]
     }

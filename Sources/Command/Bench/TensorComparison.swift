@@ -47,7 +47,12 @@ struct TensorComparison {
                 "skipped \(Quantity.plural(skipped.count, "tensor")) without any float: "
                     + skipped.abridged)
         }
-        let (byCodec, unusable) = try measure(on: WorkerTeam(placement: placement))
+        var harness = try plan.given.harness(usual: 1)
+        let (byCodec, unusable) = try measure(on: WorkerTeam(placement: placement), &harness)
+        if byCodec[0].isEmpty {
+            return try output.finish(
+                [CodecRow](), ["input": path], console.environment(seed: plan.seed), output.running(), harness)
+        }
         if !unusable.isEmpty {
             output.note(
                 "skipped \(Quantity.plural(unusable.count, "tensor")) with numbers that are infinite, NaN or too large: "
@@ -55,7 +60,7 @@ struct TensorComparison {
         }
         let measured = byCodec[0].compactMap(\.tensor)
         var totals = byCodec.map(CodecTotal.init)
-        try addTrainingErrors(to: &totals, of: measured)
+        try addTrainingErrors(to: &totals, of: measured, stop: harness.stop)
         let rows = measured.indices.flatMap { tensor in byCodec.map { $0[tensor] } }
         let choices = CodecChoices(totals, largestError: plan.given.maxError)
         let running = output.running()
@@ -63,6 +68,7 @@ struct TensorComparison {
         let showsWorst = plan.given.maxError != nil && measured.count > 1
         let showsRatio = totals.allSatisfy { $0.configuration.description.count <= 30 }
         let fields = showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.tensorFields(showsRatio: showsRatio)
+        if !harness.stop.isRequested { running?.show(lines: Self.contest(byCodec).lines(" to encode and decode")) }
         running?.show(
             heading(totals[0], of: measured, showsWorst: showsWorst, showsRatio: showsRatio)
                 + TextTable(totals, fields).rendered(width: nil)
@@ -74,17 +80,34 @@ struct TensorComparison {
                 "input": path, "placement": placement, "workers": plan.workers, "totals": totals,
                 "skipped": skipped + unusable, "choices": choices.all,
                 "smallestCodec": choices.smallest?.configuration.description,
-            ], console.environment(seed: plan.seed), running, stop: plan.stop)
+            ], console.environment(seed: plan.seed), running, harness)
+    }
+
+    /// The codecs' times for all tensors together, round by round.
+    private static func contest(_ byCodec: [[CodecRow]]) -> Contest {
+        let rounds = byCodec.joined().map(\.outcome.roundSeconds.count).min() ?? 0
+        return Contest(
+            byCodec.map { rows in
+                let times = (0..<rounds).map { round in
+                    rows.map(\.outcome.roundSeconds[round]).reduce(0) { $0 + $1.encode + $1.decode }
+                }
+                return Contest.Entry(
+                    name: rows[0].outcome.configuration.description, bytes: rows.reduce(0) { $0 + $1.storedBytes },
+                    roundSeconds: times)
+            })
     }
 
     /// Measures each codec's error in a training step. The error stays nil if a chunk does not fit into memory, or if
     /// the codec refuses it.
-    private func addTrainingErrors(to totals: inout [CodecTotal], of tensors: [StoredTensor]) throws {
+    private func addTrainingErrors(to totals: inout [CodecTotal], of tensors: [StoredTensor], stop: StopRequest) throws
+    {
         let longest = TrainingError.longestPart(of: tensors, workers: WorkerCount.usual)
-        guard longest.multiplied(by: 4 * CodecBench.vectorsPerWorker) <= availableMemoryBytes() ?? .max else { return }
+        guard !stop.isRequested,
+            longest.multiplied(by: 4 * CodecBench.vectorsPerWorker) <= availableMemoryBytes() ?? .max
+        else { return }
         let step = try TrainingError(tensors, of: file, workers: WorkerCount.usual, seed: plan.seed)
         var line = ProgressLine(isQuiet: plan.given.quiet != nil)
-        for index in totals.indices where !plan.stop.isRequested {
+        for index in totals.indices where !stop.isRequested {
             line.update(ProgressLine.State(label: "errors in training", fraction: Double(index) / Double(totals.count)))
             totals[index].trainingError = try? step.relativeError(of: totals[index].configuration)
         }
@@ -107,35 +130,35 @@ struct TensorComparison {
 
     /// Measures every codec on every tensor. If any codec refuses a tensor, that tensor is dropped for all codecs, so
     /// that the totals stay comparable. Throws if this leaves no tensor.
-    private func measure(on team: WorkerTeam) throws -> (rows: [[CodecRow]], unusable: [String]) {
+    private func measure(on team: WorkerTeam, _ harness: inout BenchHarness) throws -> (
+        rows: [[CodecRow]], unusable: [String]
+    ) {
         let bench = try CodecBench(count: largest, team: team)
         let counts = tensors.map(\.count)
         let efforts = file.vector != nil ? [CodecEffort(vectorOf: largest)] : CodecEffort.ofTensors(counts)
-        let work = Double(counts.reduce(0, +) * plan.configurations.count)
+        let work = Double(counts.reduce(0, +))
         var done = 0
         var line = ProgressLine(isQuiet: plan.given.quiet != nil)
         var rows = [[CodecRow]](repeating: [], count: plan.configurations.count)
         var faults: [(tensor: String, error: InputError)] = []
-        for (index, tensor) in tensors.enumerated() where !plan.stop.isRequested || rows[0].isEmpty {
+        for (index, tensor) in tensors.enumerated() where !harness.stop.isRequested {
+            line.update(.init(label: "tensor \(index + 1) of \(tensors.count)", fraction: Double(done) / work))
+            done += tensor.count
             let source = try file.file(of: tensor)
-            var fault = try bench.load(tensor, from: source)
-            var outcomes: [CodecSweep.Outcome] = []
-            for configuration in plan.configurations where fault == nil {
-                line.update(
-                    ProgressLine.State(label: "tensor \(index + 1) of \(tensors.count)", fraction: Double(done) / work))
-                fault = try configuration.refusal(at: source.place(of: tensor.name)) {
-                    outcomes.append(
-                        try plan.measure(
-                            configuration, shape: tensor.shape, usual: efforts[index],
-                            share: Double(tensor.count * plan.configurations.count) / work, on: bench))
-                }
-                done += tensor.count
-            }
-            if let fault {
+            if let fault = try bench.load(tensor, from: source) {
                 faults.append((tensor.name, fault))
-            } else {
-                for (k, outcome) in outcomes.enumerated() { rows[k].append(CodecRow(outcome: outcome, tensor: tensor)) }
+                continue
             }
+            let sweeps = plan.configurations.map {
+                plan.sweep($0, shape: tensor.shape, usual: efforts[index], share: Double(tensor.count) / work)
+            }
+            do {
+                let outcomes = try bench.run(sweeps, in: &harness) { configuration, body in
+                    try configuration.explainingRefusal(at: source.place(of: tensor.name), body)
+                }.compactMap(\.self)
+                guard outcomes.count == sweeps.count else { break }
+                for (k, outcome) in outcomes.enumerated() { rows[k].append(CodecRow(outcome: outcome, tensor: tensor)) }
+            } catch let refusal as CodecConfiguration.Refusal { faults.append((tensor.name, refusal.error)) }
         }
         line.clear()
         if faults.count == tensors.count { throw faults[0].error }

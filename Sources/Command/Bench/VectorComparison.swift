@@ -7,7 +7,7 @@ import Platform
 import Reporting
 import Training
 
-/// Measures each codec at all sizes, and prints each row as soon as it is measured.
+/// Measures each codec at all sizes.
 struct VectorComparison {
     private let plan: CodecPlan
     private let input: CodecInput
@@ -44,38 +44,43 @@ struct VectorComparison {
     func run() throws {
         let output = try OutputPlan(plan.given, inputs: [plan.given.input])
         let placement = try output.placement(workers: plan.workers)
-        let running = output.running()
-        let fields =
-            output.isDetailed
-            // The table needs the longest name in advance.
-            ? CodecRow.speed(try plan.configurations.map { try $0.makeCodec(count: sizes[0] / 4).name })
-            : CodecRow.outline(plan.configurations.map(\.description))
-        var table = RowTable(fields, width: output.isDetailed ? Terminal.width : nil)
-        var heading = self.heading(placement, isDetailed: output.isDetailed) + table.header
-        let rows = try measure(on: WorkerTeam(placement: placement)) { row in
-            guard output.isDetailed || row.bytes == largest else { return }
-            running?.show(heading + table.line(row))
-            heading = ""
+        var harness = try plan.given.harness()
+        let rows = try harness.showingProgress(isQuiet: output.isQuiet) {
+            try measure(on: WorkerTeam(placement: placement), &$0)
         }
-        if output.isDetailed { running?.show(table.rest + "\n" + TextTable(rows, CodecRow.errors).rendered()) }
-        let totals = rows.filter { $0.bytes == largest }.map { CodecTotal([$0]) }
-        let choices = CodecChoices(totals, largestError: plan.given.maxError)
-        // Give no advice after an interruption, because some codecs were not measured.
-        let advice = plan.stop.isRequested ? "" : choices.text(of: "a vector of \(Quantity.bytes(largest))")
-        running?.show(CodecTotal.copyLine(totals) + advice)
+        let running = output.running()
+        let ofLargest = rows.filter { $0.bytes == rows.map(\.bytes).max() }
+        let totals = ofLargest.map { CodecTotal([$0]) }
+        let choices = totals.isEmpty ? nil : CodecChoices(totals, largestError: plan.given.maxError)
+        // Give no answer and no advice after an interruption, because some codecs were not measured.
+        let isWhole = !harness.stop.isRequested
+        let shown = output.isDetailed ? rows : ofLargest
+        if isWhole { running?.show(lines: Contest(shown.map(\.outcome.entry)).lines(" to encode and decode")) }
+        if let bytes = ofLargest.first?.bytes {
+            running?.show(
+                heading(placement, bytes: bytes, isDetailed: output.isDetailed)
+                    + tables(shown, isDetailed: output.isDetailed))
+            running?.show(CodecTotal.copyLine(totals))
+        }
+        if isWhole, let choices { running?.show(choices.text(of: "a vector of \(Quantity.bytes(largest))")) }
         try output.finish(
             rows,
             [
-                "input": input.name, "placement": placement, "workers": plan.workers, "choices": choices.all,
-                "smallestCodec": choices.smallest?.configuration.description,
+                "input": input.name, "placement": placement, "workers": plan.workers, "choices": choices?.all ?? [],
+                "smallestCodec": choices?.smallest?.configuration.description,
             ],
-            console.environment(seed: plan.seed), running, stop: plan.stop)
+            console.environment(seed: plan.seed), running, harness)
     }
 
-    private func heading(_ placement: Placement, isDetailed: Bool) -> String {
+    private func tables(_ rows: [CodecRow], isDetailed: Bool) -> String {
+        guard isDetailed else { return TextTable(rows, CodecRow.outline).rendered(width: nil) }
+        return TextTable(rows, CodecRow.speedFields).rendered() + "\n" + TextTable(rows, CodecRow.errors).rendered()
+    }
+
+    private func heading(_ placement: Placement, bytes: Int, isDetailed: Bool) -> String {
         guard isDetailed else {
             return """
-                vectors of \(Quantity.bytes(largest)), input \(input.name.printable). encode, decode: GB/s of floats\
+                vectors of \(Quantity.bytes(bytes)), input \(input.name.printable). encode, decode: GB/s of floats\
                 \(plan.workers > 1 ? " per worker" : ""); error: |Q(y) - y|^2 / |y|^2
                 """.wrapped() + "\n"
         }
@@ -84,28 +89,20 @@ struct VectorComparison {
         return "# input \(input.name.printable), seed \(plan.seed), \(workers)\n"
     }
 
-    private func measure(on team: WorkerTeam, _ show: (CodecRow) -> Void) throws -> [CodecRow] {
+    private func measure(on team: WorkerTeam, _ harness: inout BenchHarness) throws -> [CodecRow] {
         let bench = try CodecBench(count: largest / 4, team: team)
-        bench.load(input, seed: plan.seed)
-        var line = ProgressLine(isQuiet: plan.given.quiet != nil)
-        var rows: [CodecRow] = []
-        for configuration in plan.configurations {
-            for bytes in sizes where !plan.stop.isRequested || rows.count < sizes.count {
-                line.update(
-                    ProgressLine.State(
-                        label: "\(configuration) \(Quantity.bytes(bytes))",
-                        fraction: Double(rows.count) / Double(plan.configurations.count * sizes.count)))
-                let fault = try configuration.refusal(at: input.name) {
-                    let outcome = try plan.measure(
-                        configuration, shape: [bytes / 4], usual: CodecEffort(vectorOf: bytes / 4),
-                        share: 1 / Double(sizes.count), on: bench)
-                    rows.append(CodecRow(outcome: outcome, tensor: nil))
-                }
-                if let fault { throw fault }
-                line.clear()
-                show(rows[rows.count - 1])
+        // Rivals of one size are timed one after the other, but the rows are ordered by codec.
+        let sweeps = sizes.flatMap { bytes in
+            plan.configurations.map {
+                plan.sweep(
+                    $0, shape: [bytes / 4], usual: CodecEffort(vectorOf: bytes / 4), share: 1 / Double(sizes.count))
             }
         }
-        return rows
+        let outcomes = try bench.run(sweeps, of: input, in: &harness) { configuration, body in
+            if let fault = try configuration.refusal(at: input.name, body) { throw fault }
+        }
+        let count = plan.configurations.count
+        return (0..<count).flatMap { codec in sizes.indices.compactMap { outcomes[$0 * count + codec] } }
+            .map { CodecRow(outcome: $0, tensor: nil) }
     }
 }

@@ -32,7 +32,15 @@ package enum CPUDistance: String, Sendable, CaseIterable {
                 expected: "a distance between the usable CPUs: "
                     + (present.isEmpty ? "there is none" : present.joined(separator: ", ")))
         }
-        return self == .smtSiblings ? cores.flatMap(\.cpus) : UsableCore.spread(cores)
+        return self == .smtSiblings ? cores.flatMap(\.cpus) : Self.evenly(cores)
+    }
+
+    /// Takes the sockets in turn, within them the nodes, and within those the caches. So each part gets equally many
+    /// workers as long as it has room, even if another has more caches.
+    private static func evenly(_ cores: [UsableCore]) -> [Int] {
+        cores.grouped(by: \.package).map { socket in
+            socket.grouped(by: \.node).map { $0.grouped(by: \.cache).inTurn() }.inTurn()
+        }.inTurn().map(\.cpus).inTurn()
     }
 
     /// The cores on which workers are placed at this distance. They are the usable cores of one cache, node or socket

@@ -124,8 +124,8 @@ struct BenchCollectivesTests {
             // Rounding to 8 bits has a relative squared error of about 3e-6, and each element is rounded two or three times.
             #expect((3e-6..<1e-5).contains(try #require(found[first + 2].resultRelativeSquaredError)))
         }
-        let line = try output(options)[4]
-        #expect(line.prefix(2) == ["multi-server", "bf16"] && line[4] == "2.00")
+        let line = try #require(try output(options).last { $0.prefix(2) == ["multi-server", "bf16"] && $0.count == 6 })
+        #expect(line[4] == "2.00")
         #expect(abs(try #require(Double(line[5])) / found[2].resultRelativeSquaredError! - 1) < 0.05)
     }
 

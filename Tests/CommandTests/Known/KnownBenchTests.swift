@@ -8,7 +8,9 @@ import Testing
 
 extension Samples {
     /// Times whose minimum, median, mean and p99 are 1, 2, 4 and 9 times `microseconds`.
-    init(known microseconds: Double) { self.init([1, 2, 9].map { $0 * microseconds * 1e-6 }) }
+    init(known microseconds: Double) { 
+        self.init(repeatElement([1.0, 2, 9], count: 40).joined().map { $0 * microseconds * 1e-6 })
+    }
 }
 
 /// Each column and key of `bench codecs` and `bench mailboxes` shows its own quantity.
@@ -29,10 +31,10 @@ extension Samples {
     @Test func `the tables of codecs`() throws {
         let rows = [try codec()]
         expectLines(
-            TextTable(rows, CodecRow.outline(["sign"])).rendered(width: nil),
+            TextTable(rows, CodecRow.outline).rendered(width: nil),
             ["codec|ratio|encode|decode|error|bias", "sign|16.0|2.00|8.00|0.35|yes"])
         expectLines(
-            TextTable(rows, CodecRow.speed(["sign"])).rendered(width: nil),
+            TextTable(rows, CodecRow.speedFields).rendered(width: nil),
             [
                 "codec|size (B)|encoded (B)|ratio|encode (GB/s)|min (us)|p50|p99|decode (GB/s)|min (us)|p50|p99|"
                     + "add (GB/s)|memcpy|nt copy|read|break-even (GB/s)|#wrong",
@@ -69,7 +71,7 @@ extension Samples {
             TextTable([row], MailboxRow.fields([.roundTrip])).rendered(width: nil),
             [
                 "mailbox|size (B)|count|time (us)|messages/s|rate (GB/s)|#wrong|min|p50|p99|memcpy (GB/s)",
-                "round-trip|6000|50|20.00|50.0 k|0.300|7|5.000|10.00|45.00|13.0",
+                "round-trip|6000|50|20.00|50.0 k|0.300|7|5.000|10.00|-|13.0",
             ])
         try expectNumbers(
             JSONOutput.text(of: row),

@@ -6,7 +6,7 @@ import Testing
 @testable import Benchmarks
 @testable import Command
 
-/// Each column and key of `bench collectives` shows its own quantity, and disturbed times get a warning.
+/// Each column and key of `bench collectives` shows its own quantity.
 @Suite struct KnownCollectivesTests {
     private func row(_ microseconds: [Double] = [10, 20, 90]) -> CollectiveRow {
         let sweep = CollectiveSweep(
@@ -15,7 +15,7 @@ import Testing
         let round = CollectiveRound(
             seconds: microseconds.map { $0 * 1e-6 }, rankSeconds: [21e-6, 33e-6, 11e-6, 22e-6],
             lateSeconds: [3e-6, 1e-6, 6e-6], copySeconds: 40_960 / 13e9, check: CollectiveCheck(wrong: 7),
-            compressionRatio: nil)
+            compressionRatio: nil, sentBytes: 600)
         return CollectiveRow([round], of: sweep, bytes: 40_960, predictedSeconds: 16e-6)
     }
 
@@ -25,8 +25,8 @@ import Testing
                 .rendered(width: nil)
         }
         let head = "algorithm|size (B)|count|mean (us)|algbw (GB/s)|busbw (GB/s)|#wrong|min|p50|p99|"
-        let line = "ring-allreduce|40960|10240|40.00|2.05|3.07|7|10.00|20.00|90.00|"
-        let (more, tail) = ("|p99.9|max|fastest|rank|slowest|rank", "|90.00|90.00|11.00|2|33.00|1")
+        let line = "ring-allreduce|40960|10240|40.00|2.05|3.07|7|10.00|20.00|-|"
+        let (more, tail) = ("|p99.9|max|fastest|rank|slowest|rank", "|-|90.00|11.00|2|33.00|1")
         expectLines(details(isModel: false), [head + "memcpy (GB/s)" + more, line + "13.0" + tail])
         expectLines(
             details(isModel: true),
@@ -34,7 +34,7 @@ import Testing
         expectLines(
             CollectiveOutline([[row(), row([40, 80, 360])]]).text,
             [
-                "size|time|algbw (GB/s)|busbw (GB/s)|predicted|p99.9|max", "40.0 KiB|20 us|2.05|3.07|16 us|90 us|90 us",
+                "size|time|algbw (GB/s)|busbw (GB/s)|predicted|p99.9|max", "40.0 KiB|20 us|2.05|3.07|16 us|-|90 us",
                 "average bus bandwidth: 1.92 GB/s",
             ])
     }
@@ -47,28 +47,11 @@ import Testing
                 "algorithmBytesPerSecond": 2.048e9, "busBytesPerSecond": 3.072e9, "wrong": 7,
                 "copyBytesPerSecond": 13e9, "predictedSeconds": 16e-6, "p50OverPredicted": 1.25,
                 "lateP50Seconds": 3e-6, "lateMaximumSeconds": 6e-6, "fastestRank": 2, "fastestRankSeconds": 11e-6,
-                "slowestRank": 1, "slowestRankSeconds": 33e-6,
+                "slowestRank": 1, "slowestRankSeconds": 33e-6, "sentBytes": 200,
             ])
     }
 
-    @Test func `a mean of more than 1.5 medians is a busy machine, unless times are meant to vary`() {
-        let rows = [row([2, 2, 5.1]), row([2, 2, 4.9]), row([2, 2, 2])]
-        #expect(CollectiveRow.warnings(rows, isSteady: true)[0].hasPrefix("the machine is busy: in 1 of 3 rows"))
-        #expect(CollectiveRow.warnings(rows, isSteady: false) == ["21 elements of the results are wrong"])
-    }
-
-    /// Workers that share a CPU nearly always disturb some rows. The record says how many.
-    @Test(arguments: ["", " --details"]) func `both outputs warn of the disturbed rows`(details: String) throws {
-        struct Record: Decodable {
-            struct Row: Decodable { let seconds: [String: Double] }
-            let rows: [Row]
-        }
-        let workspace = try Workspace()
-        let outcome = try workspace.relaxed(
-            "bench collectives --workers 5 --placement none -b 4 -e 256 -n 2 -w 0 -c 0 --json record" + details)
-        let rows = try decode(Record.self, workspace.text("record")).rows.map(\.seconds)
-        let disturbed = rows.count { $0["meanSeconds", default: 0] > 1.5 * $0["p50Seconds", default: 0] }
-        let warning = outcome.output.firstMatch(of: /the machine is busy: in (\d+) of/)
-        #expect((warning.flatMap { Int($0.1) } ?? 0) == disturbed, "\(outcome.output)")
+    @Test func `wrong elements are summed over the rows`() {
+        #expect(CollectiveRow.warnings([row(), row(), row()]) == ["21 elements of the results are wrong"])
     }
 }

@@ -100,7 +100,7 @@ import Training
         #expect(lines[5].hasSuffix(Quantity.seconds(10 * (1e-6 * 5))) && lines[8].hasPrefix("barrier"))
     }
 
-    @Test func `the summary of mailboxes fits a screen, and warns about a busy machine`() {
+    @Test func `the summary of mailboxes fits a screen`() {
         let rows = MailboxContest.allCases.flatMap { contest in
             (contest == .oneSlotRoundTrip ? [8] : (1...10).map { 1 << (2 * $0) }).map { bytes in
                 let round = MailboxRound(messages: 9, seconds: [1e-4, 2e-4, 9e-4], wrong: 0, copyBytesPerSecond: 13e9)
@@ -111,7 +111,6 @@ import Training
         #expect(lines.count <= 12 && lines.allSatisfy { $0.count <= 80 })
         // 1 MiB in the median time of 200 us.
         #expect(lines[2].hasPrefix("communicator") && lines[2].hasSuffix("5.24"))
-        #expect(MailboxRow.warnings(rows, load: 0.02) == [])
-        #expect(MailboxRow.warnings(rows, load: 0.5).first?.hasPrefix("the machine is busy") == true)
+        #expect(MailboxRow.warnings(rows) == [])
     }
 }

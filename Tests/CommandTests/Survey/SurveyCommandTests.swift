@@ -60,12 +60,10 @@ import Testing
     }
 
     @Test(arguments: [
-        ("codecs -b 1K -e 64K -f 64 --details", "identity"),
-        ("collectives -e 1K --workers 2 --details --rounds 1000", "--"),
-        ("mailboxes -b 64 -e 64 --rounds 1000", "median time"),
-    ]) func `an interrupted benchmark keeps its record`(arguments: String, text: String) throws {
-        let process = try workspace.process("bench \(arguments) --json rows.json")
-        try process.run(until: text, then: SIGINT)
+        "codecs -b 1K -e 64K -f 64 --details", "collectives -e 1K --workers 2 --details", "mailboxes -b 64 -e 64",
+    ]) func `an interrupted benchmark keeps its record`(arguments: String) throws {
+        let process = try workspace.process("bench \(arguments) --rounds 1000 --json rows.json")
+        try process.runUntilItWorks(then: SIGINT)
         #expect(process.terminationStatus == 130)
         let warnings = try record("rows.json")["warnings"] as? [String]
         #expect(warnings?.last == "the benchmark was interrupted, so rows or rounds are missing")

@@ -1,0 +1,20 @@
+// Measures how long a reading of the clock takes. Any thread may use this code.
+
+/// The cost of `monotonicNanoseconds`. It is about 25 ns if the kernel's clock source is the time-stamp counter, and over
+/// a microsecond with `hpet` or `acpi_pm`.
+package enum ClockCost {
+    /// From this cost on, the clock takes longer than the shortest operations that are timed.
+    private static let slowNanoseconds: UInt64 = 700
+
+    /// A warning if this machine's clock is slow; otherwise nil.
+    package static let warning = warning(reading: monotonicNanoseconds)
+
+    /// The same for the clock `now`. The cost is the fastest of several readings, so that load does not count.
+    static func warning(reading now: () -> UInt64) -> String? {
+        let times = (0...64).map { _ in now() }
+        let cost = zip(times.dropFirst(), times).map(-).min() ?? 0
+        guard cost >= slowNanoseconds else { return nil }
+        return "a reading of the clock takes \(cost) ns, because the kernel's clock source is slow. "
+            + "Short times include that, and measuring tau slows the workers"
+    }
+}

@@ -1,0 +1,95 @@
+import Compression
+import Foundation
+import Kernels
+import Testing
+import Training
+
+@testable import Benchmarks
+@testable import Platform
+@testable import Reporting
+
+/// What all benchmarks share: rounds, percentiles, warnings, the answer and the tables for a paper.
+struct HarnessTests {
+    private func entry(_ name: String, _ bytes: Int, _ rounds: Double...) -> Contest.Entry {
+        Contest.Entry(name: name, bytes: bytes, roundSeconds: rounds)
+    }
+
+    @Test func `the answer names the fastest for each range of sizes, or a tie`() {
+        let contest = Contest([
+            entry("a", 4, 1, 1, 1, 1, 1), entry("b", 4, 2, 2, 2, 2, 2),
+            // The machine's speed changes, but the ratio stays.
+            entry("a", 16, 1, 5, 1, 9, 1), entry("b", 16, 3, 15, 3, 27, 3),
+            entry("a", 64, 1, 2, 1, 2, 1), entry("b", 64, 2, 1, 2, 1, 1.5),
+            entry("a", 256, 8, 8, 8, 8, 8), entry("b", 256, 2, 2, 2, 2, 2),
+        ])
+        #expect(
+            contest.lines() == [
+                "fastest for 4 B to 16 B: a, by a factor of 2.0 to 3.0", "tie for 64 B: a and b",
+                "fastest for 256 B: b, by a factor of 4.0",
+            ])
+        #expect(Contest([entry("a", 4, 1)]).lines() == [])
+    }
+
+    @Test func `equal contestants with noisy times rarely have a winner`() {
+        var stream = RandomStream(seed: 1)
+        let wins = (0..<200).count { _ in
+            let entries = ["a", "b"].map { name in
+                Contest.Entry(name: name, bytes: 4, roundSeconds: (0..<5).map { _ in 1 + stream.nextUnitDouble() })
+            }
+            return Contest(entries).lines()[0].hasPrefix("fastest")
+        }
+        #expect(wins <= 5)
+    }
+
+    @Test func `a percentile needs enough samples`() {
+        let samples = [99, 100, 999, 1_000].map { Samples((1...$0).map(Double.init)) }
+        #expect(samples.map(\.supportedP99Seconds) == [nil, 99, 990, 990])
+        #expect(samples.map(\.supportedP999Seconds) == [nil, nil, nil, 999])
+    }
+
+    @Test func `one disturbed probe is no busy machine, but most are`() {
+        #expect(CoreLoad().warning == nil && CoreLoad(shares: [0.01, 0.9, 0]).warning == nil)
+        #expect(CoreLoad(shares: [0.5, 0.9, 0]).warning?.contains("took 50") == true)
+    }
+
+    @Test func `a slow clock gets a warning, but a disturbed one does not`() {
+        func warning(_ steps: [UInt64]) -> String? {
+            var (now, count) = (UInt64(0), 0)
+            return ClockCost.warning {
+                (now, count) = (now + steps[count % steps.count], count + 1)
+                return now
+            }
+        }
+        #expect(warning([25, 9_000]) == nil && warning([1_400, 1_500])?.contains("1400 ns") == true)
+    }
+
+    @Test func `contestants take turns, and a stop keeps what was measured`() throws {
+        let stop = StopRequest()
+        var (harness, calls) = (BenchHarness(rounds: 5, stop: stop), 0)
+        let found = try harness.measure(["a", "b"], on: nil, label: \.self) { _, _ in
+            calls += 1
+            if calls == 3 { stop.request() }
+            return calls
+        }
+        #expect(found == [[1, 3], [2]] && harness.warnings.count == 1)
+    }
+
+    @Test func `names stay text in LaTeX and Markdown`() {
+        let table = PaperTable(head: ["name", "N"], rows: [[#"a|b_<i>\input{x}&$"#, "2"]], caption: "100%")
+        #expect(table.latex.contains(#"a\textbar{}b\_\textless{}i\textgreater{}\textbackslash{}input\{x\}\&\$ & 2"#))
+        #expect(table.markdown.contains(#"| a\|b\_\<i\>\\input{x}\&\$ | 2 |"#) && table.latex.contains(#"100\%"#))
+    }
+
+    @Test func `a program times codecs, and its own collective is checked`() throws {
+        var request = BenchmarkRequest(codecs: try ["fp16", "top-k:fraction=0.25"].map { try .init(parsing: $0) })
+        (request.sizes, request.rounds, request.input) = ([4_096], 1, [1, 2, 3, 4])
+        let errors = try request.run().rows.map(\.relativeSquaredError)
+        #expect(errors[0] == 0 && abs((errors[1] ?? 0) - 14.0 / 30) < 1e-6)
+        request = BenchmarkRequest(collectives: ["ring-allreduce"])
+        (request.sizes, request.rounds, request.workers) = ([1 << 20], 1, 2)
+        request.ownCollectives = ["idle": { _, _ in }]
+        #expect(try request.run().rows.map { $0.wrong > 0 } == [false, true])
+        request.sizes = [6]
+        #expect(throws: InputError.self) { try request.run() }
+    }
+}
