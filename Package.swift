@@ -175,13 +175,16 @@ let package = Package(
             dependencies: [
                 "Experiments", "Theory", "Training", "Collectives", "Messaging", "Graphs", "SwitchModel", "Compression",
                 "Objectives", "Datasets", "Measurement", "Reporting", "Preparation", "Kernels", "Platform",
+                "Benchmarks",
+                "Planning",
             ],
             swiftSettings: strict),
         .target(
             name: "Benchmarks",
             dependencies: [
-                "Collectives", "Messaging", "SwitchModel", "Compression", "Measurement", "Datasets", "Kernels",
-                "Platform", "Reporting",
+                "Training", "Collectives", "Messaging", "Graphs", "SwitchModel", "Compression", "Measurement",
+                "Datasets",
+                "Kernels", "Platform", "CPlatformShims", "Reporting",
             ],
             swiftSettings: strict),
         .target(
@@ -282,7 +285,7 @@ let package = Package(
             dependencies: [
                 "TestSupport", "relaxed", "Command", "Training", "Measurement", "Objectives", "Datasets", "Platform",
                 "Benchmarks", "CommandOptions", "Compression", "Reporting", "SwitchModel", "Preparation", "Planning",
-                "Messaging",
+                "Messaging", "Collectives", "Graphs", "Kernels",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ], swiftSettings: tests),
         .testTarget(

@@ -1,5 +1,6 @@
 // The library product: re-exports what a Swift program needs to train, compress, measure, simulate and report without the command.
 
+@_exported public import Benchmarks
 @_exported public import Collectives
 @_exported public import Compression
 @_exported public import Datasets
@@ -8,6 +9,7 @@
 @_exported public import Measurement
 @_exported public import Messaging
 @_exported public import Objectives
+@_exported public import Planning
 @_exported public import Platform
 @_exported public import Preparation
 @_exported public import Reporting

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from ._point import Point
     from ._problem import Problem
     from ._runs import Run, Runs
+    from ._studies.bench import Benchmark, bench
     from ._studies.saved import load
     from ._torch_problem import TorchProblem
     from ._verbs import staleness, train
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Algorithm",
+    "Benchmark",
     "Codec",
     "ErrorFeedback",
     "Point",
@@ -39,6 +41,7 @@ __all__ = [
     "Runs",
     "TorchProblem",
     "Worker",
+    "bench",
     "keywords",
     "load",
     "process",
@@ -50,6 +53,7 @@ __all__ = [
 # numpy and the threads of its BLAS.
 _MODULES = {
     "Algorithm": "_own.algorithm",
+    "Benchmark": "_studies.bench",
     "Codec": "_codec",
     "ErrorFeedback": "_codec",
     "Point": "_point",
@@ -58,6 +62,7 @@ _MODULES = {
     "Runs": "_runs",
     "TorchProblem": "_torch_problem",
     "Worker": "_own.worker",
+    "bench": "_studies.bench",
     "keywords": "_keywords",
     "load": "_studies.saved",
     "staleness": "_verbs",

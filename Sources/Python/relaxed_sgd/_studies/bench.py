@@ -1,0 +1,132 @@
+"""Runs `relaxed bench`, also on the user's arrays."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+import tempfile
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from .._arrays import Floats, as_floats
+from .._options import is_list, text_of
+
+if TYPE_CHECKING:
+    import pandas
+
+_SUBJECTS = ("codecs", "collectives", "mailboxes")
+
+
+@dataclass(frozen=True, repr=False)
+class Benchmark:
+    """The result of `bench`. It prints as the command's answer, tables and warnings.
+
+    Attributes:
+        record: What `--json` writes. `relaxed report` and `bench compare` read it.
+        text: What the command has printed.
+    """
+
+    record: dict[str, Any]
+    text: str
+
+    def __repr__(self) -> str:
+        return self.text
+
+    def to_pandas(self) -> pandas.DataFrame:
+        """A row for each contestant and size or array, with the record's keys."""
+        import pandas
+
+        return pandas.json_normalize(self.record["rows"])
+
+
+def bench(subject: str, arrays: Any = None, /, **options: Any) -> Benchmark:
+    """Times codecs, collectives or mailboxes.
+
+    The benchmark runs in a new process, which does not share the threads of this one.
+
+    Args:
+        subject: "codecs", "collectives" or "mailboxes".
+        arrays: What codecs encode: an array, a list of them, or a dict from names to
+            arrays. Entries that are None are left out, such as gradients of frozen
+            parameters.
+        options: The options of `relaxed bench SUBJECT`, such as `codec=["sign", "fp16"]`,
+            `workers=[2, 4]` or `b="4K"`.
+
+    Raises:
+        ValueError: An array or an option is unusable.
+        RuntimeError: The benchmark has failed, or has found wrong results.
+    """
+    if not isinstance(subject, str) or subject not in _SUBJECTS:
+        found = repr(subject) if isinstance(subject, str) else type(subject).__name__
+        raise ValueError(f"subject: found {found}, expected one of {_SUBJECTS}")
+    if arrays is not None and (subject != "codecs" or "input" in options):
+        raise ValueError("arrays: only codecs take them, and not together with input")
+    with tempfile.TemporaryDirectory() as folder:
+        options["json"] = options.get("json") or Path(folder, "record.json")
+        if not isinstance(options["json"], (str, Path)) or options["json"] == "-":
+            raise ValueError(f"json: found {options['json']!r}, expected a path")
+        if arrays is not None:
+            options["input"] = Path(folder, "arrays.safetensors")
+            _write(_named(arrays), options["input"])
+        words = [word for item in options.items() for word in _words(*item)]
+        command = [sys.executable, "-m", "relaxed_sgd", "bench", subject, *words]
+        ended = subprocess.run(
+            command, check=False, capture_output=True, text=True, errors="replace"
+        )
+        text = (ended.stdout + ended.stderr).replace(folder + "/", "")
+        if ended.returncode != 0:
+            kind = ValueError if ended.returncode == 2 else RuntimeError
+            lines = text.splitlines() or [f"exit code {ended.returncode}"]
+            raise kind(lines[-1].removeprefix("error: "))
+        return Benchmark(json.loads(Path(options["json"]).read_text()), text)
+
+
+def _words(keyword: str, value: Any) -> list[str]:
+    name = keyword.replace("_", "-")
+    if value is None or value is False and len(name) > 1:
+        return []
+    if len(name) == 1:
+        number = int(value) if isinstance(value, bool) else value
+        return [f"-{name}", text_of(number, keyword)]
+    if value is True:
+        return [f"--{name}"]
+    if name == "codec" and is_list(value):
+        # The settings of one codec have commas between them.
+        value = ";".join(text_of(item, keyword) for item in value)
+    return [f"--{name}={text_of(value, keyword)}"]
+
+
+def _named(arrays: Any) -> dict[str, Floats]:
+    if isinstance(arrays, Mapping):
+        pairs = list(arrays.items())
+    elif is_list(arrays) and not hasattr(arrays, "shape"):
+        pairs = list(enumerate(arrays))
+    else:
+        pairs = [("array", arrays)]
+    named = {
+        str(name): as_floats(array, f"arrays[{name!r}]")
+        for name, array in pairs
+        if array is not None
+    }
+    if not any(array.size > 1 for array in named.values()):
+        raise ValueError("arrays: found no array of several numbers, expected one")
+    return named
+
+
+def _write(arrays: dict[str, Floats], path: Path) -> None:
+    """Writes a safetensors file, because it keeps every name and the order."""
+    header, end = {}, 0
+    for name, array in arrays.items():
+        offsets = [end, end := end + array.nbytes]
+        header[name] = {"dtype": "F32", "shape": array.shape, "data_offsets": offsets}
+    text = json.dumps(header).encode()
+    text += b" " * (-len(text) % 8)
+    with path.open("wb") as file:
+        file.write(np.uint64(len(text)).tobytes() + text)
+        for array in arrays.values():
+            array.tofile(file)

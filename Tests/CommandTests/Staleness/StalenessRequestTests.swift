@@ -1,0 +1,41 @@
+import Datasets
+import Foundation
+import Measurement
+import Objectives
+import Planning
+import Platform
+import Preparation
+import Testing
+import Training
+
+/// The library's way to the study, and its checks of data.
+struct StalenessRequestTests {
+    @Test func `a program gets the runs and verdicts of the command`() throws {
+        let workspace = try Workspace()
+        try workspace.write("rows", sampleRows(256))
+        var request = StalenessRequest(DataPlan(path: workspace.folder.path + "/rows"))
+        request.algorithms = try Algorithm.list(parsing: "asgd")
+        (request.workers, request.epochs, request.pairs, request.stepSize) = ([2, 1], 2, 2, StepSize(0.1))
+        let study = try request.run()
+        let line = "staleness rows --algorithm asgd --workers 1 --epochs 2 --step-size 0.1 --json -"
+        let alone = try decode(RecordList.self, workspace.relaxed(line).output).runs[0]
+        #expect(study.records.map(\.settings.workers) == [1, 2])
+        #expect(study.records[0].points.last?.loss == alone.points.last?.loss)
+        #expect(study.records[1].pairs.count == 2 && !study.verdicts.isEmpty)
+        request.seeds = [1, 1]
+        #expect(throws: InputError.self) { try request.run() }
+    }
+
+    @Test func `unusable rows throw`() throws {
+        #expect(throws: InputError.self) { try SparseDataset(featureCount: 3, rows: [(1, [(2, 1), (1, 1)])]) }
+        #expect(throws: InputError.self) { try SparseDataset(featureCount: 3, rows: [(1, [(3, 1)])]) }
+        let rows = try SparseDataset(featureCount: 2, rows: [(0, [(0, 1)]), (1, [(1, 1)])])
+        #expect(throws: InputError.self) { try SoftmaxProblem(train: rows) }
+        let error = #expect(throws: InputError.self) {
+            try TrainingRun(
+                problem: LinearProblem(objective: LinearObjective(), train: rows), workers: 1,
+                options: TrainingOptions())
+        }
+        #expect(error?.found == "the label 0.0")
+    }
+}
