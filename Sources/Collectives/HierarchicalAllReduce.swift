@@ -18,7 +18,8 @@ extension ExactPayload {
         for index in 0..<hierarchy.rounds {
             let round = hierarchy.round(index, of: communicator.rank)
             let posted = try post(Chunk(range: elements(ofChunks: round.sent), site: 0), to: round.target)
-            try receive(Chunk(range: elements(ofChunks: round.received), site: 0), from: round.source, adding: round.adds)
+            try receive(
+                Chunk(range: elements(ofChunks: round.received), site: 0), from: round.source, adding: round.adds)
             // Waits until the target has read the posted chunks, because a later round overwrites them.
             try communicator.complete(posted)
         }

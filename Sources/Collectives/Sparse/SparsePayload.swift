@@ -15,7 +15,8 @@ struct SparsePayload: ExactPayload {
 
     func pack(_ chunk: Chunk) {
         guard case .nonzeros(let average) = sum.price else { return }
-        average.count(floats: chunk.range.count, encodedBytes: price(chunk.range.count, nonzeros: nonzeros(chunk.range)))
+        average.count(
+            floats: chunk.range.count, encodedBytes: price(chunk.range.count, nonzeros: nonzeros(chunk.range)))
     }
 
     func unpack(_ chunk: Chunk, as arrival: Arrival) {}
@@ -50,7 +51,8 @@ struct SparsePayload: ExactPayload {
     func receive(_ head: Range<Int>, and tail: Range<Int>, from peer: Int, adding: Bool) throws(FabricError) {
         try unsafe communicator.receive(from: peer) { message in
             let entries = unsafe SparseEntries(message, width: sum.chunks[0].width)
-            unsafe communicator.countReceived(message.count, as: price(head.count + tail.count, nonzeros: entries.nonzeroCount))
+            unsafe communicator.countReceived(
+                message.count, as: price(head.count + tail.count, nonzeros: entries.nonzeroCount))
             let rest = unsafe sum.take(entries, into: sum.chunks(of: head), adding: adding)
             unsafe sum.take(rest, into: sum.chunks(of: tail), adding: adding)
         }

@@ -132,7 +132,8 @@ extension CategoryTable {
         else { return nil }
         return unsafe CSVFault(
             position: fields[odd].text.baseAddress! - base, found: quoted(Array(fields[odd].text)),
-            expected: "a date with the \(dayFirst ? "day" : "month") first, as in training, or dates such as 2024-12-31")
+            expected: "a date with the \(dayFirst ? "day" : "month") first, as in training, or dates such as 2024-12-31"
+        )
     }
 
     /// Returns an error for the first string that is not a date, if the column consists mostly of dates. `base` is the

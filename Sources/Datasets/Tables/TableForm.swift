@@ -122,8 +122,9 @@ struct TableForm {
         var hasCommas = false
         var rows = (withMarks: 0, decisive: 0)
         for line in sample.lines.prefix(200) where line.range.lowerBound < text.count {
-            guard unsafe text[line.range].contains(UInt8(ascii: ",")) || found.contains(.comma) || earlier == .comma
-                || earlier != nil && usual == nil,
+            guard
+                unsafe text[line.range].contains(UInt8(ascii: ",")) || found.contains(.comma) || earlier == .comma
+                    || earlier != nil && usual == nil,
                 let base = text.baseAddress
             else { continue }
             // If commas separate the fields, only commas inside quotes may be decimal marks.
@@ -148,7 +149,9 @@ struct TableForm {
             if hasMark { rows.withMarks += 1 }
             if isDecisive { rows.decisive += 1 }
         }
-        if found.count == 1, earlier == nil || TableSpelling.isClear(rows.decisive, of: rows.withMarks) { return (found.first, true, false) }
+        if found.count == 1, earlier == nil || TableSpelling.isClear(rows.decisive, of: rows.withMarks) {
+            return (found.first, true, false)
+        }
         if let earlier { return (earlier, hasCommas || earlier == .comma, false) }
         return hasCommas ? (usual, true, true) : (.point, false, false)
     }

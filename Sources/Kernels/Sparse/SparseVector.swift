@@ -66,7 +66,8 @@ internal import Glibc
 
     /// Appends the outer product of a sparse row and `width` factors. Feature j has the elements from j `width` on.
     package func appendProducts(
-        _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, count: Int, times factors: UnsafePointer<Float>
+        _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, count: Int,
+        times factors: UnsafePointer<Float>
     ) {
         let width = width
         var entry = unsafe extend(by: count)

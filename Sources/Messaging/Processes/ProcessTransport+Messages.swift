@@ -34,7 +34,9 @@ extension ProcessTransport {
         return Communicator.Posted(peer: peer, number: number)
     }
 
-    func send(byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) throws(FabricError) {
+    func send(byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void)
+        throws(FabricError)
+    {
         guard isLocal(peer) else {
             return try send(.collectives, to: peer, byteCount: byteCount) { unsafe fill($0.payload) }
         }

@@ -229,7 +229,10 @@ internal import SwitchModel
 
     /// Sends `byteCount` bytes that `fill` writes, at the rank's current time. The rank's clock does not move.
     /// The message occupies the ports like one of `pricedBytes`. Default: its own size.
-    func send(byteCount: Int, pricedAs pricedBytes: Int? = nil, from rank: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+    func send(
+        byteCount: Int, pricedAs pricedBytes: Int? = nil, from rank: Int, to peer: Int,
+        _ fill: (UnsafeMutableRawBufferPointer) -> Void
+    ) {
         if failure.isOver { return }
         let time = seconds(of: rank)
         let end = reserve(byteCount: pricedBytes ?? byteCount, from: rank, to: peer, at: time).end

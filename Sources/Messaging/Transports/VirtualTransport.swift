@@ -53,7 +53,8 @@ final class VirtualTransport: Transport {
         return Communicator.Posted(peer: peer, number: nil)
     }
 
-    func send(byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+    func send(byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void)
+    {
         unsafe scheduler.send(byteCount: byteCount, pricedAs: pricedBytes, from: rank, to: first + peer, fill)
     }
 

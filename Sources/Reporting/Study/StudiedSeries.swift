@@ -47,7 +47,8 @@ struct StudiedSeries {
             let ofPairs = run.pairs.map { pair in
                 pair.stale.rowsPerSecond.flatMap { own in pair.oneWorker?.rowsPerSecond.map { own / $0 } }
             }
-            return ([ofPairs.first.flatMap(\.self) ?? run.speedUp?.inRowsPerSecond] + ofPairs.dropFirst()).compactMap(\.self)
+            return ([ofPairs.first.flatMap(\.self) ?? run.speedUp?.inRowsPerSecond] + ofPairs.dropFirst()).compactMap(
+                \.self)
         }
     }
 

@@ -8,7 +8,7 @@ import Testing
 
 extension Samples {
     /// Times whose minimum, median, mean and p99 are 1, 2, 4 and 9 times `microseconds`.
-    init(known microseconds: Double) { 
+    init(known microseconds: Double) {
         self.init(repeatElement([1.0, 2, 9], count: 40).joined().map { $0 * microseconds * 1e-6 })
     }
 }

@@ -234,7 +234,9 @@ struct CSVReader {
         }
         for column in layout.features where !given.contains(column) {
             guard let own = texts[column], own.dates != nil, let trained = layout.isDayFirst[column] else { continue }
-            if let fault = unsafe own.table.strayDate(dayFirst: trained, base: text.baseAddress!) { faults.append(fault) }
+            if let fault = unsafe own.table.strayDate(dayFirst: trained, base: text.baseAddress!) {
+                faults.append(fault)
+            }
         }
         let judged = (layout.features + [layout.label].compactMap(\.self)).filter { column in
             guard let own = texts[column], !given.contains(column), own.dates == nil else { return false }

@@ -39,7 +39,9 @@ struct ExchangeTally {
         let (plain, encoded) = coded.reduce((0, 0)) { ($0.0 + $1.uncompressedBytes, $0.1 + $1.encodedBytes) }
         if encoded > 0 {
             figures.compressionRatio = Double(plain) / Double(encoded)
-            figures.codecSecondsPerIteration = coded.filter { $0.codedFloats > 0 }.map(\.codecSeconds).max().map { $0 / iterations }
+            figures.codecSecondsPerIteration = coded.filter { $0.codedFloats > 0 }.map(\.codecSeconds).max().map {
+                $0 / iterations
+            }
         }
         return figures
     }

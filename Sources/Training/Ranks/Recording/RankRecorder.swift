@@ -52,10 +52,14 @@ final class RankRecorder {
         var result = result(state, kept: kept, own: own)
         result.figures = plan.algorithm.figures(of: workers)
         let evaluation = monotonicNanoseconds()
-        if status != .diverged, status != .interrupted, let passes = try ModelPasses(plan: plan).figure(of: workers[0]) {
+        if status != .diverged, status != .interrupted, let passes = try ModelPasses(plan: plan).figure(of: workers[0])
+        {
             result.figures.append(passes)
         }
-        if plan.exchange.sendsLists { result.figures.append(AlgorithmFigure("sendsLists", true, in: .exchange, text: "messages are lists of nonzeros")) }
+        if plan.exchange.sendsLists {
+            result.figures.append(
+                AlgorithmFigure("sendsLists", true, in: .exchange, text: "messages are lists of nonzeros"))
+        }
         try partitions?.add(to: &result, start: start, in: group)
         // Skip these evaluations if the run diverged, or after a signal, when the user wants it to end quickly.
         if status != .diverged && status != .interrupted { result.workerLosses = try losses(of: own?.present ?? []) }
