@@ -20,6 +20,15 @@ import Testing
         }
     }
 
+    @Test(arguments: RowOrder.allCases)
+    func `ordering the rows before the first step changes no batch`(order: RowOrder) throws {
+        let (early, late) = (
+            try sampler(order, rowCount: 130, batchSize: 7), try sampler(order, rowCount: 130, batchSize: 7)
+        )
+        early.prepareFirstOrder()
+        #expect(batches(early, 50) == batches(late, 50))
+    }
+
     @Test(arguments: RowOrder.allCases, [1, 3, 7, 64, 300])
     func `every batch has exactly B rows, and passes over the data follow each other without a gap`(
         order: RowOrder, batchSize: Int
