@@ -92,7 +92,7 @@ import Training
         """,
         "bench-codecs": #"{"smallestCodec": "", "choices": [{"compressedSeconds": 1, "givenCodec": ""}]}"#,
         "bench-collectives": """
-        {"straggler": "", "fits": [{"distance": ""}],
+        {"straggler": "", "fits": [{"distance": ""}], "placement": {"notices": [""]},
          "rows": [{"lateP50Seconds": 1, "lateMaximumSeconds": 1, "distance": "", "cpus": ""}]}
         """,
         "bench-mailboxes": #"{"rows": [{"distance": "", "cpus": ""}]}"#,
