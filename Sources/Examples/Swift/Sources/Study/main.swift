@@ -8,4 +8,4 @@ request.workers = [1, 2]
 request.epochs = 1
 let study = try request.run()
 print(study)
-for run in study.records { print(run.settings.algorithm, run.settings.workers, "mean tau:", run.staleness.mean) }
+for run in study.records { print(run.settings.algorithm, run.settings.workers, "mean tau:", run.staleness.all.mean) }
