@@ -59,7 +59,7 @@ package struct TableSpelling: Codable, Sendable, Equatable {
 }
 
 extension TableSpelling {
-    /// Whether so many of `all` fields fit only another spelling than that of training that the file clearly has it.
-    /// Fewer are taken as mistakes, because they would change the meaning of all the others.
+    /// Whether a file clearly has a new spelling: at least a fifth of `all` fields contradict the old one. Fewer
+    /// fields count as mistakes, because they would otherwise change the meaning of all the others.
     static func isClear(_ contradicting: Int, of all: Int) -> Bool { 5 * contradicting >= all }
 }
