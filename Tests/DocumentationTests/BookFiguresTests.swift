@@ -6,13 +6,11 @@ import Testing
 
 /// The book's figures in the documents must be what the commands next to them draw.
 @Suite struct BookFiguresTests {
-    private static let catalog = Catalog.folder
-
     @Test func `each figure is drawn by its command`() throws {
         let scratch = FileManager.default.temporaryDirectory.appendingPathComponent("figures-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: scratch, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: scratch) }
-        let article = try String(contentsOf: Self.catalog.appendingPathComponent("Teaching.md"), encoding: .utf8)
+        let article = try String(contentsOf: Catalog.book.appendingPathComponent("README.md"), encoding: .utf8)
         let events = try #require(article.firstMatch(of: #/echo '(\[.*?\])' > events.json/#.dotMatchesNewlines())).1
         try Data(events.utf8).write(to: scratch.appendingPathComponent("events.json"))
 
@@ -31,9 +29,9 @@ import Testing
         }
         #expect(drawn == Set(BookTimeline.all.map { "\($0.name).svg" } + ["figure-5-1.svg"]))
         for name in drawn {
-            let kept = try Data(contentsOf: Self.catalog.appendingPathComponent("Resources/" + name))
+            let kept = try Data(contentsOf: Catalog.book.appendingPathComponent("Figures/" + name))
             #expect(try Data(contentsOf: scratch.appendingPathComponent(name)) == kept, "\(name)")
-            #expect(article.contains("](Resources/\(name))"), "\(name)")
+            #expect(article.contains("](Figures/\(name))"), "\(name)")
         }
     }
 
@@ -41,7 +39,7 @@ import Testing
     func `each message begins and ends when one finds by hand that it does, and is drawn there`(
         figure: BookTimeline
     ) throws {
-        let file = Self.catalog.appendingPathComponent("Resources/\(figure.name).svg")
+        let file = Catalog.book.appendingPathComponent("Figures/\(figure.name).svg")
         let svg = try String(contentsOf: file, encoding: .utf8)
 
         let times = svg.matches(

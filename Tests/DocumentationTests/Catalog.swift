@@ -6,18 +6,23 @@ enum Catalog {
     static let root = URL(fileURLWithPath: #filePath)
         .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
     static let folder = root.appendingPathComponent("Sources/RelaxedSGD/RelaxedSGD.docc")
+    static let book = root.appendingPathComponent("Bench/Book")
 
-    static func articles() throws -> [URL] {
-        try [folder, folder.appendingPathComponent("Guides")]
-            .flatMap { try FileManager.default.contentsOfDirectory(at: $0, includingPropertiesForKeys: nil) }
-            .filter { $0.pathExtension == "md" }
-    }
-
-    /// The README and the articles, by name without extension.
+    /// The text of every Markdown file of the project, by its path from the root.
     static func documents() throws -> [String: String] {
-        var found = ["README": try String(contentsOf: root.appendingPathComponent("README.md"), encoding: .utf8)]
-        for file in try articles() {
-            found[file.deletingPathExtension().lastPathComponent] = try String(contentsOf: file, encoding: .utf8)
+        var found: [String: String] = [:]
+        var pending = ["README.md", ".github", "Bench", "Scripts", "Sources", "Tests"]
+        while let path = pending.popLast() {
+            let file = root.appendingPathComponent(path)
+            if file.pathExtension == "md" {
+                found[path] = try String(contentsOf: file, encoding: .utf8)
+            } else if try FileManager.default.attributesOfItem(atPath: file.path)[.type] as? FileAttributeType
+                == .typeDirectory
+            {
+                // Hidden folders hold builds, with the documents of other packages.
+                let names = try FileManager.default.contentsOfDirectory(atPath: file.path)
+                pending += names.filter { !$0.hasPrefix(".") }.map { "\(path)/\($0)" }
+            }
         }
         return found
     }
@@ -25,7 +30,7 @@ enum Catalog {
     /// The arguments of each call of `relaxed` on the page for teachers. A shell expands the page's variables and loops.
     static func bookCommands() throws -> [[String]] {
         let (process, pipe) = (Process(), Pipe())
-        process.executableURL = root.appendingPathComponent("Scripts/book")
+        process.executableURL = book.appendingPathComponent("run")
         process.arguments = ["--list"]
         process.standardOutput = pipe
         try process.run()

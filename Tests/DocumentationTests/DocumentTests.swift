@@ -6,23 +6,22 @@ import Training
 
 @testable import Command
 
-/// Everything that the README and the articles name must exist.
+/// Everything that the documents name must exist.
 @Suite struct DocumentTests {
-    @Test func `the links of the README lead to files`() throws {
-        let readme = try #require(try Catalog.documents()["README"])
-        for link in readme.matches(of: /\]\(([^)#:]+)\)/) {
-            let file = Catalog.root.appendingPathComponent(String(link.1))
-            #expect(FileManager.default.fileExists(atPath: file.path), "\(link.1)")
-        }
-    }
-
-    @Test func `the articles are plain Markdown, and their links and figures lead to files`() throws {
-        for page in try Catalog.articles() {
-            let (name, article) = (page.lastPathComponent, try String(contentsOf: page, encoding: .utf8))
-            #expect(!article.contains("<doc:"), "\(name)")
-            for link in article.matches(of: /\]\(([^)#: ]+)[#)]/) {
-                let file = page.deletingLastPathComponent().appendingPathComponent(String(link.1))
-                #expect(FileManager.default.fileExists(atPath: file.path), "\(name): \(link.1)")
+    @Test func `the documents are plain Markdown, and their links lead to files and headings`() throws {
+        let documents = try Catalog.documents()
+        #expect(documents.count > 30)
+        for (path, text) in documents {
+            #expect(!text.contains("<doc:"), "\(path)")
+            let page = Catalog.root.appendingPathComponent(path)
+            for link in prose(of: text).flatMap({ $0.matches(of: /\]\(([^)#:]*)(?:#([^)]*))?\)/) }) {
+                let file =
+                    link.1.isEmpty ? page : page.deletingLastPathComponent().appendingPathComponent(String(link.1))
+                var resolves = FileManager.default.fileExists(atPath: file.path)
+                if resolves, let anchor = link.2 {
+                    resolves = anchors(in: try String(contentsOf: file, encoding: .utf8)).contains(String(anchor))
+                }
+                #expect(resolves, "\(path): \(link.0)")
             }
         }
     }
@@ -35,7 +34,7 @@ import Training
         let named = table.flatMap { row in row.split(separator: "|")[0].matches(of: /`([^`]+)`/).map { String($0.1) } }
         let folders = try FileManager.default.contentsOfDirectory(
             atPath: Catalog.root.appendingPathComponent("Sources").path)
-        #expect((named + ["README.md"]).sorted() == folders.sorted())
+        #expect((named + ["ARCHITECTURE.md", "README.md"]).sorted() == folders.sorted())
     }
 
     @Test func `the table of mechanisms names functions that their files have`() throws {
@@ -50,7 +49,7 @@ import Training
     }
 
     @Test func `every command in the documents is one that the program takes`() throws {
-        let calls = try Catalog.documents().filter { $0.key != "Teaching" }.values
+        let calls = try Catalog.documents().filter { $0.key != "Bench/Book/README.md" }.values
             .flatMap { commands(in: Catalog.code(in: $0)) }
         #expect(calls.count > 30)
         try calls.forEach(check)
@@ -60,6 +59,23 @@ import Training
         let calls = try Catalog.bookCommands()
         #expect(calls.count > 80)
         try calls.forEach(check)
+    }
+
+    /// The lines of a document that are not between fences.
+    private func prose(of document: String) -> [Substring] {
+        var isFenced = false
+        return document.split(separator: "\n").filter { line in
+            if line.drop(while: \.isWhitespace).hasPrefix("```") { isFenced.toggle() }
+            return !isFenced
+        }
+    }
+
+    /// The anchors that GitHub gives to the headings of a document.
+    private func anchors(in document: String) -> [String] {
+        prose(of: document).compactMap { line -> String? in
+            guard let heading = line.wholeMatch(of: /#+ (.+)/) else { return nil }
+            return heading.1.lowercased().replacing(/[^\w\- ]/, with: "").replacing(" ", with: "-")
+        }
     }
 
     private func check(_ line: [String]) throws {

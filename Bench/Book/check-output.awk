@@ -40,8 +40,8 @@ isChecking { lines = used = isChecking = 0 }
 }
 
 END {
-    for (i = 1; i <= failures; i++) print "Scripts/book: this line is not in the output of " missing[i] > "/dev/stderr"
-    if (!isComplete) print "Scripts/book: the page stopped at " command > "/dev/stderr"
+    for (i = 1; i <= failures; i++) print "Bench/Book/run: this line is not in the output of " missing[i] > "/dev/stderr"
+    if (!isComplete) print "Bench/Book/run: the page stopped at " command > "/dev/stderr"
     else printf "%d of %d lines are as the page says\n", checked - failures, checked
     exit failures || !isComplete
 }
