@@ -13,7 +13,7 @@ struct HogwildSparsity: Encodable {
     /// The largest share of the rows that any one row overlaps. Two rows overlap if they have a feature in common, and
     /// a row overlaps itself.
     let rho: Double
-    /// The number of rows from which `rho` is estimated.
+    /// The number of rows from which `rho` is estimated. The estimate is too high if overlaps are rare.
     let sampledRows: Int
 
     private static let mostRows = 2_048

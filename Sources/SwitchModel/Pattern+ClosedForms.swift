@@ -16,8 +16,8 @@ extension Pattern {
     /// `updates` (at least 1; default: N) and `computeSeconds` apply only to `asgd` and `parameterServer`. For
     /// `parameterServer`, `updates` must be a multiple of N.
     ///
-    /// The ring and the multi-server pattern take 2(N-1) steps with N workers. This differs from the book; see the
-    /// documentation page "Errata".
+    /// The ring and the multi-server pattern take 2(N-1) steps with N workers. This differs from the book; see
+    /// Bench/Book/ERRATA.md.
     public func closedForm(
         workers: Int, megabytes: Double, over cost: NetworkCost, updates: Int? = nil, computeSeconds: Double = 0
     ) -> ClosedForm {

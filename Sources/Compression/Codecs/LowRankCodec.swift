@@ -264,6 +264,7 @@ extension LowRankCodec: ShapedCodec, LayeredCodec {
     func shaped(_ shape: [Int]) throws(InputError) -> any Codec { try ofMatrix(shape) ?? self }
 
     /// Returns a codec that factors each matrix of a model separately; nil if the model has no matrix.
+    /// Biases are sent uncompressed, and so are matrices whose factors would not be smaller.
     public func layered(_ shapes: [[Int]]) throws(InputError) -> (any Codec)? {
         let matrices = try shapes.map(ofMatrix)
         if matrices.allSatisfy({ $0 == nil }) { return nil }

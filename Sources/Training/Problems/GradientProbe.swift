@@ -20,7 +20,7 @@ extension GradientComparing {
 /// Adds up norm(g_write - g_read)^2 and norm(g_write)^2 over sampled updates.
 ///
 /// It has one pair of gradient vectors, so its memory does not grow with N. On sparse rows, a sample touches only the
-/// coordinates of its rows.
+/// coordinates of its rows, and leaves out the L2 penalty.
 @safe final class GradientProbe: @unchecked Sendable {
     // Sendable: only the thread that has set `isBusy` uses the buffers and the sums.
 

@@ -31,6 +31,7 @@ public struct TrainingResult: Sendable {
     /// The order of the updates, if it was requested.
     public let order: RecordedOrder?
     /// The seconds of each minibatch computation, by worker, if they were requested; see `ComputeTrace`.
+    /// They do not include a straggler's busy loop.
     public let computeTrace: [[Double]]
     /// The first messages and computations of the ranks, up to `TrainingOptions.keptEvents`.
     public let timeline: Timeline?
