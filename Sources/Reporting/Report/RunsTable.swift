@@ -62,6 +62,8 @@ extension ReportFigures {
     /// The table of runs as CSV, with the mean and the standard error of each column. Nil if there are no runs.
     ///
     /// With `targetLoss`, the last columns have the time to that loss, on the clock of the runs.
+    /// A column that ends in `Runs` counts the seeds that reached the target. One that ends in `IsBound` says whether
+    /// the time is only an upper bound, because the evaluations were far apart.
     package func runsCSV(targetLoss: Double? = nil) -> String? {
         if groups.isEmpty { return nil }
         let columns = RunColumn.all.filter { column in groups.contains { $0.summary[column] != nil } }

@@ -11,6 +11,9 @@ internal import SwitchModel
 /// On the native clock, the server is a vector in shared memory, protected by a lock. On a modelled clock it is a
 /// separate rank that only answers requests. Each read sees a single version and no update is lost, so tau = t - D(t)
 /// is exact. With N busy workers tau is about N - 1.
+///
+/// If the port of a single server is saturated, workers queue before they read, and tau is about (2 m + t_compute) / h.
+/// Here m is the time of a message, and h is the time for which it holds a port.
 @_documentation(visibility: internal)
 public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(

@@ -11,6 +11,8 @@ public import Platform
 ///
 /// If step t has no model that is tau_t steps old, its delay is t. The penalty's gradient is computed at the past
 /// model, too.
+///
+/// With a constant delay tau, gamma must be below 2 sin(pi / (4 tau + 2)) / L, where L is the largest curvature.
 @_documentation(visibility: internal)
 public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComparing {
     public static let facts = AlgorithmFacts(
