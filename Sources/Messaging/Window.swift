@@ -21,6 +21,9 @@ public struct WindowName: Hashable, Sendable {
 ///
 /// Window operations are atomic. On a modelled clock, a pull reads at the beginning of its transfer, and a push is
 /// applied at the end of its transfer. Requests take no time, and neither do an owner's operations on its own window.
+///
+/// On the native clock, `pull` and `push` each queue for a fair lock. With very quick gradients, all workers then pull
+/// before any pushes, and worker r always has staleness r. To avoid this, copy the model during `push`.
 public struct Window {
     let memory: WindowMemory
     let communicator: Communicator

@@ -28,6 +28,7 @@ class Problem:
         gradient: `gradient(x, indices)` returns the mean gradient over these rows. If it
             has more parameters without defaults, named `rank`, `step` or `seed`, it gets
             the worker, the number of the worker's minibatch, and a seed for the minibatch.
+            The rank is -1 if the gradient is for a measurement, not for training.
         loss: `loss(x)` returns the mean loss over all training rows: a number, or a dict
             with "loss" and other figures, such as "accuracy".
         test: The same for the test rows.

@@ -23,6 +23,17 @@ class TorchProblem(Problem):
     modules, so the model stays as it is until `Run.load_into`. The copies share its frozen
     parameters, so changing those later is an error.
 
+    Hooks run as in a plain loop. Layers in `eval()` mode stay in it, if the model as a
+    whole is in training mode. Unused parameters have the gradient 0, so weight decay
+    still shrinks them. Dropout and augmentation get a seed for each minibatch.
+
+    Accuracy is reported if the loss makes exactly one call to a classification loss of
+    PyTorch, and the targets are classes.
+
+    If a batch is split, a loss function of your own is called once on the joined outputs,
+    which may have at most 8,192 rows and 2^26 numbers. Other losses are averaged over the
+    parts, weighted by their targets without padding.
+
     Args:
         model: Its trained parameters must be float32 on the CPU.
         loss: `loss(output, target)` returns the mean loss of a minibatch. With None, the
@@ -44,6 +55,7 @@ class TorchProblem(Problem):
         collate: Makes a minibatch of a list of rows, as DataLoader's `collate_fn` does.
         drop_last: Skip the rows at the end of a worker's pass that do not fill a minibatch.
         max_rows: The most rows in one forward pass. Larger minibatches are split.
+            Default: 1,024.
         eval_batch_size: The same for evaluations. Default: 256, at most `max_rows`, and
             fewer if that would take much memory.
         step_size: The step size "auto". Default: 0.1.

@@ -2,6 +2,8 @@
 
 As with `jobs`, a new interpreter gets the object from cloudpickle. A fork would be
 cheaper, but it can hang the threads of OpenBLAS and JAX, in both processes.
+
+A compiled library that opens a file by name can still write to it.
 """
 
 from __future__ import annotations

@@ -35,6 +35,15 @@ _KNOWN = ("topology", "weights", "period", "participants")
 class Algorithm:
     """Your own algorithm, for the keyword `algorithm`. With the defaults, pass the loop itself.
 
+    Some settings have a fixed meaning. `topology` and `weights` give the graph of `mix`,
+    `period` the steps in a round, and `participants` the share that `draw` returns.
+    With `steps=T`, a server makes T / (participants * period) rounds. Its workers keep
+    their optimizer state between rounds, unlike the clients of the built-in `fedavg`.
+
+    With `max_seconds`, the workers must communicate in each round, or they may stop at
+    different steps. If `faults` stops a worker, its steps are skipped, and evaluations
+    leave it out.
+
     Args:
         loop: `async def loop(worker)`, which each worker runs. Further parameters whose
             defaults are numbers or texts are settings, which `sweep` can vary.

@@ -45,6 +45,11 @@ class OwnOptimizer(Part):
     """A function that makes optimizers for a model.
 
     All instances step on one copy of the model, to which each call copies its vectors.
+    So on a real clock, the workers' steps run one after the other.
+
+    The function returns one optimizer or a list. For a numpy or JAX problem, its model is
+    a `ParameterList`. The run's `step_size` replaces the rate of the first parameter
+    group, and scales the other groups in proportion.
     """
 
     def __init__(self, make: Any, keyword: str, problem: Problem) -> None:

@@ -1,6 +1,8 @@
 """Defines a witness: a few results that the user's code computed in a run.
 
 Before a saved run is reused, these results are recomputed and compared.
+Steps that cannot be repeated exactly, as when threads race, are not compared. Code that
+cannot be pickled, waits for a thread or tries to change a file cannot be checked.
 """
 
 from __future__ import annotations
