@@ -124,6 +124,7 @@ let package = Package(
             swiftSettings: hot),
         .target(
             name: "Compression", dependencies: ["Kernels", "Platform", "CPlatformShims", "CZlib", "CChecksum"],
+            exclude: ["FORMAT.md"],
             swiftSettings: hot),
         .target(
             name: "Objectives", dependencies: ["Datasets", "Kernels", "Platform"],
