@@ -61,6 +61,7 @@ package final class SparseSum {
     /// Returns the sum of all workers' lists, which is valid until the next call. A dedicated server's list is ignored.
     package func sum(_ own: SparseVector, over communicator: Communicator) throws -> SparseVector {
         if case .flat(.direct) = collective { return try concatenation(with: own, over: communicator) }
+        if joins, case .flat(.ring) = collective { return try circulation(of: own, over: communicator) }
         communicator.unpriced { divide(own) }
         let payload = SparsePayload(sum: self, communicator: communicator)
         if case .nonzeros(let average) = price {
@@ -116,6 +117,24 @@ package final class SparseSum {
             unsafe rest = rest[count..<rest.count]
         }
         return unsafe rest
+    }
+
+    /// The ring for lists that are joined. A joined list is as long as its terms, so a reduce-scatter would save nothing.
+    /// Instead, each rank's whole list travels around the ring in N - 1 steps, and chunk n receives that of rank n.
+    private func circulation(of own: SparseVector, over communicator: Communicator) throws -> SparseVector {
+        var passed = own
+        for distance in 1..<communicator.count {
+            try unsafe communicator.post(passed.entries.bytes, to: communicator.right())
+            passed = chunks[communicator.left(by: distance)]
+            passed.removeAll()
+            try unsafe communicator.receive(from: communicator.left()) {
+                unsafe passed.append(SparseEntries($0, width: own.width))
+            }
+        }
+        result.removeAll()
+        for rank in chunks.indices { unsafe result.append((rank == communicator.rank ? own : chunks[rank]).entries) }
+        try communicator.completeAll()
+        return result
     }
 
     /// The collective `direct`: each rank reads the lists of all others, and joins them in the order of the ranks.
