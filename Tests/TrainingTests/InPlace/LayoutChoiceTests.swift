@@ -2,6 +2,7 @@ import Datasets
 import Measurement
 import Objectives
 import Platform
+import RatingFixtures
 import TestSupport
 import Testing
 
@@ -62,6 +63,24 @@ import Testing
 
     @Test(arguments: [9, 50]) func `many workers copy only the frequent users and items`(workers: Int) throws {
         #expect(try choice(SkewedProblem.ratings.make(rows: 4_000), workers: workers) == "frequent")
+    }
+
+    @Test(arguments: [(0.0, "shared"), (1, "frequent")])
+    func `items are copied only if some are more popular than others`(popularity: Double, layout: String) throws {
+        let ratings = MadeUpRatings(
+            users: 5_000, items: 1_000, rank: 1, ratings: 200_000, noise: 0.3, popularity: popularity)
+        let problem = try RatingsProblem(factors: 16, l2: 0.1, train: ratings.sets(seed: 1).train)
+        #expect(try choice(problem, workers: 9).hasPrefix(layout))
+    }
+
+    @Test func `workers that were chosen for speed sample their staleness in a short run, too`() {
+        var options = TrainingOptions(Algorithm(Hogwild.self))
+        func periods() -> [Int] {
+            [500.0, 50_000, 500_000].map { StalenessSampler.samplingPeriod(options, updates: $0, seconds: 3e-8) }
+        }
+        #expect(periods() == [1, 1, 127])
+        options.chosenLayout = ChosenLayout(layout: .shared, wasTimed: false)
+        #expect(periods() == [1, 63, 127])
     }
 
     @Test func `the model stays shared if copies gain nothing or would hide tau`() throws {

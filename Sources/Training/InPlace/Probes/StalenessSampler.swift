@@ -78,14 +78,16 @@ final class StalenessSampler {
     ///
     /// - `updates`: the updates of one worker in the whole run.
     /// - `seconds`: the approximate time of an update.
-    private static func samplingPeriod(_ options: TrainingOptions, updates: Double, seconds: Double) -> Int {
-        switch options.staleness {
-        case .sampled(let period?): period
-        case .sampled:
-            seconds > maxSampledUpdateSeconds || updates < Double(minSampledUpdates)
-                ? 1 : StalenessRecording.defaultPeriod
-        case .exact, .off: 1
-        }
+    static func samplingPeriod(_ options: TrainingOptions, updates: Double, seconds: Double) -> Int {
+        guard case .sampled(let given) = options.staleness else { return 1 }
+        if let given { return given }
+        if seconds > maxSampledUpdateSeconds { return 1 }
+        let share = updates / Double(minSampledUpdates)
+        if share >= 1 { return StalenessRecording.defaultPeriod }
+        // If the workers were chosen for speed, each may have few updates, and stamping all would undo most of their
+        // gain. A shorter period keeps the size of the sample instead.
+        let isForSpeed = options.chosenLayout != nil && !options.needsStaleness
+        return isForSpeed ? max(1, Int(share * Double(StalenessRecording.defaultPeriod))) : 1
     }
 
     /// The number of entries that a worker's log has room for: all that an epoch needs, or as many as fit into `maxLogBytes`.

@@ -32,6 +32,8 @@ final class LayoutEstimate {
     /// The minimum estimated speed-up over a shared model that justifies copies of a model larger than the cache.
     /// Copies double the model's memory.
     private static let minSpeedUpOfLargeCopies = 2.0
+    /// Workers rarely conflict if fewer than this many of them use the most frequent feature at a time, on average.
+    private static let rareConflicts = 0.1
     /// Limits that apply if there are many replicas. The mean number of features per row has a maximum, because longer
     /// rows damp the merges more. Each replica must also update an average parameter a minimum number of times per
     /// epoch.
@@ -113,7 +115,11 @@ final class LayoutEstimate {
 
     /// The layouts in which N `workers` converge as well as one worker, each with its estimated training speed.
     func candidates(workers: Int) -> [WorkerCandidate] {
-        let (shared, frequent) = (sharedSeconds(workers: workers), frequentSeconds(workers: workers))
+        let shared = sharedSeconds(workers: workers)
+        var frequent = frequentSeconds(workers: workers)
+        // Among equally rare features, some seem frequent in a sample by chance. Copying these gains nothing.
+        let conflictsRarely = sample.largestShare * Double(workers) < Self.rareConflicts
+        if conflictsRarely, let seconds = frequent, seconds * Shortlist.minSpeedUp > shared { frequent = nil }
         var seconds: [(layout: HogwildLayout, perRow: Double)] = []
         if workers > 1 {
             let most = uncachedShare > 0 ? shared / Self.minSpeedUpOfLargeCopies : .infinity
