@@ -139,7 +139,12 @@ public struct PreparedRun: Sendable {
             options.stepSize = try StepSize(nil).resolved(automatic: theory.stepSize, for: problem.summary.train.name)
             self.theory = theory
         }
-        let needs = try RunNeeds(problem: problem, workers: workers, evaluators: team.workers.count, options: options)
+        var checked = options
+        // The step size `auto` of many workers needs a slow estimate of the curvature, and a pilot would replace it.
+        if choice != nil, workers > 1, request.hasPilot, request.pilotStepFactor == nil, !request.tunesStepSize {
+            checked.stepSize.start = try? TrainingRun.firstStepSize(of: problem, workers: 1, options)
+        }
+        let needs = try RunNeeds(problem: problem, workers: workers, evaluators: team.workers.count, options: checked)
         options.epochs = needs.epochs
         if let count = needs.rankThreads {
             rankPlacement = if let own = request.placeOwnRanks { try own(count) } else { try place(count) }

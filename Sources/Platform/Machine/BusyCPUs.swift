@@ -33,6 +33,8 @@ enum BusyCPUs {
 
     /// The CPU on which the thread with this `stat` line runs or is ready to run; nil if it sleeps.
     private static func runningCPU(_ stat: String) -> Int? {
+        // A large machine has thousands of sleeping threads, and splitting their lines would take long.
+        guard unsafe strstr(stat, ") R ") != nil else { return nil }
         // The second field, the name in parentheses, may itself contain blanks and parentheses. After it, the state is field 0 and the CPU field
         // 36.
         guard let end = stat.lastIndex(of: ")") else { return nil }

@@ -1,6 +1,7 @@
 // Finds the features that many rows have, from a sample of rows. Runs on the coordinator's thread before a run.
 
 internal import Kernels
+internal import Platform
 
 /// The features that each worker keeps a copy of.
 struct FrequentFeatures {
@@ -30,6 +31,8 @@ struct FrequentFeatures {
 struct FeatureSample {
     static let usualRows = 4_096
     private static let mostEntries = 1 << 17
+    /// The entries that one thread reads at a time.
+    private static let blockEntries = 1 << 13
 
     let source: any SparseFeatures
     /// The share of all rows that are not in the sample.
@@ -49,13 +52,22 @@ struct FeatureSample {
     /// A sample of at most `mostRows` of M `rows`, which have about `entriesPerRow` features each.
     init(_ source: any SparseFeatures, rows: Int, entriesPerRow: Double, mostRows: Int = usualRows) {
         let seen = min(rows, mostRows, max(64, Int(Double(Self.mostEntries) / max(1, entriesPerRow))))
+        let blocks = Blocks.map(of: seen, length: 1 + Int(Double(Self.blockEntries) / max(1, entriesPerRow))) { block in
+            var (entries, ends) = ([FeatureEntry](), [Int]())
+            entries.reserveCapacity(Int(Double(block.count) * (entriesPerRow + 2)))
+            for i in block {
+                // Jitter the positions. With equal distances, a file that repeats itself would yield the same few rows
+                // again and again.
+                source.append(row: i * rows / seen + i * i % (rows / seen), to: &entries)
+                ends.append(entries.count)
+            }
+            return (entries: entries, ends: ends)
+        }
         var (entries, ends) = ([FeatureEntry](), [Int]())
-        entries.reserveCapacity(Int(Double(seen) * (entriesPerRow + 2)))
-        for i in 0..<seen {
-            // Jitter the positions. With equal distances, a file that repeats itself would yield the same few rows
-            // again and again.
-            source.append(row: i * rows / seen + i * i % (rows / seen), to: &entries)
-            ends.append(entries.count)
+        entries.reserveCapacity(blocks.reduce(0) { $0 + $1.entries.count })
+        for block in blocks {
+            ends += block.ends.map { entries.count + $0 }
+            entries += block.entries
         }
         self.source = source
         unseenShare = 1 - Float(seen) / Float(max(1, rows))
@@ -166,14 +178,6 @@ struct FeatureSample {
     }
 
     /// The features that are frequent if copies are merged every `period` rows, and those on crowded cache lines.
-    ///
-    /// Merges are damped by a curvature for each feature j, which is c E(|x_j| sum_k |x_k| u_k) / u_j. Here c is the
-    /// curvature of a row's loss, and the sum is over the frequent features. By Gershgorin's theorem, these values
-    /// bound the Hessian for any weights u > 0. The Hessian's diagonal is no such bound: with it, features that occur
-    /// together would overshoot together.
-    ///
-    /// The weights u_j = E(x_j^2)^(-1/4) shift the damping towards the most frequent features, which converge early
-    /// anyway.
     func frequent(period: Int, workers: Int = 1) -> FrequentFeatures {
         let copied = copied(least: leastCount(period: period), workers: workers)
         // The place of each entry's feature among the copied ones; -1 for a rare one.
@@ -181,18 +185,9 @@ struct FeatureSample {
         for (place, range) in copied.enumerated() {
             for k in range { placed[Int(sorted[k].entry)] = place }
         }
-        var squares = [Float](repeating: 0, count: copied.count)
-        for (entry, place) in zip(entries, placed) where place >= 0 { squares[place] += entry.size * entry.size }
-        let weights = squares.map { 1 / min(max($0, 1e-30), 1e30).squareRoot().squareRoot() }
-        var sums = [Float](repeating: 0, count: weights.count)
-        for (start, end) in zip([0] + ends, ends) {
-            var length: Float = 0
-            for k in start..<end where placed[k] >= 0 { length += entries[k].size * weights[placed[k]] }
-            for k in start..<end where placed[k] >= 0 { sums[placed[k]] += entries[k].size * length }
-        }
-        let rows = Float(max(1, ends.count))
-        var bounds = zip(sums, weights).map { $0 / $1 / rows }
-        let looseness = bounds.reduce(0, +) * rows / max(1e-30, squares.reduce(0, +))
+        let rows = FrequentRows(entries, ends: ends, places: placed, features: copied.count)
+        var bounds = rows.curvatureBounds
+        let looseness = bounds.reduce(0, +) * Float(max(1, ends.count)) / max(1e-30, rows.squares.reduce(0, +))
         // Bounds this tight have no room for the sample's error. A feature that is more frequent than it seemed would be
         // damped too little, and diverge. So each count is raised by about 2.5 standard errors.
         if looseness < 2.5 {
@@ -203,49 +198,7 @@ struct FeatureSample {
         }
         return FrequentFeatures(
             source: source, features: copied.map { sorted[$0.lowerBound].feature }, weights: bounds,
-            meanRow: meanRow(placed, count: weights.count),
-            discount: DampingDiscount(looseness: Double(looseness), groupSize: groupSize(placed, squares: squares)))
-    }
-
-    /// Estimates how many frequent features usually occur together, as a mean weighted by `squares`. Features count as
-    /// a group if they first occur in the same eight rows.
-    ///
-    /// Features in fewer than eight rows are left out. So are features in more than half of the rows, because the
-    /// damping along the mean row covers them.
-    private func groupSize(_ placed: [Int], squares: [Float]) -> Double {
-        var firstRows = [SIMD8<UInt16>](repeating: .zero, count: squares.count)
-        var seen = [Int](repeating: 0, count: squares.count)
-        for (row, (start, end)) in zip([0] + ends, ends).enumerated() {
-            for place in placed[start..<end] where place >= 0 {
-                if seen[place] < 8 { firstRows[place][seen[place]] = UInt16(row) }
-                seen[place] += 1
-            }
-        }
-        let judged = seen.indices.filter { seen[$0] >= 8 && 2 * seen[$0] <= ends.count }
-        let sizes = Dictionary(judged.map { (firstRows[$0], 1.0) }, uniquingKeysWith: +)
-        let sum = judged.reduce(0) { $0 + Double(squares[$1]) * sizes[firstRows[$1], default: 1] }
-        return sum / max(1e-30, judged.reduce(0) { $0 + Double(squares[$1]) })
-    }
-
-    /// The unit vector u in the direction of the mean row, restricted to the `count` frequent features, and the mean of
-    /// (u x)^2. Both are 0 if the mean row is 0, or if the rows have too little of it in common.
-    ///
-    /// Merges treat u apart, which is only stable if u is nearly an eigenvector of the Hessian. It is not if each row has
-    /// one of some items that differ in popularity. Merges then overshoot along the most popular one, and diverge.
-    private func meanRow(_ placed: [Int], count: Int) -> (direction: [Float], weight: Float) {
-        var sums = [Double](repeating: 0, count: count)
-        for (entry, place) in zip(entries, placed) where place >= 0 { sums[place] += Double(entry.value) }
-        let length = max(1e-300, sums.reduce(0) { $0 + $1 * $1 }.squareRoot())
-        let direction = sums.map { Float($0 / length) }
-        var squares: Float = 0
-        for (start, end) in zip([0] + ends, ends) {
-            var product: Float = 0
-            for k in start..<end where placed[k] >= 0 { product += entries[k].value * direction[placed[k]] }
-            squares += product * product
-        }
-        let rows = Float(max(1, ends.count))
-        let (mean, meanSquare) = (Float(length) / rows, squares / rows)
-        let isCommon = source.intercept != nil || mean * mean >= 0.75 * meanSquare
-        return isCommon ? (direction, meanSquare) : (direction.map { _ in 0 }, 0)
+            meanRow: rows.meanRow(hasIntercept: source.intercept != nil),
+            discount: DampingDiscount(looseness: Double(looseness), groupSize: rows.groupSize))
     }
 }

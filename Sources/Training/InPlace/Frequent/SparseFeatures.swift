@@ -28,8 +28,6 @@ protocol SparseFeatures: Sendable {
 struct FeatureEntry {
     let feature: UInt32
     let value: Float
-
-    var size: Float { abs(value) }
 }
 
 /// The layout of a model's parameters: a sequence of tables, each with one entry for every feature.
