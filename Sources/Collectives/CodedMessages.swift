@@ -2,6 +2,7 @@ internal import Compression
 internal import Kernels
 internal import Messaging
 internal import Platform
+internal import SwitchModel
 
 /// How long encoding and decoding take on a modelled clock. Section 3.1.2 of the book assumes that they take no time.
 @_documentation(visibility: internal)
@@ -155,6 +156,9 @@ public class CodedMessages {
     /// Runs an exchange and counts its messages. When this returns or throws, no peer reads posted memory any more.
     func exchange(over communicator: Communicator, _ body: () throws -> Void) throws {
         let (sent, received) = (communicator.sent, communicator.received)
+        // On real threads, a timeline counts all coding as part of the transfer, but no work before or after it.
+        if !communicator.isModel { communicator.enter(.transfer) }
+        defer { if !communicator.isModel { communicator.enter(.computing) } }
         do {
             try body()
             try communicator.completeAll()
