@@ -1,7 +1,6 @@
 internal import Collectives
-public import Compression
+internal import Compression
 internal import Glibc
-internal import Kernels
 internal import Measurement
 public import Messaging
 public import Platform
@@ -17,8 +16,8 @@ public struct NetworkAdvice {
     private let codecSecondsPerMegabyte: Double?
     /// The codec times measured on this machine, by the description of the codec.
     public private(set) var codingTimes: [String: CodingTime] = [:]
-    /// The same, also by the length of the vectors that were encoded.
-    private var timesByLength: [String: [Int: CodingTime]] = [:]
+    /// The same, also by the number of workers.
+    private var timesByWorkers: [String: [Int: CodingTime]] = [:]
 
     /// `codecSecondsPerMegabyte` is the time to encode or decode a megabyte of floats; nil to measure each codec on
     /// this machine.
@@ -44,21 +43,21 @@ public struct NetworkAdvice {
         clock.computeSeconds = computeSeconds
         clock.straggler = straggler
         if let codec = candidate.codec {
-            clock.codecTime = .perMegabyte(seconds: try codingSeconds(codec, length: max(1, parameters / workers)))
+            clock.codecTime = .perMegabyte(seconds: try codingSeconds(codec, workers: workers))
         }
         return clock
     }
 
     /// The codec's seconds per megabyte of floats, as given by the caller or else measured. Measured times are rounded,
     /// so that the advice is reproducible.
-    private mutating func codingSeconds(_ codec: CodecConfiguration, length: Int) throws(InputError) -> Double {
+    private mutating func codingSeconds(_ codec: CodecConfiguration, workers: Int) throws(InputError) -> Double {
         if let codecSecondsPerMegabyte { return codecSecondsPerMegabyte }
         let name = codec.description
         let time =
-            if let known = timesByLength[name]?[length] { known } else {
-                try codec.measuredCodingTime(elements: length)
+            if let known = timesByWorkers[name]?[workers] { known } else {
+                try codec.codingTime(parameters: parameters, workers: workers, now: monotonicNanoseconds)
             }
-        timesByLength[name, default: [:]][length] = time
+        timesByWorkers[name, default: [:]][workers] = time
         codingTimes[name] = time
         return time.secondsPerMegabyte.roundedToStep
     }
@@ -197,68 +196,6 @@ public struct NetworkAdvice {
 
     /// The index of the smallest element, the first one if several are equal.
     public static func fastest(_ seconds: [Double]) -> Int { seconds.indices.min { seconds[$0] < seconds[$1] } ?? 0 }
-}
-
-/// The measured speed of a codec on this machine, with its standard error.
-@_documentation(visibility: internal)
-public struct CodingTime: Sendable, Equatable {
-    /// The mean of the seconds to encode and to decode a megabyte of floats (10^6 bytes, 4 per float).
-    public let secondsPerMegabyte: Double
-    public let standardError: Double
-}
-
-extension CodecConfiguration {
-    /// Measures the mean of the seconds to encode and to decode a megabyte of floats (10^6 bytes, 4 per float).
-    public func measuredSecondsPerMegabyte(elements: Int) throws(InputError) -> Double {
-        try measuredCodingTime(elements: elements).secondsPerMegabyte
-    }
-
-    /// Measures the time to encode and decode vectors of normally distributed numbers.
-    ///
-    /// The vectors have `elements` numbers, at most 2^18. Short trials are run in groups, and the result is the mean of
-    /// each group's fastest trial. The fastest is used because other programs can only slow a trial down.
-    public func measuredCodingTime(elements: Int) throws(InputError) -> CodingTime {
-        try codingTime(elements: elements) { monotonicNanoseconds() }
-    }
-
-    /// Measures the coding time with the clock `now`, which returns nanoseconds. Tests pass a fake clock.
-    package func codingTime(elements: Int, now: () -> UInt64) throws(InputError) -> CodingTime {
-        let (groups, tries) = (8, 5)
-        let count = min(elements, 1 << 18)
-        let codec = try makeCodec(count: count)
-        var stream = RandomStream(seed: 1, for: .theory, rank: 5)
-        let vector = (0..<count).map { _ in Float(stream.nextNormal()) }
-        var bytes = [UInt8](repeating: 0, count: codec.maximumEncodedBytes)
-        var decoded = vector
-        // A trial encodes a short vector several times, so that it lasts long enough to be timed.
-        let repeats = max(1, (1 << 16) / count)
-        var fastest: [Double] = []
-        do throws(CodecError) {
-            // The first group is a warm-up.
-            for group in 0...groups {
-                var least = Double.infinity
-                for step in 0..<tries {
-                    let draw = CodecDraw(seed: 1, step: UInt64(group * tries + step))
-                    let begin = now()
-                    for _ in 0..<repeats {
-                        var space = bytes.mutableSpan
-                        var raw = unsafe space.mutableBytes
-                        let length = try codec.encode(vector.span, draw: draw, into: &raw)
-                        var target = decoded.mutableSpan
-                        try unsafe codec.decode(bytes.span.bytes.extracting(first: length), into: &target)
-                    }
-                    least = min(least, Double(now() - begin) / 1e9)
-                }
-                if group > 0 { fastest.append(least / Double(2 * repeats) / (Double(4 * count) / 1e6)) }
-            }
-        } catch {
-            throw InputError(
-                at: "\(Setting.codec) \(self)", found: "\(error)",
-                expected: "a codec that can encode normally distributed numbers")
-        }
-        let time = EstimatedConstant(meanOf: fastest)
-        return CodingTime(secondsPerMegabyte: time.value, standardError: time.standardError)
-    }
 }
 
 extension Double {

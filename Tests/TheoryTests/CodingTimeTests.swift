@@ -19,18 +19,26 @@ import Theory
         let count: Int
         private let clock: ManualClock
 
-        init(count: Int, clock: ManualClock) { (self.count, self.clock) = (count, clock) }
+        let isUnbiased: Bool
+        /// The nanoseconds that each encoding takes in addition, whatever its length.
+        private let overhead: Int
+
+        init(count: Int, clock: ManualClock, isUnbiased: Bool = false, overhead: Int = 0) {
+            self.count = count
+            self.clock = clock
+            self.isUnbiased = isUnbiased
+            self.overhead = overhead
+        }
 
         var name: String { "timed" }
         var maximumEncodedBytes: Int { 8 }
         var hasFixedSize: Bool { true }
-        var isUnbiased: Bool { false }
         var relativeErrorBound: Double? { nil }
 
         func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError) -> Int
         {
             try check(vector, bytes)
-            clock.advance(by: 3 * count + (draw.step.isMultiple(of: 3) ? 0 : 1_000_000))
+            clock.advance(by: overhead + 3 * count + (draw.step.isMultiple(of: 3) ? 0 : 1_000_000))
             return maximumEncodedBytes
         }
 
@@ -54,5 +62,18 @@ import Theory
         // 4 ns per float, of which a megabyte has 250,000.
         #expect(abs(time.secondsPerMegabyte / 1e-3 - 1) < 1e-12)
         #expect(time.standardError == 0)
+    }
+
+    /// Error feedback decodes each message once more, to find its error.
+    @Test(arguments: [(2, true, 3 + 2 + 5), (8, true, 3 + 8 + 5), (8, false, 3 + 8 + 5 + 5)])
+    func `advice times the chunks of N workers, and the error feedback of a biased codec`(
+        workers: Int, isUnbiased: Bool, nanosecondsPerFloat: Int
+    ) throws {
+        let clock = ManualClock()
+        let codec = CodecConfiguration("timed") {
+            TimedCodec(count: $0, clock: clock, isUnbiased: isUnbiased, overhead: 8_000)
+        }
+        let time = try codec.codingTime(parameters: 8_000, workers: workers) { clock.nanoseconds }
+        #expect(abs(time.secondsPerMegabyte / (Double(nanosecondsPerFloat) / 2 * 250_000e-9) - 1) < 1e-12)
     }
 }
