@@ -78,6 +78,8 @@ public struct Figure: Sendable {
         public let color: Int
         /// Whether the curve is a reference for others, such as a limit or a prediction.
         public let isDashed: Bool
+        /// Whether the curve is the prediction for the curve before it.
+        var isPrediction = false
         /// The dash pattern, which distinguishes curves of the same colour; 0 for a solid line.
         var dash = 0
         /// How pale the curve is drawn: 0, 1 or 2. This distinguishes curves of the same colour.
@@ -155,6 +157,8 @@ public struct Figure: Sendable {
     var target: Double?
     /// The colour scale if the matrix shows results; nil for a matrix of workers or CPUs.
     var heatMap: HeatMap?
+    /// Whether the curves are the contestants of a benchmark, and x is a size in bytes. See `DotChart`.
+    var showsContestants = false
     /// Whether each panel has its own axis ranges and legend.
     var hasSeparatePanels = false
     /// Whether all panels have the same horizontal range, even with `hasSeparatePanels`. They then also share the

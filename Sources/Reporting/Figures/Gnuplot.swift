@@ -44,7 +44,8 @@ public enum Gnuplot {
     /// Throws as `draw(_:as:theme:)` does, and `InputError` if the figure does not fit.
     package static func draw(_ whole: Figure, as format: Format, theme: FigureTheme, size: FigureSize) throws -> [UInt8]
     {
-        let layout = try PaperLayout(whole.withoutCaption, size: size)
+        let figure = whole.withoutCaption
+        let layout: any SheetLayout = try DotChart(figure, size: size) ?? PaperLayout(figure, size: size)
         let palette = FigurePalette.of(theme)
         let (width, height) = (size.width, size.height ?? layout.height / Sheet.pixelsPerInch)
         // The Cairo terminals draw text at 4/3 of the given size, times `fontscale`.

@@ -6,7 +6,7 @@ import Platform
 /// Lays out a figure from top to bottom: the heading, one legend, the plots, and the label of the horizontal axis. The
 /// font size is always 7.5 points, so a smaller figure gets fewer axis labels, fewer panels per row, and more line
 /// breaks.
-struct PaperLayout {
+struct PaperLayout: SheetLayout {
     private let figure: Figure
     private let heading: [String]
     private let key: PaperKey
@@ -55,7 +55,6 @@ struct PaperLayout {
         }
     }
 
-    /// The gnuplot commands that draw the figure, without the terminal.
     func script(_ colors: FigurePalette) -> String {
         let sheet = Sheet(width: width, height: height, colors: colors)
         let keyTop = Self.margin + Sheet.lineHeight * Double(heading.count)
@@ -109,7 +108,7 @@ struct PaperLayout {
 extension Figure.Axis {
     /// The gnuplot command that puts about `marks` labels on a horizontal axis with these values; empty if the axis
     /// defines its own labels.
-    fileprivate func sparseTics(for values: [Double], marks: Int) -> String {
+    func sparseTics(for values: [Double], marks: Int) -> String {
         guard tics.isEmpty, let low = values.min(), let high = values.max(), (1e-100...1e100).contains(high) else {
             return ""
         }

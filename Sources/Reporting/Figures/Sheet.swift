@@ -75,3 +75,11 @@ struct Sheet {
         return lines
     }
 }
+
+/// A figure that is arranged on a `Sheet`. Its size is in the sheet's pixels.
+protocol SheetLayout {
+    var width: Double { get }
+    var height: Double { get }
+    /// The gnuplot commands that draw the figure, without the terminal.
+    func script(_ colors: FigurePalette) -> String
+}

@@ -103,12 +103,15 @@ extension ReportFigures {
                 Figure.Curve(
                     isPrediction ? sweep.name + file + ", predicted" : "memcpy" + file, limits,
                     color: isPrediction || files.count > 1 ? color : 7, isDashed: true))
+            curves[curves.count - 1].isPrediction = isPrediction
         }
         let dashed = isPrediction ? " Dashed: the switch model's prediction." : " Dashed: memcpy, for comparison."
-        return Figure(
+        var figure = Figure(
             name, title: title, caption: caption + (curves.contains(where: \.isDashed) ? dashed : ""),
             x: .init("bytes", .logarithmic), y: .init(y, .logarithmic),
             .curves(curves))
+        figure.showsContestants = true
+        return figure
     }
 }
 

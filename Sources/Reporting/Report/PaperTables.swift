@@ -29,7 +29,14 @@ extension ReportFigures {
     /// The table of one record of a benchmark. It leaves out the columns for which no row has a value.
     private static func table(of record: StoredRecord) -> PaperTable? {
         guard let times = record.benchTimes, !times.timings.isEmpty else { return nil }
-        let rows = record.content.totals ?? record.content.rows ?? []
+        var rows = record.content.totals ?? record.content.rows ?? []
+        // As in the terminal, the graph that mixes fastest comes first.
+        if rows.allSatisfy({ $0.rho != nil }) {
+            func key(_ row: StoredRecord.BenchRow) -> (Int, Double, Double) {
+                (row.workers ?? 0, row.bytes, row.secondsToTenth ?? .infinity)
+            }
+            rows.sort { key($0) < key($1) }
+        }
         let network = times.settings.filter { ["latency", "time per megabyte"].contains($0.name) }
             .compactMap { name, value in value.map { "\(name) \($0)" } }
         let place =
@@ -63,7 +70,7 @@ extension ReportFigures {
         let meanings = [
             "ratio": " The ratio is the size of a vector over that of its message.",
             "error": " The error is the squared error over the vector's squared norm.",
-            "rho": " rho is the factor by which a round shrinks the workers' disagreement.",
+            "rho": " rho is the factor by which a round shrinks the workers' disagreement, in the long run.",
             "tenfold": " Tenfold is the time to reduce the workers' disagreement tenfold.",
         ]
         return PaperTable(

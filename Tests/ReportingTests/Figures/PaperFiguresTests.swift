@@ -36,6 +36,32 @@ import Testing
         ).stalenessHistogram
     }
 
+    /// Contestant k has the value (20 - k) times the size.
+    private func benchmark(contestants: Int, sizes: [Double]) -> Figure {
+        let curves = (0..<contestants).map { k in
+            Figure.Curve("c\(k)'`", sizes.map { Figure.Point($0, Double(20 - k) * $0) }, color: k)
+        }
+        var figure = Figure(
+            "f", title: "", caption: "", x: .init("bytes"), y: .init("s", .logarithmic), .curves(curves))
+        figure.showsContestants = true
+        return figure
+    }
+
+    @Test func `a benchmark of one size has a row for each contestant, in the order of their values`() throws {
+        let figure = benchmark(contestants: 3, sizes: [4])
+        let chart = try #require(DotChart(figure, size: try size("3.3in")))
+        #expect(chart.names == [["c2'`"], ["c1'`"], ["c0'`"]])
+        #expect(chart.dots.curves.map(\.points) == [[.init(72, 0.5), .init(76, 1.5), .init(80, 2.5)]])
+        let drawing = try Gnuplot.draw(figure, as: .svg, theme: .light, size: size("3.3in"))
+        #expect(String(decoding: drawing, as: UTF8.self).contains("4 B"))
+    }
+
+    @Test(arguments: [(14, nil), (15, ["4 B", "16 B", "64 B"])])
+    func `too many curves become rows with three of their sizes`(contestants: Int, sizes: [String]?) throws {
+        let chart = DotChart(benchmark(contestants: contestants, sizes: [4, 8, 16, 32, 64]), size: try size("3.3in"))
+        #expect(chart?.dots.curves.map(\.label) == sizes)
+    }
+
     @Test func `a size has a unit, and may have a height`() throws {
         for (text, width, height) in [
             ("3.3in", 3.3, nil), ("7.62cm", 3, nil), ("216ptx101.6mm", 3, 4), ("3.3x4in", 3.3, 4),
