@@ -131,6 +131,7 @@ extension CodecSweep.Outcome {
     /// The codec as a contestant, whose time is that of encoding and decoding.
     package var entry: Contest.Entry {
         Contest.Entry(
-            name: configuration.description, bytes: 4 * count, roundSeconds: roundSeconds.map { $0.encode + $0.decode })
+            name: configuration.description, bytes: 4 * count, roundSeconds: roundSeconds.map { $0.encode + $0.decode },
+            seconds: speed.encode.p50Seconds + speed.decode.p50Seconds)
     }
 }

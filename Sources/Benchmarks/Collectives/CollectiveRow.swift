@@ -95,7 +95,8 @@ extension CollectiveRow {
             let entries = rows.map { row in
                 let rounds = Double(mixing ? row.roundsToTenth ?? 1 : 1)
                 return Contest.Entry(
-                    name: row.algorithm.label, bytes: row.bytes, roundSeconds: row.roundSeconds.map { rounds * $0 })
+                    name: row.algorithm.label, bytes: row.bytes, roundSeconds: row.roundSeconds.map { rounds * $0 },
+                    seconds: rounds * row.seconds.p50Seconds)
             }
             return Contest(entries, isExact: isExact)
         }

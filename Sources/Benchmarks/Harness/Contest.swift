@@ -13,8 +13,11 @@ package struct Contest {
         let bytes: Int
         /// The median time of each round; never empty.
         let roundSeconds: [Double]
+        let seconds: Double
 
-        package init(name: String, bytes: Int, roundSeconds: [Double]) {
+        /// `seconds` is the time that the table shows, so that the answer agrees with it. Default: the rounds' median.
+        package init(name: String, bytes: Int, roundSeconds: [Double], seconds: Double? = nil) {
+            self.seconds = seconds ?? Samples(roundSeconds).p50Seconds
             self.name = name
             self.bytes = bytes
             self.roundSeconds = roundSeconds
@@ -79,10 +82,9 @@ package struct Contest {
     }
 
     private func span(of rivals: [Entry]) -> Span {
-        let ranked = rivals.map { (entry: $0, seconds: Samples($0.roundSeconds).p50Seconds) }
-            .sorted { $0.seconds < $1.seconds }
-        let (best, bytes) = (ranked[0].entry, rivals[0].bytes)
-        let tied = ranked.dropFirst().filter { !isClearlySlower($0.entry, than: best) }.map(\.entry.name)
+        let ranked = rivals.sorted { $0.seconds < $1.seconds }
+        let (best, bytes) = (ranked[0], rivals[0].bytes)
+        let tied = ranked.dropFirst().filter { !isClearlySlower($0, than: best) }.map(\.name)
         return Span(
             sizes: bytes...bytes, leaders: [best.name] + tied,
             leads: tied.isEmpty ? [ranked[1].seconds / ranked[0].seconds] : [])

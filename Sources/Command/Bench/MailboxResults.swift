@@ -54,7 +54,8 @@ struct MailboxRow: PlacedBenchRow {
     /// The lines that name the fastest round trip. The other rows time different things, and do not compete.
     static func answer(_ rows: [Self]) -> [String] {
         let entries = rows.filter { $0.mailbox.isRoundTrip && $0.compared == nil }.map {
-            Contest.Entry(name: $0.mailbox.name, bytes: $0.bytes, roundSeconds: $0.roundSeconds)
+            Contest.Entry(
+                name: $0.mailbox.name, bytes: $0.bytes, roundSeconds: $0.roundSeconds, seconds: $0.seconds.p50Seconds)
         }
         return Contest(entries).lines()
     }

@@ -93,7 +93,8 @@ struct TensorComparison {
                 }
                 return Contest.Entry(
                     name: rows[0].outcome.configuration.description, bytes: rows.reduce(0) { $0 + $1.storedBytes },
-                    roundSeconds: times)
+                    roundSeconds: times,
+                    seconds: rows.map(\.outcome.speed).reduce(0) { $0 + $1.encode.p50Seconds + $1.decode.p50Seconds })
             })
     }
 

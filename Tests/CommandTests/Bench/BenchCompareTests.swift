@@ -174,6 +174,21 @@ struct BenchCompareTests {
         #expect(found.differences == ["placement: 0-1, then 0,64"])
     }
 
+    @Test(arguments: [
+        ("16,", "64,", "number of CPUs: 16, then 64"), ("6.1", "5.15", "kernel: 6.1, then 5.15"),
+        ("1073741824", "4294967296", "memory: 1 GiB, then 4 GiB"),
+    ])
+    func `machines with the same processor are told apart`(old: String, new: String, difference: String) throws {
+        let machine = """
+            "machine": {"processor": "p", "architecture": "a", "kernel": "6.1", "onlineCPUs": 16,
+                        "memoryBytes": 1073741824},
+            """
+        try write("old", [row(1, "\"copyBytesPerSecond\": 6,")], machine)
+        try write("new", [row(2, "\"copyBytesPerSecond\": 3,")], machine.replacing(old, with: new))
+        let found = try compare()
+        #expect(found.differences == [difference] && found.verdict == "slower")
+    }
+
     @Test func `scattered rows raise no alarm, and slowdowns of all or some of them do`() throws {
         func times(seed: Int, scatter: Double, slow: Range<Int> = 0..<0) -> [String] {
             // Make pseudo-random noise: phases that grow with the square of the index are spread evenly, and are

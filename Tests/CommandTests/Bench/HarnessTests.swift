@@ -1,6 +1,7 @@
 import Compression
 import Foundation
 import Kernels
+import TestSupport
 import Testing
 import Training
 
@@ -28,6 +29,11 @@ struct HarnessTests {
                 "fastest for 256 B: b, by a factor of 4.0",
             ])
         #expect(Contest([entry("a", 4, 1)]).lines() == [])
+    }
+
+    @Test func `the factor of the answer is that of the table`() {
+        let slow = Contest.Entry(name: "b", bytes: 4, roundSeconds: [2, 2, 2, 2, 2], seconds: 1.8)
+        #expect(Contest([entry("a", 4, 1, 1, 1, 1, 1), slow]).lines() == ["fastest for 4 B: a, by a factor of 1.8"])
     }
 
     @Test func `equal contestants with noisy times rarely have a winner`() {
@@ -72,6 +78,40 @@ struct HarnessTests {
             return calls
         }
         #expect(found == [[1, 3], [2]] && harness.warnings.count == 1)
+    }
+
+    @Test(arguments: [8, 3 * 4_096 + 4]) func `memcpy is timed on memory that was written`(bytes: Int) throws {
+        let pages = try writtenPages(bytes: bytes)
+        let zeros = (0..<bytes).count { pages.pointer[$0] == 0 }
+        #expect(zeros == 0)
+    }
+
+    /// The ranks' vectors would fit into the limit, but not together with their messages.
+    @Test(arguments: [
+        "mailboxes -b 256M -e 256M",
+        "collectives --workers 8 --algorithm recursive-doubling --clock virtual -b 48M -e 48M",
+        "collectives --workers 4 --algorithm ring-allreduce --codec top-k -b 64M -e 64M",
+    ])
+    func `the check of memory counts messages and codecs`(line: String) throws {
+        let outcome = try Workspace().shell("ulimit -d 1048576; relaxed bench \(line) -n 1 --quiet")
+        #expect(outcome.code == 2 && outcome.errors.contains("GiB of memory"), "\(outcome.errors)")
+    }
+
+    @Test(arguments: [("F32", 4.0), ("BF16", 2), ("F64", 8)])
+    func `the figure of the break-even has the ratio to the stored size`(type: String, ratio: Double) throws {
+        let (workspace, values) = (try Workspace(), TensorFixtures.noise(1_024))
+        let stored = [
+            "F32": rawBytes(values), "BF16": rawBytes(values.map { UInt16($0.bitPattern >> 16) }),
+            "F64": rawBytes(values.map(Double.init)),
+        ]
+        try workspace.write("in", safetensors([("w", type, [32, 32], stored[type]!)]))
+        _ = try workspace.relaxed("bench codecs --input in --codec quantize:bits=8 --draws 2 -n 1 --json record")
+        _ = try workspace.relaxed("report record --figure codec-break-even --out points.csv")
+        let lines = try workspace.text("points.csv").split(whereSeparator: \.isNewline).map {
+            $0.components(separatedBy: ",")
+        }
+        let x = try #require(lines[0].firstIndex(of: "x").flatMap { Double(lines[1][$0]) })
+        #expect(abs(x / ratio - 1) < 0.05)
     }
 
     @Test func `names stay text in LaTeX and Markdown`() {
