@@ -85,7 +85,7 @@ extension ReportFigures {
 
 extension RunRecord {
     /// Whether an earlier version compared this run with a single worker that `--straggler` slowed, too.
-    fileprivate var hasSlowedBaseline: Bool {
+    var hasSlowedBaseline: Bool {
         speedUp != nil && speedUp?.inRowsPerSecond == nil && identity?[.straggler] != nil
     }
 

@@ -1,7 +1,8 @@
 import Measurement
 import Platform
-import Reporting
 import Testing
+
+@testable import Reporting
 
 /// The speed-up over one worker.
 @Suite struct StalenessSpeedUpsTests {
@@ -82,6 +83,30 @@ import Testing
         let eight = try #require(runs[1].speedUp)
         #expect(abs(eight.inUpdatesPerSecond - 7) < 1e-9 && abs((eight.inTimeToLoss ?? 0) - 4) < 1e-9)
         #expect(table(StalenessSpeedUps(runs))[1] == "asgd|0.100|7.00")
+    }
+
+    @Test func `the first repeat of a speed-up is that of the table`() throws {
+        func result(_ rate: Double?) -> RunRecord.Pair.Result {
+            .init(loss: 1, hasDiverged: false, rowsPerSecond: rate)
+        }
+        let pairs = [(200.0, nil), (400, 50.0)].map {
+            RunRecord.Pair(stale: result($0), twin: result(nil), oneWorker: result($1))
+        }
+        let runs = try StalenessSpeedUps([
+            run(1, rate: 100, seconds: 8, [1.5, 1.2, 1]),
+            run(8, rate: 200, seconds: 2, [1.5, 1.2, 1]) { $0.pairs = pairs },
+        ]).runs
+        #expect(StudiedSeries([runs[1]]).speedUps == [2, 8])
+    }
+
+    @Test(arguments: [nil, "constant:0:4"]) func `an older run keeps its speed-up`(straggler: String?) throws {
+        var runs = try StalenessSpeedUps(
+            [(1, 25.0), (8, 700)].map { try run($0, rate: $1, seconds: 2, [1.5, 1.2, 1]) }
+        ).runs
+        runs[1].identity?[.straggler] = straggler
+        runs[1].speedUp?.inRowsPerSecond = nil
+        #expect(runs[1].hasSlowedBaseline == (straggler != nil))
+        #expect(runs[1].completingSpeedUp(over: [runs[0]]).speedUp?.inRowsPerSecond == 28)
     }
 
     @Test func `an algorithm that gains from its workers can still lose to one worker of another`() throws {
