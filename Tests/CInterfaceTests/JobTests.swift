@@ -23,7 +23,7 @@ import Training
         let (progress, output) = (client.progress, try client.text(RELAXED_OUTPUT))
         #expect(progress.fraction == 1 && progress.runs == 1 && progress.threads == 0)
         #expect(output.hasPrefix("train  32 rows\nmodel  own model: 4 parameters\n") && !output.contains("R2"))
-        #expect(try client.text(RELAXED_NOTES) == "")
+        #expect(try client.text(RELAXED_NOTES).withoutNoteOnNUMA == "")
     }
 
     @Test(arguments: Algorithm.builtIn.map { $0.facts.name })

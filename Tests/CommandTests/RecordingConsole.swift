@@ -25,11 +25,7 @@ final class RecordingConsole: Console {
         let isDone = DispatchSemaphore(value: 0)
         let standIn = AdvisedRun.standIn
         let thread = Thread {
-            // From here on this thread and those that it starts have a working folder of their own.
-            let unshare = unsafeBitCast(dlsym(nil, "unshare"), to: (@convention(c) (Int32) -> Int32).self)
-            let cloneFS: Int32 = 0x200
-            precondition(unshare(cloneFS) == 0 && chdir(folder) == 0)
-            let found = AdvisedRun.$standIn.withValue(standIn) { Relaxed.run(on: console) }
+            let found = working(in: folder) { AdvisedRun.$standIn.withValue(standIn) { Relaxed.run(on: console) } }
             code.withLock { $0 = found }
             isDone.signal()
         }
@@ -40,6 +36,23 @@ final class RecordingConsole: Console {
         return Workspace.Outcome(
             code: code.withLock { $0 }, output: console.output.withLock { $0 } + written,
             errors: console.errors.withLock { $0 })
+    }
+
+    /// Held by a command that has changed the working folder of the whole process.
+    private static let folderLock = NSLock()
+
+    /// Gives this thread, and those that it starts, a working folder of their own. Containers forbid that, so there the
+    /// commands take turns with the folder of the process.
+    private static func working(in folder: String, _ body: () -> Int32) -> Int32 {
+        func enter() -> Int32 {
+            let before = FileManager.default.currentDirectoryPath
+            precondition(chdir(folder) == 0, folder)
+            defer { _ = chdir(before) }
+            return body()
+        }
+        let unshare = unsafeBitCast(dlsym(nil, "unshare"), to: (@convention(c) (Int32) -> Int32).self)
+        let cloneFS: Int32 = 0x200
+        return unshare(cloneFS) == 0 ? enter() : folderLock.withLock(enter)
     }
 
     func file(_ path: String) -> String { path == "-" || path == "/dev/stdout" ? scratch["output"] : path }

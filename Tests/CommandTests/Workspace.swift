@@ -9,6 +9,12 @@ final class Workspace: Sendable {
         let output: String
         let errors: String
 
+        init(code: Int32, output: String, errors: String) {
+            self.code = code
+            self.output = output
+            self.errors = errors.withoutNoteOnNUMA
+        }
+
         /// The lines on standard error.
         var errorLines: [Substring] { errors.split(separator: "\n", omittingEmptySubsequences: false).dropLast() }
     }

@@ -33,7 +33,7 @@ public enum NUMA {
     }()
 
     /// A notice that tells the user why this program cannot choose memory nodes; nil if it can.
-    static var notice: String? {
+    package static var notice: String? {
         if !isAvailable { return "NUMA is not available: workers are pinned, but the kernel places their memory" }
         if mayChooseNodes { return nil }
         return "the process was started with a memory policy (numactl), which applies to all workers"

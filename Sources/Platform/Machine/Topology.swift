@@ -186,7 +186,8 @@ public struct Topology: Sendable, Equatable, Codable {
         cgroupMemoryNodes = limits.memoryNodes?.sorted()
         cpuQuota = limits.cpuQuota
         numaAvailable = isThisMachine ? NUMA.isAvailable : numbers.count > 1
-        notices = limits.notices + (isThisMachine ? [NUMA.notice].compactMap { $0 } : [])
+        // With a single node, it does not matter who places the memory.
+        notices = limits.notices + (isThisMachine && numbers.count > 1 ? [NUMA.notice].compactMap { $0 } : [])
     }
 
     /// The number of physical cores of which this process may use at least one CPU.

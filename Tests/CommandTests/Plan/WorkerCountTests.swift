@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// The default number of workers. `Tests/ManyCores/defaults` has the cases that need a large machine.
@@ -98,10 +99,11 @@ import Testing
     @Test func `notes reach the terminal, the record and the page`() throws {
         try workspace.write(
             "gaps.csv", "<b>,y\n" + (0..<30).map { "\($0 % 7),\($0 < 11 ? "" : "\($0 % 2)")\n" }.joined())
-        let said = try workspace.relaxed("train gaps.csv --label y --algorithm dsgd \(clock) --json run").errorLines
+        let said = try workspace.relaxed("train gaps.csv --label y --algorithm dsgd \(clock) --json run").errors
         let notes: [[String: Any]] = try #require(try StoredRun.all(in: workspace.text("run"))[0]["notes"])
         let texts = notes.filter { $0["isWarning"] as? Bool == false }.compactMap { $0["text"] as? String }
-        #expect(texts.map { "note: " + $0 } == said.map(String.init) && texts.contains { $0.contains("11 ") })
+        #expect(texts.map { "note: \($0)\n" }.joined().withoutNoteOnNUMA == said)
+        #expect(texts.contains { $0.contains("11 ") })
         let page = try workspace.relaxed("report run --out -").output
         #expect(texts.count >= 2 && page.ranges(of: "<li>note: ").count == texts.count)
     }
