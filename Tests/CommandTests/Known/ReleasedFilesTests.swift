@@ -52,6 +52,9 @@ struct ReleasedFilesTests {
         ("0de659d4/table.model", "log.csv"), ("0de659d4/hashed.model", "log.csv"),
         ("0de659d4/fields.model", "fields.ffm"), ("41dffe74/scaled.model", "units.libsvm"),
         ("41dffe74/logarithms.safetensors", "sales.csv"), ("41dffe74/table.model", "sales.csv"),
+        ("b661f5ea/logistic.model", "binary.libsvm"), ("b661f5ea/softmax.model", "classes.libsvm"),
+        ("b661f5ea/table.model", "log.csv"), ("b661f5ea/sales.safetensors", "sales.csv"),
+        ("b661f5ea/ratings.model", "ratings.csv"),
     ])
     func `an old model gives the scores that it gave then`(model: String, rows: String) throws {
         let workspace = try workspace(with: model, model + ".scores", "data/" + rows)
@@ -65,6 +68,7 @@ struct ReleasedFilesTests {
     @Test(arguments: [
         ("26e4e35/train-asgd.json", "asgd"), ("603bdbc4/train.json", "sgd"), ("41dffe74/train.json", "sgd"),
         ("b9bcdfdb/survey.json.gz", "hogwild"), ("b9bcdfdb/tuned.json.gz", "dsgd"),
+        ("b661f5ea/staleness.json.gz", "hogwild"), ("b661f5ea/codecs.json", "sign"),
     ])
     func `an old record becomes a page`(record: String, algorithm: String) throws {
         let workspace = try workspace(with: record)
@@ -113,15 +117,27 @@ struct ReleasedFilesTests {
         }
     }
 
-    @Test func `an old sweep keeps its runs when it is resumed with a second seed`() throws {
-        let workspace = try workspace(with: "92f56a33/sweep.json", "data/binary.libsvm", "data/clients.txt")
+    @Test func `an old model still knows the rows that it was trained on`() throws {
+        let workspace = try workspace(with: "b661f5ea/logistic.model", "data/binary.libsvm")
+        #expect(try workspace.shell("head -n 100 binary.libsvm > next").code == 0)
+        let outcome = try workspace.relaxed("train next --model-in logistic.model --workers 1")
+        #expect(outcome.code == 0 && outcome.errors.contains("adds 100 rows to the model's 300"), "\(outcome.errors)")
+    }
+
+    @Test(arguments: [
+        ("92f56a33", "dsgd,csgd:codec=natural,fedavg:participants=0.5 --sweep momentum=0,0.5 --network clients.txt", 6),
+        ("b661f5ea", "backup-workers,gradient-aggregation,local-sgd", 3),
+    ])
+    func `an old sweep keeps its runs when it is resumed with a second seed`(
+        release: String, algorithms: String, runs: Int
+    ) throws {
+        let workspace = try workspace(with: release + "/sweep.json", "data/binary.libsvm", "data/clients.txt")
         let old: Sweep = try decode(workspace.text("sweep.json"))
         let outcome = try workspace.relaxed(
             "train binary.libsvm --test binary.libsvm --epochs 2 --step-size 0.05 --workers 4 --batch-size 5 "
-                + "--clock virtual --compute 1ms --algorithm dsgd,csgd:codec=natural,fedavg:participants=0.5 "
-                + "--sweep momentum=0,0.5 --network clients.txt --json sweep.json --seeds 2 --resume")
-        #expect(outcome.errors.contains("resuming: the record has 6 of 12 runs"))
+                + "--clock virtual --compute 1ms --algorithm \(algorithms) --json sweep.json --seeds 2 --resume")
+        #expect(outcome.errors.contains("resuming: the record has \(runs) of \(2 * runs) runs"))
         let new: Sweep = try decode(workspace.text("sweep.json"))
-        #expect(new.runs.count == 12 && old.runs.allSatisfy(new.runs.contains))
+        #expect(new.runs.count == 2 * runs && old.runs.allSatisfy(new.runs.contains))
     }
 }
