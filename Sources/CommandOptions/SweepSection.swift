@@ -32,7 +32,7 @@ public final class SweepSection: OptionSection {
 
     public let maxError = number(
         "max-error", "alpha",
-        "Recommend only codecs with at most this error in each tensor, and name the one with the smallest messages. Default: 1 for csgd, 0.9 for ec-sgd.",
+        "Recommend only codecs with at most this error in each tensor, and name the one with the smallest messages. Default: 1 for csgd, 0.9 for ec-sgd. The limit for ec-sgd is never above 1.",
         [.benchCodecs],
         expected: "a number of at least 0"
     ) { $0 >= 0 }

@@ -9,6 +9,8 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
     public let description: String
     /// The parsed settings; nil for a custom codec that was given as a closure.
     package private(set) var tree: SettingTree?
+    /// Whether the codec only leaves out the zeros, and loses nothing.
+    package private(set) var omitsZeros = false
     private let place: String
     private let factory: @Sendable (_ count: Int) throws(InputError) -> any Codec
 
@@ -24,7 +26,7 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
             try Self.makeJoined(tree, at: option, of: kinds, count: count)
         }
         self.tree = tree
-        _ = try makeCodec(count: 1)
+        omitsZeros = try makeCodec(count: 1) is NonzerosCodec
     }
 
     /// Describes a custom codec: `makeCodec` returns an instance for vectors of `count` floats.

@@ -55,9 +55,10 @@ package struct AlgorithmChoice {
         }
         try SettingUse.check(named, given.subtracting(focus?.own ?? []), clock: clock)
         if let focus { try SettingUse.check([named[focus.index]], given.intersection(focus.own), clock: clock) }
-        if given.contains(.order), named.allSatisfy({ $0.facts.name == GradientDescent.facts.name }) {
+        if given.contains(.order), let first = named.first, named.allSatisfy({ $0.facts.rowUse == .allRows }) {
             throw InputError(
-                at: .order, "cannot be combined with \(Setting.algorithm) gd, which uses all rows in every step")
+                at: .order,
+                "cannot be combined with \(Setting.algorithm) \(first.name), which uses all rows in every step")
         }
     }
 
@@ -80,7 +81,7 @@ package struct AlgorithmChoice {
 
     /// Sets `layout=auto` for `hogwild` explicitly. Otherwise a staleness study would force it to use one shared model.
     package mutating func keepFastestLayout() {
-        for index in defaultAlgorithms.indices where defaultAlgorithms[index].name == Hogwild.facts.name {
+        for index in defaultAlgorithms.indices where defaultAlgorithms[index].facts.hasSetting("layout") {
             defaultAlgorithms[index].tree["layout"] = SettingValue(parsing: "auto")
         }
     }

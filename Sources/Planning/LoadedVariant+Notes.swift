@@ -19,7 +19,7 @@ extension LoadedVariant {
             notes += cost.notes(workers: run.workers, servers: servers.max() ?? 0)
         }
         notes +=
-            partitionNotes(on: runs)
+            partitionNotes(on: runs) + runs.compactMap(feedbackNote)
             + [batchSizeNote(runs), guessNote(runs), pilotedContinuation?.stepNote].compactMap(\.self)
         if request.hasWeightDecayAsPenalty {
             notes.append(
@@ -31,6 +31,13 @@ extension LoadedVariant {
             )
         }
         return notes
+    }
+
+    /// A note if the run's error feedback can amplify the error of its codec; nil otherwise.
+    private func feedbackNote(_ run: PreparedRun) -> String? {
+        guard let coding = run.needs.coding, coding.overwhelmsFeedback else { return nil }
+        return "\(run.options.algorithm.name) can diverge with \(coding.name), whose error is about as large as the "
+            + "vector or larger; error feedback needs a codec with a smaller error, such as top-k"
     }
 
     /// A note if the default batch size had to be reduced for small data; nil otherwise.

@@ -25,13 +25,17 @@ public struct Candidate: Sendable, CustomStringConvertible {
     public let algorithm: Algorithm
     public let collective: String?
     public let codec: CodecConfiguration?
+    /// The size of the smallest model for which this candidate is offered.
+    private var leastParameters = 1
 
     private init(
-        _ relaxation: Relaxation, _ algorithm: String, collective: String? = nil, codec: String? = nil
+        _ relaxation: Relaxation, _ algorithm: String, collective: String? = nil, codec: String? = nil,
+        leastParameters: Int = 1
     ) throws(InputError) {
         self.relaxation = relaxation
         self.algorithm = try Algorithm(parsing: algorithm)
         self.collective = collective
+        self.leastParameters = leastParameters
         self.codec = if let codec { try CodecConfiguration(parsing: codec) } else { nil }
     }
 
@@ -84,24 +88,20 @@ public struct Candidate: Sendable, CustomStringConvertible {
         let collective = hasEqualGroups(cost, workers: workers) ? Hierarchy.name : nil
         var all: [Candidate] = []
         for algorithm in [32, 128, 512].map({ "diloco:period=\($0)" }) {
+            let streaming = "\(algorithm),fragments=\(fragments),delay=4"
             all.append(try Candidate(.rareAverages, algorithm, collective: collective))
             all.append(try Candidate(.rareAverages, algorithm, codec: "quantize:bits=8"))
             all.append(try Candidate(.rareAverages, algorithm, codec: "quantize:bits=4"))
-            all.append(try Candidate(.rareAverages, algorithm + streams, collective: collective))
-            all.append(try Candidate(.rareAverages, algorithm + streams, codec: "quantize:bits=4"))
+            all.append(try Candidate(.rareAverages, streaming, collective: collective, leastParameters: fragments))
+            all.append(try Candidate(.rareAverages, streaming, codec: "quantize:bits=4", leastParameters: fragments))
         }
         return all
     }
 
-    /// The settings of the Streaming DiLoCo candidates.
-    private static let streams = ",fragments=\(fragments),delay=4"
+    /// The fragments of the Streaming DiLoCo candidates. Each needs at least one parameter.
     private static let fragments = 8
 
-    /// Whether a model is large enough for this candidate. The built-in Streaming DiLoCo candidates need at least one
-    /// parameter per fragment; all other candidates suit any model.
-    func suits(parameters: Int) -> Bool {
-        parameters >= Self.fragments || !algorithm.description.hasSuffix(Self.streams)
-    }
+    func suits(parameters: Int) -> Bool { parameters >= leastParameters }
 
     /// For a Streaming DiLoCo candidate, returns its settings and the same algorithm without streaming. Returns nil for
     /// other candidates, and if several fragments may be in flight at once.
@@ -123,7 +123,7 @@ public struct Candidate: Sendable, CustomStringConvertible {
         var chosen: [Candidate] = []
         for candidate in known {
             for algorithm in algorithms where algorithm.name == candidate.algorithm.name {
-                let next = algorithm.description == algorithm.name ? candidate : Candidate(candidate, with: algorithm)
+                let next = algorithm.tree.entries.isEmpty ? candidate : Candidate(candidate, with: algorithm)
                 if !chosen.contains(where: { $0.description == next.description }) { chosen.append(next) }
             }
         }
@@ -170,8 +170,8 @@ public struct Candidate: Sendable, CustomStringConvertible {
     /// The factor to apply to the step size of synchronous SGD with N `workers`, so that this algorithm learns as much
     /// per gradient.
     ///
-    /// It is 1 / N for asgd, which makes one step per gradient instead of one step per mean of N gradients.
-    func stepShare(workers: Int) -> Double { algorithm.name == "asgd" ? 1 / Double(workers) : 1 }
+    /// It is 1 / N if a server makes one step per gradient, instead of one step per mean of N gradients.
+    func stepShare(workers: Int) -> Double { algorithm.facts.evaluates == .window ? 1 / Double(workers) : 1 }
 
     /// The options that control the messages between workers.
     public var exchangeOptions: ExchangeOptions {

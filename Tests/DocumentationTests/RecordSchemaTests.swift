@@ -43,6 +43,7 @@ import Training
         let pairs: [RunRecord.Pair]?
         let undisturbedRowsPerSecond: Double?
         let delayUnit: String?
+        let traits: [String]?
         let cacheLines: RunRecord.CacheLines?
     }
     /// Benchmark keys that are not always present. One needs at least two CPUs, and warnings need a disturbed run.

@@ -55,6 +55,15 @@ package enum SweptCollective: Hashable, Sendable {
         }
     }
 
+    /// Whether its vectors or its graph can depend on the seed. Released commands also give one with a number of groups.
+    package var acceptsSeed: Bool {
+        switch self {
+        case .compressed, .lists, .hierarchical(groups: _?): true
+        case .gossip(_, let codec): codec != nil || pattern == nil
+        default: false
+        }
+    }
+
     /// The name for `--algorithm`.
     package var name: String {
         switch self {

@@ -33,15 +33,15 @@ struct CodecChoices {
     /// The choices that would result if the error limit did not apply to tiny tensors.
     private let withoutTiny: [Choice]
     private let totals: [CodecTotal]
-    private let hasLimit: Bool
+    private let givenLimit: Double?
     private let hasTensors: Bool
 
     /// Bandwidths for which a codec is recommended, in bits per second.
     private static let networks = [1e9, 1e10, 1e11]
     /// The algorithms for which a codec is recommended, each with its default limit on the relative squared error.
-    /// `csgd` needs an unbiased codec. `ec-sgd` can use any codec, because it has error feedback.
+    /// `csgd` needs an unbiased codec. The error feedback of `ec-sgd` corrects a bias, but amplifies an error above 1.
     private static let algorithms = [
-        (name: "csgd", allowsBias: false, largestError: 1.0), (name: "ec-sgd", allowsBias: true, largestError: 0.9),
+        (name: "csgd", hasFeedback: false, largestError: 1.0), (name: "ec-sgd", hasFeedback: true, largestError: 0.9),
     ]
 
     /// Chooses among `totals`, which must be results for the same input and must not be empty. `largestError` replaces
@@ -49,7 +49,8 @@ struct CodecChoices {
     ///
     /// A limit applies to each tensor, because the total error hides the tensors with small values.
     init(_ totals: [CodecTotal], largestError: Double?) {
-        (hasLimit, hasTensors) = (largestError != nil, totals[0].tensorCount > 1)
+        givenLimit = largestError
+        hasTensors = totals[0].tensorCount > 1
         smallest = largestError.flatMap { limit in
             totals.filter { $0.worst.error <= limit }.min { $0.encodedBytes < $1.encodedBytes }
         }
@@ -63,8 +64,9 @@ struct CodecChoices {
     {
         networks.flatMap { rate in
             algorithms.map { algorithm in
-                let (limit, plain) = (largestError ?? algorithm.largestError, 8 * Double(totals[0].storedBytes) / rate)
-                let suitable = totals.filter { ($0.isUnbiased || algorithm.allowsBias) && error($0) <= limit }
+                let limit = min(largestError ?? algorithm.largestError, algorithm.hasFeedback ? 1 : .infinity)
+                let plain = 8 * Double(totals[0].storedBytes) / rate
+                let suitable = totals.filter { ($0.isUnbiased || algorithm.hasFeedback) && error($0) <= limit }
                 let times: [(codec: String, seconds: Double)] = suitable.map {
                     ($0.configuration.description, $0.seconds.encode + 8 * $0.encodedBytes / rate + $0.seconds.decode)
                 }
@@ -86,9 +88,9 @@ struct CodecChoices {
             "what to choose: the fastest way to encode, send and decode \(subject), with an error of at most \(limit) "
                 + "\(hasTensors ? "in each " : "")(\(Options.sweep.maxError))"
         ]
-        if hasLimit {
+        if let givenLimit {
             let found = smallest.map { "\($0.configuration), \(Quantity.fixed($0.bitsPerValue, decimals: 2)) bits" }
-            lines.insert("smallest codec within \(limit): \(found ?? "none")", at: 0)
+            lines.insert("smallest codec within \(Quantity.plain(givenLimit)): \(found ?? "none")", at: 0)
         }
         for rate in Self.networks {
             let own = all.filter { $0.bitsPerSecond == rate }

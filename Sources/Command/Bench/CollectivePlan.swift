@@ -57,6 +57,11 @@ struct CollectivePlan {
         (placements, workerCounts) = (placed.map(\.placement), counts ?? [most])
         sizes = given.e == nil ? Self.affordable(asked, workers: most, given) : asked
         hasRandomDelays = try Self.straggler(given, workers: most).isDrawn
+        if given.seed != nil, !hasRandomDelays, !collectives.contains(where: \.acceptsSeed) {
+            throw InputError(
+                at: "\(Options.run.seed)",
+                "needs \(Options.clock.straggler) lognormal or exponential, or \(Options.exchange.codec)")
+        }
 
         // On the virtual clock all workers share one thread, so their placement does not matter.
         if given.clockKind == .native || given.clockKind == .wall { notes = placed.flatMap(\.notices).distinct }
@@ -126,7 +131,7 @@ struct CollectivePlan {
         return sizes.filter { $0 == sizes[0] || $0 <= budget }
     }
 
-    /// The straggler model. Throws if it has no computation to slow down, or if `--seed` is given and nothing is random.
+    /// The straggler model. Throws if it has no computation to slow down.
     private static func straggler(_ given: GivenOptions, workers: Int) throws(InputError) -> Straggler {
         let place = "\(Options.clock.straggler)"
         let model = try given.stragglers(workers: workers, seed: given.seed ?? 1)
@@ -134,10 +139,6 @@ struct CollectivePlan {
             throw InputError(at: "\(place) \(model.text)", "cannot be used with `relaxed bench collectives`")
         }
         if model != .none, given.compute ?? 0 == 0 { throw InputError(at: place, "needs \(Options.clock.compute)") }
-        if given.seed != nil, !model.isDrawn, given.codec == nil, given.algorithm?.contains(":") != true {
-            throw InputError(
-                at: "\(Options.run.seed)", "needs \(place) lognormal or exponential, or \(Options.exchange.codec)")
-        }
         return model
     }
 

@@ -43,7 +43,7 @@ package struct Pilot {
     private static func trial(of run: PreparedRun) throws -> RunRequest {
         let options = run.options
         let dividesRows =
-            options.algorithm.name == GradientAggregation.facts.name && options.exchange.attack == nil
+            options.algorithm.facts.dividesMinibatch && options.exchange.attack == nil
             && options.exchange.aggregate == nil && options.stepRule.clipNorm == nil
         let isAlone = run.needs.isInPlace || dividesRows || run.workers == 1 && !options.hasHostedSteps
         var request = RunRequest(

@@ -30,25 +30,21 @@ struct UnlikeMessages {
         let names = Set(dense.map(\.settings.algorithmName))
         // Look for sparse messages only in other algorithms. Within a sweep of one algorithm, the table already shows
         // the codec.
-        let sparse = runs.filter { $0.exchange?.codec == "nonzeros" && !names.contains($0.settings.algorithmName) }
+        let sparse = runs.filter { $0.has(.omitsZeros) && !names.contains($0.settings.algorithmName) }
         guard !dense.isEmpty, let name = sparse.map(\.settings.algorithmName).min() else { return nil }
         let others = names.count > 2 ? "\(names.count) others" : names.sorted().listed("and")
         return ("\(name) omits zeros, unlike \(others)", "\(Setting.denseMessages)")
     }
 
-    /// The warning that `asgd` used a single server. It is the only algorithm that can divide its model among several.
+    /// The warning that an algorithm used a single server, although it can divide its model among several.
     private var onServer: (fact: String, option: String)? {
-        let served = runs.filter { $0.settings.algorithmName == "asgd" }
-        let hasDefault = served.allSatisfy { $0.settings.algorithmSettings?["servers"] == "1" }
-        let hasRival = runs.contains { !Self.hasServer($0) && $0.exchange?.messagesPerIteration ?? 0 > 0 }
-        guard hasDefault, hasRival,
-            let workers = dense.filter({ $0.settings.algorithmName == "asgd" }).map(\.settings.workers).max()
-        else { return nil }
-        return ("asgd sends everything through one server", "asgd:servers=\(workers)")
-    }
-
-    private static func hasServer(_ run: RunRecord) -> Bool {
-        ["server", "parameter-server", "fastest-workers"].contains(run.exchange?.collective ?? "")
+        func servers(_ run: RunRecord) -> String? { run.settings.algorithmSettings?["servers"] }
+        let hasDefault = runs.compactMap(servers).allSatisfy { $0 == "1" }
+        let hasRival = runs.contains { !$0.has(.hasServer) && $0.exchange?.messagesPerIteration ?? 0 > 0 }
+        let served = dense.filter { servers($0) != nil }.map(\.settings)
+        guard hasDefault, hasRival, let largest = served.max(by: { $0.workers < $1.workers }) else { return nil }
+        let name = largest.algorithmName
+        return ("\(name) sends everything through one server", "\(name):servers=\(largest.workers)")
     }
 
     /// The share of the run's time that a sending port is busy. With one server, the server's port sends half of all
@@ -57,7 +53,7 @@ struct UnlikeMessages {
         guard let exchange = run.exchange, let perMegabyte = exchange.secondsPerMegabyte,
             exchange.secondsPerIteration > 0
         else { return 0 }
-        let senders = hasServer(run) ? 2 : run.settings.workers
+        let senders = run.has(.hasServer) ? 2 : run.settings.workers
         return perMegabyte * exchange.bytesPerIteration / 1e6 / Double(senders) / exchange.secondsPerIteration
     }
 }

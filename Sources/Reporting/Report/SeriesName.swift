@@ -93,7 +93,7 @@ struct SeriesName {
         }
         let keys = Set(names.flatMap(\.values.keys))
         let differing = keys.filter { key in Set(names.compactMap { $0.values[key] }).count > 1 }
-        let varied = Set(names.filter { $0.codec != "nonzeros" }.map(\.algorithm))
+        let varied = Set(runs.filter { !$0.has(.omitsZeros) }.map(\.settings.algorithm))
         for index in names.indices {
             (names[index].differing, names[index].showsCodec) = (differing, varied.contains(names[index].algorithm))
         }

@@ -9,9 +9,6 @@ struct RunOutline {
 
     /// The column at which the text after a label begins.
     private static let indent = 11
-    /// The algorithms that draw no batches. Their records give the number of all rows as the batch size.
-    private static let withoutBatches: Set = ["gd", "coordinate-descent"]
-
     /// The lines, with at most 80 characters each. A line that does not apply to the run is left out.
     var text: String {
         let warnings = TrainingTables.warnings(on: record).map { $0.wrapped() + "\n" }
@@ -54,7 +51,7 @@ struct RunOutline {
 
     private var algorithm: String {
         let settings = record.settings
-        let hasBatches = !Self.withoutBatches.contains(settings.algorithmName)
+        let hasBatches = !record.has(.usesAllRows)
         let batch: [String] = hasBatches ? ["batch size \(settings.batchSize)"] : []
         let parts =
             [settings.algorithm] + batch

@@ -143,11 +143,11 @@ enum RunWarnings {
     /// Warns if the ring AllReduce handicaps some algorithms. A ring takes 2 (N - 1) latencies, which is needlessly
     /// slow for a small model.
     private static func slowRing(in runs: [RunRecord]) -> String? {
-        let rings = runs.filter { $0.exchange?.collective == "ring-allreduce" }
+        let rings = runs.filter { $0.has(.sumsOnRing) }
         let isHandicap = rings.contains { run in
             guard run.settings.workers > 3, run.settings.options?[Setting.collective.name] == nil,
                 run.varied?[Setting.collective.name] == nil, let exchange = run.exchange,
-                exchange.codec == nil || exchange.codec == "nonzeros",
+                exchange.codec == nil || run.has(.omitsZeros),
                 let latency = exchange.latencySeconds, let perMegabyte = exchange.secondsPerMegabyte
             else { return false }
             let waiting = latency * exchange.messagesPerIteration / Double(run.settings.workers)

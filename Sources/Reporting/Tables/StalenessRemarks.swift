@@ -33,18 +33,18 @@ package enum StalenessRemarks {
     /// has not read the model yet, so its wait adds nothing to tau.
     private static func ports(_ records: [RunRecord]) -> String? {
         let limited = records.filter { record in
-            // In `ssp`, the algorithm's own bound lowers tau, so a low tau does not point to the ports.
-            if record.settings.algorithmName == "ssp" { return false }
+            // An algorithm's own bound lowers tau, so a low tau does not point to the ports.
+            if record.has(.boundsStaleness) { return false }
             let staleness = record.staleness
-            return record.exchange?.collective == "server" && record.exchange?.droppedGradients == nil
+            return record.has(.hasServer) && record.exchange?.droppedGradients == nil
                 && staleness.meanSecondsUnderWay != nil && record.updates > 8 * record.settings.workers
                 && staleness.all.mean < 0.75 * Double(record.settings.workers - 1)
         }
         guard let least = limited.map(\.settings.workers).min() else { return nil }
-        let hasReadSetting = limited.contains { $0.settings.algorithmName == "asgd" }
+        let adjustable = limited.first { $0.settings.algorithmSettings?["read"] != nil }?.settings.algorithmName
         return "from N = \(least) on, the modelled server's ports limit tau, because workers queue before they read; "
             + "\(freePorts) removes this limit"
-            + (hasReadSetting ? ", and asgd:read=asked makes them read before they queue" : "")
+            + (adjustable.map { ", and \($0):read=asked makes them read before they queue" } ?? "")
     }
 
     /// A line for each algorithm whose step size was found by tuning or a pilot run, with the step size at each N.

@@ -124,7 +124,8 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
     var stopLatency: UInt64? { location.hasWindow ? nil : UInt64((graph?.diameter ?? 1) * period) }
 
     var exchange: ExchangeShape {
-        var shape = ExchangeShape(name: collective == nil ? "server" : "own", bytes: 4 * plan.problem.parameterCount)
+        let elements = plan.problem.parameterCount
+        var shape = collective == nil ? .server(elements: elements) : ExchangeShape(name: "own", bytes: 4 * elements)
         shape.isAsynchronous = location.hasWindow
         if collective != nil { shape.period = period }
         return shape

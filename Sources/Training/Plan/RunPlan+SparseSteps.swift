@@ -78,7 +78,7 @@ extension RankPlan {
         if algorithm is any StepsSparsely, let obstacle = run.obstacleToSparseSteps {
             return "\(obstacle) makes every step dense"
         }
-        let hasPeriod = sparseRows != nil && options.algorithm.facts.settings.contains { $0.key == "period" }
+        let hasPeriod = sparseRows != nil && options.algorithm.facts.hasSetting("period")
         return hasPeriod
             ? "\(options.algorithm.facts.name):period=\(max(32, exchange.period.multiplied(by: 4))) makes fewer passes"
             : "a larger \(Setting.batchSize) makes fewer passes"

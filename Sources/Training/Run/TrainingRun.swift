@@ -240,6 +240,7 @@ public final class TrainingRun {
             (record.secondsToTarget, record.epochsToTarget) = (point?.seconds, point?.epoch)
             record.updatesToTarget = point?.updates
         }
+        record.state(plan.traits)
         record.probes = state.probes.isEmpty ? nil : state.probes
         record.rounds = options.algorithm.facts.takesRounds ? options.rounds : nil
         record.updatesAreRounds = plan.updatesAreRounds ? true : nil

@@ -17,7 +17,7 @@ public struct CoordinateDescent: SharedAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "coordinate-descent", summary: "workers update one feature at a time, without a lock",
         section: "6.3; Liu et al. 2014", isRacing: true, batchSize: 1
-    ).with(rule: "x_j -= (gamma / L_j) df/dx_j at x_read, for one feature j")
+    ).with(rule: "x_j -= (gamma / L_j) df/dx_j at x_read, for one feature j").using(.columns)
 
     private let rows: LinearRows
     private let workers: Int

@@ -14,7 +14,7 @@ public struct GradientDescent: SharedAlgorithm {
         name: "gd", summary: "gradient descent: all workers sum the full gradient", section: "1.1, eq. 1.2",
         theorem: .gradientDescent,
         ownSettings: [.lineSearch], isSerial: true, batchSize: 1, order: .sequential
-    ).with(rule: "x -= gamma f'(x), the gradient over all rows")
+    ).with(rule: "x -= gamma f'(x), the gradient over all rows").using(.allRows)
 
     /// Whether to halve each step until the loss decreases enough.
     private let searches: Bool

@@ -42,7 +42,12 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
         compressed = try CompressedMean(codec, by: CompressedExchange(.natural), hasFeedback: false, for: run)
     }
 
-    public var exchange: ExchangeShape { compressed.exchange }
+    /// Each message corrects the error of the earlier ones, so the codec must suit error feedback.
+    public var exchange: ExchangeShape {
+        var shape = compressed.exchange
+        shape.coding?.hasFeedback = true
+        return shape
+    }
 
     public struct State {
         let average: CompressedAverage

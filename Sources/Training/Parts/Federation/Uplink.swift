@@ -52,8 +52,8 @@ final class Uplink: @unchecked Sendable {
 
     /// Describes the messages. The switch model cannot predict their time.
     var exchange: ExchangeShape {
-        var shape = ExchangeShape(name: "server", bytes: 4 * elements)
-        shape.codec = codec?.description
+        var shape = ExchangeShape.server(elements: elements)
+        shape.coding = codec.map { MessageCoding(codec: $0, length: elements, hasFeedback: hasFeedback) }
         return shape
     }
 

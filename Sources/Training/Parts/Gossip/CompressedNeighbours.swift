@@ -67,7 +67,7 @@ public struct CompressedNeighbours: Sendable {
         var shape = self.graph.shape(elements: elements)
         shape.bytes = (try? messages(rank: 0).messageBytes) ?? 4 * elements
         shape.varies = true
-        shape.codec = codec.description
+        shape.coding = MessageCoding(codec: codec, length: elements, hasFeedback: hasFeedback)
         shape.programs = { worker, coding in
             guard let messages = worker.map(messages(of:)) ?? (try? messages(rank: 0)) else { return [] }
             func code(_ times: (_ rank: Int) -> Int) -> any RankPrograms {

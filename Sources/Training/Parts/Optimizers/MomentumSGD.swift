@@ -15,8 +15,10 @@ final class MomentumSGD: Optimizer {
         let setting = SettingFacts(
             "momentum", default: momentum != 0 ? "\(momentum)" : "0",
             "mu, the factor by which the velocity v decays in each step")
-        return OptimizerKind(OptimizerFacts(name: name, summary: rule, settings: [setting])) {
-            settings, setup throws(InputError) in
+        var facts = OptimizerFacts(name: name, summary: rule, settings: [setting])
+        facts.isPlainStep = momentum == 0
+        facts.isNesterov = isNesterov
+        return OptimizerKind(facts) { settings, setup throws(InputError) in
             try MomentumSGD(
                 momentum: settings.momentum(setting.key) ?? momentum, isNesterov: isNesterov || setup.isNesterov, setup)
         }

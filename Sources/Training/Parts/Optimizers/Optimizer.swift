@@ -49,6 +49,10 @@ public struct OptimizerFacts: Sendable {
     public let decouplesWeightDecay: Bool
     /// The step size that the user gave as a setting of the optimizer. It overrides every default.
     package internal(set) var ownStepSize: Double?
+    /// Whether the optimizer makes the plain step x -= gamma g, unless it is given settings.
+    var isPlainStep = false
+    /// Whether its momentum is always Nesterov's.
+    var isNesterov = false
 
     public init(
         name: String, summary: String, settings: [SettingFacts] = [], stepSize: Double? = nil,

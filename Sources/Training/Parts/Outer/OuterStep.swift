@@ -55,7 +55,7 @@ public struct OuterStep: Sendable {
     {
         optimizer = try Self.optimizer(&settings, defaults, of: run.options.optimizerKinds)
         let momentum = optimizer.value(of: "momentum").flatMap { Float($0) } ?? 0
-        var usual: Float = optimizer.facts.isAdaptive ? 0.01 : optimizer.facts.name == "sgd" ? 1 : defaults.size
+        var usual: Float = optimizer.facts.isAdaptive ? 0.01 : optimizer.facts.isPlainStep ? 1 : defaults.size
         if let damping { usual = usual * (1 - momentum) * damping }
         if let own = optimizer.facts.ownStepSize { usual = Float(own) }
         let key = try settings.name(of: "outer-step", or: defaults.names.size)
@@ -81,9 +81,9 @@ public struct OuterStep: Sendable {
             }
             guard let value = settings.take(given) else { continue }
             // A bare `sgd` means the plain step, so it accepts no further settings.
-            guard facts.hasSetting(own), tree != SettingTree("sgd") else {
+            guard facts.hasSetting(own), !(facts.isPlainStep && tree.entries.isEmpty) else {
                 let others = kinds.map(\.facts).filter {
-                    $0.name != "sgd" && ($0.hasSetting(own) || own == "momentum" && $0.hasSetting("beta1"))
+                    !$0.isPlainStep && ($0.hasSetting(own) || own == "momentum" && $0.hasSetting("beta1"))
                 }
                 throw InputError(
                     at: settings.place, found: "\(given) with \(key)=\(facts.name)",
@@ -94,7 +94,7 @@ public struct OuterStep: Sendable {
         if facts.hasSetting(AdamMoments.biasCorrection.key) {
             for (key, value) in defaults.adam { optimizer = optimizer.withDefault(key, value) }
         }
-        if let mu = defaults.momentum, facts.name != "sgd" { optimizer = optimizer.withDefault("momentum", mu) }
+        if let mu = defaults.momentum, !facts.isPlainStep { optimizer = optimizer.withDefault("momentum", mu) }
         return optimizer
     }
 

@@ -98,7 +98,8 @@ struct CompressedMean: Reducer {
             pattern: collective.pattern ?? .ringAllReduce)
         shape.bytes = (try? average(rank: 0).largestEncodedBytes) ?? 4 * plan.problem.parameterCount
         shape.varies = true
-        shape.codec = codec.description
+        let chunks = collective.pattern?.chunks(workers: plan.workers) ?? 1
+        shape.coding = MessageCoding(codec: codec, length: (elements + chunks - 1) / chunks, hasFeedback: hasFeedback)
         shape.programs = { worker, coding in
             guard let average = worker?.average ?? (try? average(rank: 0)) else { return rest }
             let programs = average.programs(

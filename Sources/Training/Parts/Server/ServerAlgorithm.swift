@@ -41,7 +41,7 @@ extension ServerAlgorithm {
     /// The exchange in which workers pull the model and push gradients. The switch model predicts its time from
     /// `pattern`. If that is nil, there is no prediction.
     public func shape(_ pattern: Pattern? = nil, mayDrop: Bool = false) -> ExchangeShape {
-        var shape = ExchangeShape(name: "server", pattern: pattern, bytes: 4 * plan.problem.parameterCount)
+        var shape = ExchangeShape.server(pattern, elements: plan.problem.parameterCount)
         shape.isAsynchronous = true
         shape.mayDrop = mayDrop
         return shape

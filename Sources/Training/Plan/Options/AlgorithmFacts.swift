@@ -70,6 +70,28 @@ public struct AlgorithmFacts: Sendable {
         return facts
     }
 
+    /// The rows that a step reads.
+    package private(set) var rowUse = RowUse.minibatches
+
+    /// The same facts with another `rowUse`.
+    func using(_ use: RowUse) -> Self {
+        var facts = self
+        facts.rowUse = use
+        return facts
+    }
+
+    /// Whether the workers only divide a minibatch, so that one worker with N times the rows makes the same steps.
+    package private(set) var dividesMinibatch = false
+
+    /// The same facts with `dividesMinibatch`.
+    func dividingMinibatch() -> Self {
+        var facts = self
+        facts.dividesMinibatch = true
+        return facts
+    }
+
+    package func hasSetting(_ key: String) -> Bool { settings.contains { $0.key == key } }
+
     /// The same facts with `needsAllRows`.
     func needingAllRows() -> Self {
         var facts = self
@@ -109,6 +131,15 @@ public struct AlgorithmFacts: Sendable {
         self.stepSize = stepSize
         self.underFaults = underFaults
     }
+}
+
+/// The rows that a step of an algorithm reads.
+package enum RowUse: Sendable {
+    case minibatches
+    /// All rows, so their order does not matter.
+    case allRows
+    /// One column of all rows. The run's order is that of the columns.
+    case columns
 }
 
 /// Which parameters count as the run's model.

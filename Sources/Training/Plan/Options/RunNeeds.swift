@@ -13,6 +13,8 @@ package struct RunNeeds: Sendable {
     package let rankThreads: Int?
     /// How vectors are exchanged; nil if none are.
     package let collective: String?
+    /// How messages are compressed; nil if they are not.
+    package private(set) var coding: MessageCoding?
     /// The bytes that the run takes in addition to its problem.
     package let bytes: Int
     /// The initial step size, with `auto` resolved to a number.
@@ -46,6 +48,7 @@ package struct RunNeeds: Sendable {
             collective = own.exchange.name
         case .ranks(let own):
             (ranks, collective) = (own.algorithm.ranks(workers: plan.run.workers), own.exchange.name)
+            coding = own.exchange.coding
             rankThreads = options.clock.kind.isVirtual ? nil : ranks
             updates = own.counting == nil ? own.steps.total : nil
         }

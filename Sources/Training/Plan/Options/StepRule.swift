@@ -35,7 +35,7 @@ public struct StepRule: Sendable {
     /// The momentum that the optimizer applies, or 0.
     var appliedMomentum: (mu: Double, isNesterov: Bool) {
         let own = (momentum != 0 ? optimizer.withDefault("momentum", "\(momentum)") : optimizer).value(of: "momentum")
-        return (own.flatMap { Double($0) } ?? 0, isNesterov || optimizer.facts.name == MomentumSGD.nesterov.facts.name)
+        return (own.flatMap { Double($0) } ?? 0, isNesterov || optimizer.facts.isNesterov)
     }
 
     /// Sets the optimizer and the momentum that a user has asked for. Nil stands for the default.

@@ -1,0 +1,66 @@
+import Measurement
+import TestSupport
+import Testing
+
+/// What the parts of a run state about themselves, and what the command makes of it.
+struct StatedFactsTests {
+    private let workspace = try! Workspace()
+    private static let ranks = "--workers 2 --batch-size 4 --clock virtual --compute 1ms"
+
+    init() throws { try workspace.write("data", sampleRows(32) + "1 400:1\n") }
+
+    @Test(
+        arguments: [
+            ("sgd", []), ("gd", [.usesAllRows]), ("coordinate-descent --workers 1", [.usesAllRows]),
+            ("dsgd \(ranks)", []), ("asgd \(ranks)", [.hasServer]), ("ssp \(ranks)", [.boundsStaleness, .hasServer]),
+            ("backup-workers \(ranks)", [.hasServer]), ("fedavg \(ranks)", [.hasServer, .omitsZeros]),
+            ("gradient-aggregation \(ranks)", [.sumsOnRing, .omitsZeros]),
+            ("csgd --collective parameter-server \(ranks)", [.hasServer]),
+        ] as [(String, [RunTrait])])
+    func `a record has the traits of its parts, also if it is too old to state them`(
+        options: String, traits: [RunTrait]
+    ) throws {
+        var record: RunRecord = try decode(
+            workspace.relaxed("train data --epochs 1 --json - --algorithm \(options)").output)
+        #expect(RunTrait.allCases.filter(record.implies) == traits)
+        record.settings.algorithm = "renamed"
+        record.exchange = nil
+        #expect(RunTrait.allCases.filter(record.has) == traits)
+    }
+
+    private func notes(_ algorithm: String, _ codec: String) throws -> String {
+        let outcome = try workspace.relaxed(
+            "train data --steps 2 \(Self.ranks) --algorithm \(algorithm) --codec \(codec)")
+        try #require(outcome.code != 2, "\(outcome.errors)")
+        return outcome.errors
+    }
+
+    @Test(arguments: [
+        ("ec-sgd", "quantize:bits=1"), ("csgd --error-feedback", "random-k:fraction=0.1"),
+        ("ef21", "sparsify:probability=0.5"), ("ec-sgd --workers 1", "random-k:fraction=0.5"),
+    ])
+    func `error feedback warns of a codec whose error it amplifies`(algorithm: String, codec: String) throws {
+        #expect(try notes(algorithm, codec).contains("can diverge with \(codec), whose error"))
+    }
+
+    @Test func `the longest chunk decides`() throws {
+        // The three parameters make chunks of one and of two. The codec keeps one element of each.
+        try workspace.write("data", String(repeating: "1 1:1\n-1 2:1\n", count: 8))
+        #expect(try notes("ec-sgd", "random-k").contains("can diverge"))
+    }
+
+    @Test(arguments: [
+        ("csgd", "random-k:fraction=0.1"), ("ec-sgd", "random-k:fraction=0.1,scale=none"), ("ec-sgd", "sign"),
+        ("ec-sgd", "quantize:bits=3"),
+    ])
+    func `other codecs and algorithms get no such warning`(algorithm: String, codec: String) throws {
+        #expect(try !notes(algorithm, codec).contains("can diverge"))
+    }
+
+    @Test func `a generous limit does not recommend such a codec for error feedback`() throws {
+        let line = "bench codecs -b 4K -e 4K -n 1 --draws 2 --codec random-k:fraction=0.1 --max-error 20"
+        let text = try workspace.relaxed(line).output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        #expect(text.contains("at most 20 for csgd and 1 for ec-sgd") && !text.contains("ec-sgd with"), "\(text)")
+        #expect(text.contains("smallest codec within 20: random-k"))
+    }
+}
