@@ -78,15 +78,19 @@ struct GeneratedTable {
     private let markdown: String
 
     init(article: String, name: String, header: [String], rows: [[String]]) {
+        self.init(article: article, name: name, markdown: Self.table(header, rows))
+    }
+
+    init(article: String, name: String, markdown: String) {
         self.article = article
         self.name = name
-        markdown = Self.table(header, rows)
+        self.markdown = markdown
     }
 
     private var begin: String { "<!-- table \(name): made of facts, see Tests/DocumentationTests -->" }
     private var end: String { "<!-- end of table \(name) -->" }
 
-    private static func table(_ header: [String], _ rows: [[String]]) -> String {
+    static func table(_ header: [String], _ rows: [[String]]) -> String {
         ([header, header.map { _ in "---" }] + rows).map { "| \($0.joined(separator: " | ")) |\n" }.joined()
     }
 
