@@ -65,8 +65,8 @@ import Testing
         #expect(try choice(SkewedProblem.ratings.make(rows: 4_000), workers: workers) == "frequent")
     }
 
-    @Test(arguments: [(0.0, "shared"), (1, "frequent")])
-    func `items are copied only if some are more popular than others`(popularity: Double, layout: String) throws {
+    @Test(arguments: [(nil, "shared"), (1.0, "frequent")])
+    func `items are copied only if some are more popular than others`(popularity: Double?, layout: String) throws {
         let ratings = MadeUpRatings(
             users: 5_000, items: 1_000, rank: 1, ratings: 200_000, noise: 0.3, popularity: popularity)
         let problem = try RatingsProblem(factors: 16, l2: 0.1, train: ratings.sets(seed: 1).train)
