@@ -93,7 +93,9 @@ public enum Gnuplot {
             return try drawing(figure.panels.first, width: 592, height: 380, screens: "large")
                 + drawing(figure.panels.first, width: 384, height: 320, screens: "small") + key
         }
-        let panels = try figure.panels.map { try drawing($0, width: 384, height: figure.panelHeight, screens: "all") }
+        let panels = try figure.panels.map {
+            try drawing($0, width: max(384, Int(figure.panelWidth)), height: figure.panelHeight, screens: "all")
+        }
         return "<div class=\"panels\">" + panels.joined() + "</div>" + key
     }
 
@@ -117,7 +119,7 @@ extension Figure {
     fileprivate var size: (width: Double, height: Double) {
         let (rows, columns) = panelLayout
         let key = hasSeparatePanels ? 0 : 18 * Set(curves.map(\.label)).count
-        if panels.count > 1 { return (max(680, 360 * Double(columns)), Double(40 + (panelHeight + key) * rows)) }
+        if panels.count > 1 { return (max(680, panelWidth * Double(columns)), Double(40 + (panelHeight + key) * rows)) }
         if heatMap != nil { return (680, 440) }
         guard hasLongKey else { return (680, 400) }
         let longest = curves.reduce(0) { max($0, $1.label.count) }
@@ -143,6 +145,12 @@ extension Figure {
     /// The largest number of lines in the legend above any panel.
     private var panelKeyLines: Int {
         hasSeparatePanels ? Dictionary(grouping: curves, by: \.panel).values.map(\.count).max() ?? 0 : 0
+    }
+
+    /// A panel is wide enough for its own legend.
+    fileprivate var panelWidth: Double {
+        let longest = hasSeparatePanels ? curves.map { Sheet.width(of: $0.label) }.max() ?? 0 : 0
+        return max(360, (1.1 * longest + 70).rounded())
     }
 
     fileprivate var panelHeight: Int { hasSeparatePanels ? 250 + 18 * panelKeyLines : 280 }

@@ -36,6 +36,13 @@ import Testing
         ).stalenessHistogram
     }
 
+    @Test(arguments: [60, 90]) func `panels are as wide as their legends`(letters: Int) throws {
+        let name = String(repeating: "n", count: letters)
+        let drawing = try Gnuplot.draw(study().renamed([name], at: ""), as: .svg, theme: .light)
+        let width = String(decoding: drawing, as: UTF8.self).firstMatch(of: /width="(\d+)"/).flatMap { Double($0.1) }
+        #expect(width ?? 0 > 2 * Sheet.width(of: name))
+    }
+
     /// Contestant k has the value (20 - k) times the size.
     private func benchmark(contestants: Int, sizes: [Double]) -> Figure {
         let curves = (0..<contestants).map { k in
