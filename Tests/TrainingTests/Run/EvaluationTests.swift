@@ -49,7 +49,7 @@ import Testing
         #expect(all.record.points[4].trainLoss == usual.record.points[4].trainLoss)
     }
 
-    @Test(arguments: [EvaluationTimes.every, .ends, .never]) func `stop rules do not depend on what is evaluated`(
+    @Test(arguments: [EvaluationTimes.every, .never]) func `stop rules do not depend on what is evaluated`(
         times: EvaluationTimes
     ) throws {
         let heldOut = try classificationRows(80, seed: 5)

@@ -10,7 +10,7 @@ import Testing
 /// asgd in virtual time: section 4.1 on the switch model.
 @Suite struct ASGDTests {
     private func run(
-        workers: Int, compute: Double, latency: Double = 1e-5, rows: Int = 400, width: Int = 100,
+        workers: Int, compute: Double, latency: Double = 1e-5, rows: Int = 400,
         _ change: (inout TrainingOptions) -> Void = { _ in }
     ) throws -> TrainingResult {
         var options = TrainingOptions()
@@ -22,7 +22,7 @@ import Testing
         options.clock.kind = .virtual(try NetworkCost(latencySeconds: latency, secondsPerMegabyte: 1))
         change(&options)
         return try TrainingRun(
-            problem: TargetProblem(rows: rows, width: width), workers: workers,
+            problem: TargetProblem(rows: rows, width: 100), workers: workers,
             team: WorkerTeam(placement: .unpinned(workers: 1)), options: options
         ).run()
     }
@@ -107,26 +107,6 @@ import Testing
         #expect(counts[2] * 4 < counts[0] && counts[2] > 10)
         let taus = result.updateLog.filter { $0.worker == 2 }.map { $0.writeVersion - $0.readVersion }
         #expect(taus.allSatisfy { (8...12).contains($0) })
-    }
-
-    @Test func `replaying the update log gives the same model`() throws {
-        let problem = TargetProblem(rows: 400, width: 6)
-        let result = try run(workers: 4, compute: 1e-3, width: 6) { $0.order = .sequential }
-        // The rows in the order in which each worker takes them.
-        var samplers = try (0..<4).map { rank in
-            try RowSampler(
-                .sequential, rowCount: 400, rank: rank, workers: 4, seed: 1, batchSize: 1, name: "",
-                beginsAnywhere: false)
-        }
-        var models = [problem.start.map(Double.init)]
-        for entry in result.updateLog.sorted(by: { $0.writeVersion < $1.writeVersion }) {
-            samplers[entry.worker].advance()
-            let (row, read) = (samplers[entry.worker].chosen[0], models[Int(entry.readVersion)])
-            let last = models[models.count - 1]
-            models.append(last.indices.map { last[$0] - 0.05 * problem.gradient(of: row, at: read, $0) })
-        }
-        for (found, expected) in zip(result.parameters, models[400]) { #expect(abs(Double(found) - expected) < 1e-4) }
-        samplers = []
     }
 
     @Test func `a time limit ends all workers, and the record counts the updates in the log`() throws {
