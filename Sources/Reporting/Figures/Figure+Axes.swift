@@ -1,0 +1,116 @@
+// Writes the gnuplot commands for a figure's frame and axes. Any thread may use this code.
+
+import Glibc
+import Platform
+import Writers
+
+extension Figure {
+    /// The unit of each axis, and its label with that unit.
+    var units: (x: (size: Double, label: String), y: (size: Double, label: String)) {
+        let points = curves.flatMap(\.points)
+        let heights = points.map { min(max($0.y, y.least ?? -.infinity), y.most ?? .infinity) }
+        return (x.unit(for: points.map(\.x)), y.unit(for: heights))
+    }
+
+    var axisLabels: (x: String, y: String) {
+        let units = units
+        return (units.x.label + (curves.contains { !$0.divergedAt.isEmpty } ? " (×: diverged)" : ""), units.y.label)
+    }
+
+    /// The extra height below the plot for slanted labels on the horizontal axis; 0 if the labels fit side by side.
+    func heightOfSlantedTics(width: Double) -> Double {
+        let longest = 7.5 * Double((x.ticNames.map(\.count).max() ?? 0) + 1)
+        let isCrowded = Double(min(x.ticNames.count, Axis.mostTics)) * longest > width - (heatMap == nil ? 110 : 170)
+        return isCrowded && !x.ticNames.isEmpty ? 0.65 * longest : 0
+    }
+
+    /// The commands that set up the frame, the axes and the legend of a plot that is `width` pixels wide.
+    func axisScript(_ colors: FigurePalette, width: Double) -> String {
+        let points = curves.flatMap(\.points)
+        let units = units
+        let labels = axisLabels
+        let ink = "textcolor rgb '\(colors.ink)'"
+        // With the default `pointintervalbox`, white discs hide short error bars. A value below 0.01 gives invalid SVG.
+        var script = """
+            set encoding utf8
+            set border 3 linecolor rgb '\(colors.ink)'
+            set grid linecolor rgb '\(colors.grid)' linetype 1 linewidth 0.5
+            set tics nomirror \(ink)
+            set key outside \(hasLongKey ? "right vertical" : "above horizontal") Left reverse noenhanced \(ink) samplen 2.5
+            set xlabel \(Gnuplot.text(labels.x)) noenhanced \(ink)
+            set ylabel \(Gnuplot.text(labels.y)) noenhanced \(ink)
+            set datafile separator ' '
+            set pointintervalbox 0.01
+
+            """
+        for (axis, letter) in [(x, "x"), (y, "y")] {
+            switch axis.scale {
+            case .linear: break
+            case .logarithmic: script += "set logscale \(letter)\nset format \(letter) '%g'\n"
+            case .logarithmicFromZero:
+                let tics = (0...15).flatMap { decade in [1, 3].map { "\($0)e\(decade)" } }.joined(separator: ", ")
+                script += "set nonlinear \(letter) via log10(1 + \(letter)) inverse 10**\(letter) - 1\n"
+                script += "set format \(letter) '%.0s%c'\nset \(letter)tics (0, \(tics))\n"
+                if letter == "x", let last = points.filter(isDrawn).map(\.x).max(), last >= 1 {
+                    script += "set xrange [:\(Axis.halfDecade(above: last))]\n"
+                }
+            }
+            if let least = axis.least {
+                script += "set \(letter)range [\(least / (letter == "x" ? units.x : units.y).size):]\n"
+            }
+            let tics = axis.ticList
+            if !tics.isEmpty { script += "set \(letter)tics noenhanced (\(tics))\n" }
+            // Otherwise gnuplot would extend the axis to the next power of ten.
+            if axis.scale == .logarithmic, !tics.isEmpty { script += "set autoscale \(letter)fix\n" }
+        }
+        if let most = y.most { script += "set yrange [:\(most / units.y.size)]\n" }
+        script += y.verticalTics(unit: units.y.size)
+        if x.tics.isEmpty, panels.isEmpty {
+            script += x.shortTics(for: points.filter(isDrawn).map { $0.x / units.x.size }, isNarrow: width < 500)
+        }
+        if heightOfSlantedTics(width: width) > 0 { script += "set xtics rotate by 45 right\n" }
+        if case .matrix = content, heatMap == nil { script += "set size square\n" }
+        // Leaves room at both ends for the caps of error bars.
+        if curves.contains(where: \.hasErrorBars) { script += "set offsets graph 0.01, graph 0.02, 0, 0\n" }
+        return script
+    }
+}
+
+extension Figure.Axis {
+    /// The maximum number of labels on an axis. With more values, some get no label.
+    fileprivate static let mostTics = 24
+
+    /// The gnuplot command that keeps the labels of a horizontal axis from overlapping; empty if they have enough room.
+    fileprivate func shortTics(for values: [Double], isNarrow: Bool) -> String {
+        guard let first = values.min(), let last = values.max(), (1e-12...1e18).contains(last) else { return "" }
+        if scale == .logarithmic, first >= 1, last >= 1e4 { return "set format x '%.0s%c'\n" }
+        return scale == .linear && least == 0 && isNarrow ? "set xtics \(Self.step(to: last))\n" : ""
+    }
+
+    /// The command that puts a label at every `step`.
+    fileprivate func verticalTics(unit: Double) -> String {
+        guard let step else { return "" }
+        guard scale == .logarithmic, step > 10, let least, let most else { return "set ytics \(step / unit)\n" }
+        // With a factor of 10^8 between labels, gnuplot would loop over 10^8 small marks, even if they are turned off.
+        let powers = [least, most, step].map { Int(log10($0).rounded()) }
+        let labels = stride(from: powers[0], through: powers[1], by: powers[2]).map { "1e\($0)" }
+        return "set ytics (\(labels.joined(separator: ", ")))\n"
+    }
+
+    /// The axis labels in gnuplot's list syntax.
+    fileprivate var ticList: String {
+        if ticNames.isEmpty { return tics.map { Quantity.plain($0) }.joined(separator: ", ") }
+        // gnuplot reads each label as a printf format.
+        return stride(from: 0, to: tics.count, by: (tics.count - 1) / Self.mostTics + 1)
+            .map { "\(Gnuplot.text(ticNames[$0].replacing(scalar: "%", with: "%%"))) \(tics[$0])" }.joined(
+                separator: ", ")
+    }
+
+    /// A unit such as thousands that keeps the numbers on a linear axis short, and the axis label with that unit.
+    fileprivate func unit(for values: [Double]) -> (size: Double, label: String) {
+        let most = values.filter(\.isFinite).map(abs).max() ?? 0
+        guard scale == .linear, tics.isEmpty, most >= 1e5 else { return (1, label) }
+        let (size, name) = most >= 1e9 ? (1e9, "billions") : most >= 1e6 ? (1e6, "millions") : (1e3, "thousands")
+        return (size, label.hasSuffix(")") ? label.dropLast() + ", \(name))" : "\(label) (\(name))")
+    }
+}
