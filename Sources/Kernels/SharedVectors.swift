@@ -32,15 +32,46 @@ package func addNonzeroSteps(
     let scales = SIMD8(repeating: scale)
     var j = 0
     while j &+ 8 <= count {
-        // The mask clears the sign bits, so that -0.0 also counts as zero.
-        let words = unsafe UnsafeRawPointer(gradient + j).loadUnaligned(as: SIMD4<UInt64>.self)
-        if (words.x | words.y | words.z | words.w) & 0x7FFF_FFFF_7FFF_FFFF != 0 {
+        if unsafe hasNonzero(inEightAt: gradient + j) {
             let moved = unsafe SharedAccess.loadEight(parameters + j).addingProduct(scales, eight(gradient, j))
             unsafe SharedAccess.storeEight(moved, parameters + j)
         }
         j &+= 8
     }
     for j in j..<count { add(j) }
+}
+
+/// Adds `amount` to each shared parameter whose gradient is not zero, and returns their number. It makes the same loads
+/// and stores as `addNonzeroSteps` at about the same pace, so workers lose as many of these writes.
+package func addWhereNonzero(
+    _ gradient: UnsafePointer<Float>, amount: Float, to parameters: ParameterPointer, count: Int
+) -> Int {
+    var counts = SIMD8<UInt32>.zero
+    var j = 0
+    while j &+ 8 <= count {
+        if unsafe hasNonzero(inEightAt: gradient + j) {
+            let bits = unsafe UnsafeRawPointer(gradient + j).loadUnaligned(as: SIMD8<UInt32>.self)
+            // The addition carries into the sign bit unless the magnitude is 0.
+            let ones = ((bits & 0x7FFF_FFFF) &+ 0x7FFF_FFFF) &>> 31
+            let amounts = unsafe unsafeBitCast((0 &- ones) & amount.bitPattern, to: SIMD8<Float>.self)
+            unsafe SharedAccess.storeEight(SharedAccess.loadEight(parameters + j) + amounts, parameters + j)
+            counts &+= ones
+        }
+        j &+= 8
+    }
+    var written = SIMD8<Int>(truncatingIfNeeded: counts).wrappedSum()
+    for j in j..<count {
+        let isWritten = unsafe gradient[j] != 0
+        unsafe SharedAccess.store(SharedAccess.load(parameters + j) + (isWritten ? amount : 0), parameters + j)
+        written += isWritten ? 1 : 0
+    }
+    return written
+}
+
+@inline(__always) private func hasNonzero(inEightAt values: UnsafePointer<Float>) -> Bool {
+    let words = unsafe UnsafeRawPointer(values).loadUnaligned(as: SIMD4<UInt64>.self)
+    // The mask clears the sign bits, so that -0.0 also counts as zero.
+    return (words.x | words.y | words.z | words.w) & 0x7FFF_FFFF_7FFF_FFFF != 0
 }
 
 /// Adds a * b to a parameter, and detects lost updates. If other workers change the parameter between the load and the

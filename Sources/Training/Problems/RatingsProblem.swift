@@ -311,7 +311,7 @@ extension RatingsProblem: InPlaceProblem {
         add((scale * shape.biasUnit).addingProduct(decay, read(biases.item, kept: 2)), to: biases.item)
     }
 
-    func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
+    @inline(__always) func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
         let (factors, biases) = (factors(row), biases(row))
         unsafe addNonzeroSteps(
             ones, scale: countedWrite, to: model + factors.user, isShared: true, count: shape.factors)

@@ -195,7 +195,8 @@ private final class GradientLoop {
     /// x -= gamma g.
     private func descend(_ gamma: Float) {
         if worker.isCountingWrites {
-            addCountedWrites()
+            worker.countedWrites += UInt64(
+                unsafe addWhereNonzero(gradient.pointer, amount: countedWrite, to: model.pointer, count: model.count))
         } else if isAtomic {
             for j in 0..<model.count where unsafe gradient.pointer[j] != 0 {
                 unsafe addProductAtomically(-gamma, gradient.pointer[j], to: model.pointer + j)
@@ -211,19 +212,6 @@ private final class GradientLoop {
         unsafe addNonzeroSteps(
             gradient.pointer + range.lowerBound, scale: scale, to: model.pointer + range.lowerBound,
             isShared: !worker.isAlone, count: range.count)
-    }
-
-    /// Adds `countedWrite` to each coordinate that the gradient would change.
-    private func addCountedWrites() {
-        let values = unsafe gradient.pointer
-        var writes: UInt64 = 0
-        for j in 0..<gradient.count {
-            let isWritten = unsafe values[j] != 0
-            unsafe values[j] = isWritten ? 1 : 0
-            writes &+= isWritten ? 1 : 0
-        }
-        worker.countedWrites += writes
-        add(countedWrite, in: 0..<model.count)
     }
 
     /// Also checks whether the write to one random coordinate overwrites another worker's. This finds fewer losses than
