@@ -66,6 +66,12 @@ let kernels = hot + (Context.environment["RELAXED_PLAIN_KERNELS"] == "1" ? [] : 
 /// an update of 30 ns.
 let ranks = hot + [.unsafeFlags(["-enforce-exclusivity=unchecked"])]
 
+/// Further settings for small targets in which tests spend much time. They are optimised in debug builds, too, but keep
+/// all run-time checks. Builds for sanitizers, which set `ONLY_TESTS_OF`, leave every access as it is written.
+let quickInTests: [SwiftSetting] =
+    Context.environment["ONLY_TESTS_OF"] == nil
+    ? [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))] : []
+
 let package = Package(
     name: "RelaxedSGD",
     products: [
@@ -97,7 +103,7 @@ let package = Package(
         .target(name: "CChecksum", path: "Sources/C/CChecksum", cSettings: [.unsafeFlags(["-O2"])]),
         .target(name: "CRelaxed", path: "Sources/C/CRelaxed"),
         .target(name: "CBundledData", path: "Sources/C/CBundledData", resources: [.copy("Resources")]),
-        .target(name: "Platform", dependencies: ["CNUMA", "CPlatformShims"], swiftSettings: strict),
+        .target(name: "Platform", dependencies: ["CNUMA", "CPlatformShims"], swiftSettings: strict + quickInTests),
         .target(name: "CommandOptions", dependencies: ["Platform"], swiftSettings: cold),
         .target(
             name: "Kernels", dependencies: ["Platform", "CPlatformShims"] + wide.map { .target(name: $0.name) },
@@ -113,7 +119,7 @@ let package = Package(
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "HeapModule", package: "swift-collections"),
             ],
-            swiftSettings: ranks),
+            swiftSettings: ranks + quickInTests),
         .target(
             name: "MPILink",
             dependencies: ["Messaging", "Platform", "CMPI", "CBundledData"],
@@ -137,7 +143,7 @@ let package = Package(
             ],
             // Optimised in debug builds, too, where it otherwise takes five times as long to compile.
             swiftSettings: strict + [.unsafeFlags(["-O"])]),
-        .target(name: "SwitchModel", dependencies: ["Platform"], swiftSettings: strict),
+        .target(name: "SwitchModel", dependencies: ["Platform"], swiftSettings: strict + quickInTests),
         .target(
             name: "Graphs", dependencies: ["Kernels", "Platform", "COpenBLAS"], swiftSettings: hot),
         .target(

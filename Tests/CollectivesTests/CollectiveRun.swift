@@ -11,7 +11,12 @@ enum CollectiveRun {
     /// The input of a rank. It has both signs and several magnitudes, so that a wrong order or a missing term shows.
     static func input(rank: Int, length: Int, seed: UInt64 = 1) -> [Float] {
         var stream = RandomStream(seed: seed, rank: UInt32(rank))
-        return (0..<length).map { i in (stream.nextUnitFloat() - 0.5) * Float(1 + i % 7) + Float(rank + 1) }
+        // All ranks call this at once. Under ThreadSanitizer, loops over a range would make them queue for a lock.
+        var input: [Float] = []
+        while input.count < length {
+            input.append((stream.nextUnitFloat() - 0.5) * Float(1 + input.count % 7) + Float(rank + 1))
+        }
+        return input
     }
 
     /// The element-wise sum of the ranks' inputs in double precision.

@@ -149,7 +149,8 @@ import Testing
         #expect(error == .rankEnded(rank: 0, waiting: 1))
     }
 
-    /// Pauses of random length, close to the time after which a wait goes to sleep. A lost wake-up would hang the test.
+    /// A wait goes to sleep after some microseconds or after 2 ms, so the pauses have all scales from 1 us to 4 ms. A lost
+    /// wake-up would hang the test.
     @Test(arguments: [2, 16]) func `no wake-up is lost between the last check and the sleep`(count: Int) throws {
         let rounds = count == 2 ? 3_000 : 150
         let sums = try Fabric(count: count).run { communicator in
@@ -159,7 +160,9 @@ import Testing
             var own: UInt8 = 0
             for round in 0..<rounds {
                 word = word &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-                for _ in 0..<(word >> 33) % 4_000 { _ = communicator.rank }
+                let longestNanoseconds: UInt64 = 1_000 << ((word >> 24) % 13)
+                let end = monotonicNanoseconds() + (word >> 33) % longestNanoseconds
+                while monotonicNanoseconds() < end {}
                 if word >> 62 == 0 { sched_yield() }
                 try communicator.send(byteCount: 8, to: next) { $0.storeBytes(of: round, as: Int.self) }
                 let found = try communicator.receive(from: before) { $0.load(as: Int.self) }

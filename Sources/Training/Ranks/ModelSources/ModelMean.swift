@@ -31,10 +31,13 @@ struct ModelMean {
             squares = mean.reduce(squares) { $0 + $1 * $1 }
             distances = Self.inShares(of: models.indices, for: models, team) { [distances] ranks in
                 ranks.map { rank in
-                    zip(models[rank][block], mean).reduce(distances[rank]) { sum, pair in
-                        let difference = Double(pair.0) - pair.1
-                        return sum + difference * difference
+                    let model = models[rank]
+                    var sum = distances[rank]
+                    for i in block {
+                        let difference = Double(model[i]) - mean[i - block.lowerBound]
+                        sum += difference * difference
                     }
+                    return sum
                 }
             }
         }
