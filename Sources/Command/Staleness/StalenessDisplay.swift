@@ -131,8 +131,13 @@ final class StalenessDisplay {
             (1...3).reversed().map { (text: distributions.rendered(height: $0) + text, isWhole: text == findings.text) }
         }
         if let fitting = choices.first(where: { $0.text.count(where: \.isNewline) <= room }) { return fitting }
-        // If the tables alone exceed a screen, show all findings, because omitting them would not make the output fit.
-        if room < 0 { return choices[2] }
+        if room < 0 {
+            // The tables alone exceed a screen, so omitting findings would not make the output fit. But a sweep repeats
+            // them for each of its values, which would bury the ones that matter.
+            let isBrief = findings.text.count(where: \.isNewline) <= screenLines / 2
+            let text = isBrief ? findings.text : findings.shortText
+            return (distributions.rendered(height: 1) + text, text == findings.text)
+        }
         let short = [findings.shortText, findings.highestCost].first { $0.count(where: \.isNewline) <= room } ?? ""
         return (short, short == findings.text)
     }

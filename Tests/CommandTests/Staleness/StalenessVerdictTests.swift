@@ -109,6 +109,17 @@ import Testing
         #expect(drawn.count == 4 && zip(drawn.sorted(), costs.sorted()).allSatisfy { abs($0 - $1) < 1e-9 })
     }
 
+    @Test func `a long sweep names its highest costs, and its record keeps all`() throws {
+        let steps = (7...19).map { "\(Double($0) / 100)" }.joined(separator: ",")
+        let text = try study(
+            "line --objective squared --no-intercept --algorithm asgd --workers 8 --epochs 1 --pairs 2 --step-size \(steps)"
+        )
+        let named = text.matches(of: /Staleness \w+ the training loss of asgd, step-size (\S+)/).map { "\($0.1)" }
+        let costs = try entries("costs").sorted { $0["staleness.ratio"] ?? 0.0 > $1["staleness.ratio"] ?? 0.0 }
+        #expect(costs.count == 13 && text.contains("--details shows all findings"))
+        #expect(named.map { "asgd, step-size \($0)" } == costs.prefix(2).map { $0["algorithm"] ?? "" })
+    }
+
     @Test(arguments: ["staleness", "train"]) func `delays in another unit are labelled`(verb: String) throws {
         let line =
             "\(verb) data --algorithm asgd,ad-psgd --workers 4 --epochs 1 --batch-size 1 \(virtual) --json record"
