@@ -207,7 +207,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     /// The share of the writes to single coordinates that another worker overwrote. It is counted in a short pass after
     /// the run.
     public var lostUpdateRate: Double?
-    /// The number of writes in that pass.
+    /// The number of writes in that pass. It is 0, and the share is nil, if no pass resembled the run.
     public var lostUpdateSamples: UInt64?
     /// The share of throughput that recording staleness costs.
     public var measurementCost: MeasurementCost?
@@ -290,7 +290,10 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         try container.encodeIfPresent(shareReadToWrite, forKey: .shareReadToWrite)
         try container.encodeIfPresent(shareTogether, forKey: .shareTogether)
         try container.encodeIfPresent(clock, forKey: .clock)
-        try container.encodeIfPresent(lostUpdateRate, forKey: .lostUpdateRate)
+        // Programs expect both keys together, so an unknown share is written as null.
+        if lostUpdateRate != nil || lostUpdateSamples != nil {
+            try container.encode(lostUpdateRate, forKey: .lostUpdateRate)
+        }
         try container.encodeIfPresent(lostUpdateSamples, forKey: .lostUpdateSamples)
         try container.encodeIfPresent(measurementCost, forKey: .measurementCost)
         try container.encodeIfPresent(delayedByCount, forKey: .delayedByCount)

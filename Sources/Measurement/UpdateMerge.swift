@@ -29,6 +29,9 @@ public struct UpdateMerge {
             delayedBy = Array(repeating: 0, count: workers)
             logged = LoggedDelays(workers: workers)
         }
+
+        /// The updates that other workers made while this one trained and was not paused. Only sampled runs count them.
+        package var peerUpdatesWhileRunning: Double { logged.peerUpdatesWhileRunning.reduce(0, +) }
     }
 
     /// Reads the logs of all workers, and adds the results for `rank` to its recorders and to `result`.

@@ -70,6 +70,15 @@ import Testing
         #expect(summary.measurementCost!.shareOfThroughput == 0.25)
     }
 
+    @Test(arguments: [UInt64?.none, 0]) func `an unknown share of lost writes is null beside its count`(
+        samples: UInt64?
+    ) throws {
+        var summary = StalenessSummary(method: .exact, every: 1, recorders: [StalenessRecorder()])
+        summary.lostUpdateSamples = samples
+        let object = try #require(JSONSerialization.jsonObject(with: JSONEncoder().encode(summary)) as? [String: Any])
+        #expect(samples == nil ? object["lostUpdateRate"] == nil : object["lostUpdateRate"] is NSNull)
+    }
+
     @Test func `a summary keeps all its figures in JSON`() throws {
         let recorder = StalenessRecorder()
         recorder.record(3)

@@ -126,6 +126,11 @@ import Testing
         #expect(line.hasSuffix("; most of tau is from interruptions") == isRemarked)
     }
 
+    @Test func `lost updates that were not counted are unknown`() throws {
+        let run = try knownRun { ($0.staleness.lostUpdateRate, $0.staleness.lostUpdateSamples) = (nil, 0) }
+        #expect(cells(TrainingTables.staleness(of: run)).contains { $0.hasPrefix("lost updates: unknown") })
+    }
+
     @Test func `the details of staleness`() throws {
         let lines = cells(TrainingTables.staleness(of: try knownRun()))
         let expected = [

@@ -15,7 +15,7 @@ extension ReportFigures {
         let (x, positions) = setting?.axis ?? (Figure.Axis("step size"), [])
         let paired = groups.filter { setting?.index(of: $0) != nil && $0.runs.contains { !$0.pairs.isEmpty } }
         let series = paired.series(without: [Setting.stepSize.name])
-        var table = "series,workers,stepSize,pairs,diverged,percent,lowPercent,highPercent\n"
+        var table = "series,workers,stepSize,pairs,diverged,waitedForCores,percent,lowPercent,highPercent\n"
         let curves = series.enumerated().map { number, own in
             var points: [Figure.Point] = []
             var divergedAt: [Double] = []
@@ -27,13 +27,16 @@ extension ReportFigures {
                 let counts = [pairs.count, pairs.count(where: \.stale.hasDiverged)].map { "\($0)" }
                 let numbers = [point?.y, point?.low, point?.high].map { $0.map { NumberText.exact($0) } ?? "" }
                 let names = [own.name.asField, "\(group.workers)", (setting?.values[index] ?? "").asField]
-                table += (names + counts + numbers).joined(separator: ",") + "\n"
+                let waited = "\(StudiedSeries(group.runs).lackedCores)"
+                table += (names + counts + [waited] + numbers).joined(separator: ",") + "\n"
             }
             // Bands of one hue would hide each other, so each curve has its own.
             let look = CurveLook(color: Figure.Curve.color(ofSeries: number), dash: number % 5)
             let workers = own.groups[0].workers
             let showsWorkers = workers == 1 || own.groups[0].name.differingKeys.contains(Setting.workers.name)
-            var curve = look.curve(own.name + (showsWorkers ? "" : ", N = \(workers)"), points)
+            // The doubt is part of the label, because a saved figure has no caption.
+            let doubt = own.groups.contains { StudiedSeries($0.runs).lackedCores } ? " (waited for cores)" : ""
+            var curve = look.curve(own.name + (showsWorkers ? "" : ", N = \(workers)") + doubt, points)
             curve.divergedAt = divergedAt
             return curve
         }

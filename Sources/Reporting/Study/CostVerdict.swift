@@ -49,8 +49,10 @@ struct CostVerdict {
     }
 
     private var onCost: String {
-        // A twin loses no writes either, so their harm is part of the cost.
-        let hasLostWrites = series.runs.contains { $0.staleness.lostUpdateRate ?? 0 > 0 }
+        // A twin loses no writes either, so their harm is part of the cost, even if they could not be counted.
+        let hasLostWrites = series.runs.map(\.staleness).contains {
+            $0.lostUpdateRate ?? 0 > 0 || $0.lostUpdateSamples == 0
+        }
         let cause = "staleness" + (hasLostWrites ? " and lost writes" : "")
         let subject = series.lackedCores ? "While workers lacked cores, \(cause)" : cause.asTitle
         let count = Quantity.plural(pairs.count, "pair")

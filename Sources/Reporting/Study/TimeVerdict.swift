@@ -28,7 +28,7 @@ struct TimeVerdict {
     /// `wasBusy` says whether other programs kept the machine busy during any run of the study. The control runs do not
     /// measure that themselves.
     func sentences(wasBusy: Bool) -> [String] {
-        if wasBusy { return ["The machine was too busy to tell where the time of \(series.name) went."] }
+        if wasBusy { return ["The machine was too busy to explain the run time of \(series.name)."] }
         return [onShares, onCause, onRemedy].compactMap(\.self)
     }
 

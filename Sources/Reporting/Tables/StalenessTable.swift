@@ -69,12 +69,13 @@ public struct StalenessTable: Sendable {
             // The result must fit into a column of four characters.
             share > 0 && share < 0.0005 ? "<.1%" : Quantity.fixed(100 * share, decimals: share < 0.0995 ? 1 : 0) + "%"
         }
+        let isLostUnknown = runs.contains { $0.lostUpdateSamples == 0 }
         let percentiles = Self.percentiles([0.5, 0.99, 1], of: runs.map(\.all.histogram))
         return table.line(
             head + [
                 Quantity.mean(mean.mean, standardError: error ?? 0, digits: 1),
                 interruption ?? "-",
-            ] + percentiles.map { Quantity.grouped($0) } + [lost ?? "-"])
+            ] + percentiles.map { Quantity.grouped($0) } + [isLostUnknown ? "?" : lost ?? "-"])
     }
 
     /// The percentiles over the updates of all `histograms`, which have pairs of a value and its count. 0.99 in `shares` asks for the 99th

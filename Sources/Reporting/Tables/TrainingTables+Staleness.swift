@@ -102,7 +102,10 @@ extension TrainingTables {
     }
 
     private static func lostUpdates(_ staleness: StalenessSummary) -> String? {
-        guard let rate = staleness.lostUpdateRate, let samples = staleness.lostUpdateSamples else { return nil }
+        guard let samples = staleness.lostUpdateSamples else { return nil }
+        guard let rate = staleness.lostUpdateRate else {
+            return "lost updates: unknown; no counting pass had the same concurrency as the run"
+        }
         return "lost updates: \(Quantity.percent(rate)) of \(Quantity.grouped(samples)) counted writes to coordinates"
     }
 

@@ -118,6 +118,7 @@ internal import SwitchModel
     /// Makes all further updates count their writes instead of training. `ones` must outlive these updates.
     func beginCountingWrites(ones: UnsafePointer<Float>) {
         unsafe self.ones = unsafe ones
+        countedWrites = 0
         pendingRows = 0
         sawNonFinite = false
     }

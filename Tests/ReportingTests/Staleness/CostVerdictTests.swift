@@ -68,10 +68,27 @@ import Testing
         #expect(try sentences([pair(.infinity, twin: twin, oneWorker: alone), pair(1, twin: 1)])[0] == text ?? unknown)
     }
 
-    @Test func `lost writes are named as part of the cost`() throws {
+    @Test(arguments: [0.03, nil]) func `lost writes are named as part of the cost`(share: Double?) throws {
         var run = try run([pair(1, twin: 1), pair(1, twin: 1)])
-        run.staleness.lostUpdateRate = 0.03
+        run.staleness.lostUpdateRate = share
+        run.staleness.lostUpdateSamples = share == nil ? 0 : 100
         #expect(StalenessFindings([run]).sentences[0].hasPrefix("Staleness and lost writes did not change"))
+    }
+
+    @Test func `the figure marks only the lines whose workers lacked cores`() throws {
+        let runs = try [(2, "0.1"), (2, "0.2"), (8, "0.1"), (8, "0.2")].map { workers, step in
+            var run = try run([pair(1.1, twin: 1), pair(1.2, twin: 1)], workers: workers)
+            run.settings.stepSize = step
+            run.settings.options?["step-size"] = step
+            run.settings.options?["workers"] = "\(workers)"
+            run.staleness.takesTurns = workers == 8
+            return run
+        }
+        let text = try JSONOutput.text(
+            of: HeadedRecord(environment: RunEnvironment(seed: nil), body: RunRecords(runs, isList: true)))
+        let figure = try figures(files: [("study.json", text)]).stalenessCost
+        #expect(figure.table?.matches(of: /,(\d),0\.\d,2,0,true,/).map(\.1) == ["8", "8"])
+        #expect(figure.curves.map { $0.label.hasSuffix("(waited for cores)") } == [false, true])
     }
 
     @Test func `a verdict does not pass over a worse run with fewer workers`() throws {

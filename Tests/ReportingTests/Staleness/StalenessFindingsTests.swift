@@ -87,7 +87,7 @@ import Testing
         run.staleness.parts?.interruption.meanUpdates = 3
         #expect(
             StalenessFindings([run]).sentences == [
-                "The machine was too busy to tell where the time of hogwild went.",
+                "The machine was too busy to explain the run time of hogwild.",
                 "Gradient error while workers lacked cores: 0.25 ± 0.04 for hogwild.",
             ])
     }
@@ -100,7 +100,7 @@ import Testing
         other.staleness.parts?.interruption.meanUpdates = 3
         #expect(
             StalenessFindings([other, studied]).sentences == [
-                "The machine was too busy to tell where the time of hogwild went."
+                "The machine was too busy to explain the run time of hogwild."
             ])
     }
 

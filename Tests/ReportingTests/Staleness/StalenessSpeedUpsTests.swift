@@ -129,6 +129,12 @@ import Testing
         #expect(table.line([run]).hasSuffix(" \(text)\n") && table.header.prefix { $0 != "\n" }.count <= 80)
     }
 
+    @Test func `lost changes are unknown if any seed could not count them`() throws {
+        let unknown = try knownRun { ($0.staleness.lostUpdateRate, $0.staleness.lostUpdateSamples) = (nil, 0) }
+        var table = StalenessTable(first: unknown, workers: [1, 256])
+        #expect(try table.line([knownRun(), unknown]).hasSuffix(" ?\n"))
+    }
+
     @Test func `each layout has its own run of one worker`() throws {
         let runs = try [("hogwild", 100.0), ("hogwild:layout=auto", 200)].flatMap { name, rate in
             try [1, 4].map {

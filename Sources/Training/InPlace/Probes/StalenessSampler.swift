@@ -165,6 +165,13 @@ final class StalenessSampler {
         if period > 1 { estimate.add(windowsOf: workers.map(\.logResult)) }
     }
 
+    /// The number of updates so far that overlapped with another worker's, while neither was paused. Sampled and exact
+    /// runs count this differently, so compare only values of one run.
+    func concurrentUpdates(_ workers: [SharedWorker]) -> Double {
+        if period > 1 { return workers.reduce(0) { $0 + $1.logResult.peerUpdatesWhileRunning } }
+        return workers.reduce(0) { $0 + Double($1.staleness.total.sum) - Double($1.logResult.interrupted.sum) }
+    }
+
     /// The mean staleness so far, and its parts; nil if nothing was recorded.
     func parts(_ workers: [SharedWorker]) -> StalenessParts? {
         let results = workers.map(\.logResult)

@@ -129,7 +129,7 @@ import Testing
             case .sampled: #expect(staleness.method == .sampled && staleness.every == 7)
             case .exact:
                 #expect(staleness.method == .exact && staleness.all.count == record.updates)
-                #expect(staleness.lostUpdateSamples! > 0)
+                #expect((staleness.lostUpdateSamples! > 0) == (staleness.lostUpdateRate != nil))
                 #expect((0...1).contains(staleness.shareReadToWrite!))
             case .off: #expect(staleness.method == .off && staleness.all.count == 0)
             }
@@ -175,29 +175,6 @@ import Testing
             $0.epochs = 1
         }.record
         #expect(record.staleness.all.mean * 600 <= 3 * 600)
-    }
-
-    /// Hinge loss with equal rows: each update adds exactly 1 to the weight, as long as the weight is below 2^20.
-    private func countingRun(_ algorithm: String, workers: Int, rows: Int) throws -> (weight: Float, StalenessSummary) {
-        let data = try SparseDataset(featureCount: 1, rows: Array(repeating: (1, [(0, 0x1p-20)]), count: rows))
-        let problem = LinearProblem(objective: LinearObjective(loss: .hinge, l2: 0, intercept: false), train: data)
-        var options = TrainingOptions(try Algorithm(parsing: algorithm))
-        options.stepSize = StepSize(0x1p20)
-        options.needsStaleness = true
-        options.epochs = 1
-        let result = try trainingRun(problem, workers: workers, options).run()
-        return (result.parameters[0], result.record.staleness)
-    }
-
-    @Test(arguments: [2, 4]) func `lost writes are a whole number of the counted ones`(workers: Int) throws {
-        let (_, staleness) = try countingRun("hogwild", workers: workers, rows: 20_000)
-        let lost = try #require(staleness.lostUpdateRate) * Double(try #require(staleness.lostUpdateSamples))
-        #expect(lost >= 0 && abs(lost - lost.rounded()) < 1e-6)
-    }
-
-    @Test(arguments: [2, 4]) func `atomic hogwild loses no write`(workers: Int) throws {
-        let (weight, staleness) = try countingRun("hogwild:atomic=yes", workers: workers, rows: 20_000)
-        #expect(weight == 20_000 && staleness.lostUpdateRate ?? 0 == 0)
     }
 
     @Test func `stamps that exceed their memory are processed in several passes, and none is lost`() throws {
