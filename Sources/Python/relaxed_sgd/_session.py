@@ -61,6 +61,8 @@ class Session:
         self.problem, self.parts, self.callback = problem, parts, callback
         self.follower: Follower
         self.observer = Observer()
+        # Whether each worker's thread computes on one core.
+        self.limits_threads = True
         # The state of each run, by its serial number. Only the caller's thread adds
         # entries.
         self.states: dict[int, RunState] = defaultdict(RunState)
@@ -71,12 +73,12 @@ class Session:
         self._best: tuple[float, int, Floats] | None = None
 
     def notes(self) -> list[str]:
-        """The notes on the user's problem, for the table and the records."""
+        """The notes on the user's code, for the table and the records."""
         if self.problem is None:
-            return []
+            return self.parts.notes
         own = "across processes, buffers are averaged only for evaluations, and not before each round"
         applies = self.parts.spans_processes and self.problem._averages_buffers()
-        return [*self.problem._notes(), *[own] * applies]
+        return [*self.parts.notes, *self.problem._notes(), *[own] * applies]
 
     def answer(self, call: c.CCall, serial: int) -> Answer:
         problem = self.problem

@@ -1,5 +1,6 @@
 """Notes come from the records, so they outlast the call that has printed them."""
 
+import pytest
 import relaxed_sgd as rs
 import support
 import torch
@@ -32,3 +33,26 @@ def test_warnings_and_notes_on_a_model_survive_loading_and_resuming(tmp_path):
         text = " ".join(str(runs).split())
         assert text.count("above its first loss") == 1
         assert text.count("stays in evaluation mode") == 1
+
+
+async def own(worker):
+    async for _ in worker.steps():
+        await worker.pull()
+        await worker.push(await worker.backward())
+
+
+@pytest.mark.parametrize("verb", [rs.train, rs.staleness])
+@pytest.mark.parametrize("is_built_in", [False, True])
+def test_runs_that_move_to_the_virtual_clock_say_so(verb, is_built_in, tmp_path):
+    logistic, path = support.Logistic(), tmp_path / "r.json"
+    data = (logistic.a, logistic.y) if is_built_in else logistic.problem()
+    options = {
+        **support.SHORT,
+        "algorithm": [rs.Algorithm(own, model="window"), "asgd"],
+    }
+    runs = verb(data, json=path, **options)
+    for shown in (runs, rs.load(path)):
+        assert " ".join(str(shown).split()).count("to the virtual clock") == 1
+        assert all("to the virtual clock" in "".join(run.notes) for run in shown)
+    asked = verb(data, clock="virtual", **options)
+    assert "hides this note" not in " ".join(str(asked).split())

@@ -16,6 +16,11 @@ from .codec import OwnCodec
 from .part import Part
 from .schedule import OwnSchedule
 
+_SIMULATED = (
+    "an algorithm of your own moves all runs to the virtual clock, so times, speed-ups"
+    ' and tau are simulated; clock="virtual" hides this note'
+)
+
 
 class Parts:
     """The user-defined parts of one call of train or staleness."""
@@ -29,6 +34,7 @@ class Parts:
         # The algorithm whose ranks started most recently. It is reset when another run
         # begins.
         self.running: OwnAlgorithm | None = None
+        self.notes: list[str] = []
 
     def named(self, options: Mapping[str, Any]) -> dict[str, Any]:
         """Returns the options with each of the user's objects replaced by its name."""
@@ -54,6 +60,7 @@ class Parts:
             raise ValueError("tune cannot be combined with a function as step_size")
         if c.ALGORITHM in kinds and named.get("clock") is None:
             named["clock"] = "virtual"
+            self.notes = [_SIMULATED]
         return named
 
     def close(self) -> None:
