@@ -173,9 +173,6 @@ class Problem:
     def _begin_round(self, number: int, state: RunState) -> None:
         """Called before a worker's local steps, if the problem averages buffers."""
 
-    def _on_worker_thread(self) -> None:
-        """Prepares a thread that serves one worker."""
-
     def _notes(self) -> list[str]:
         """Notes on the problem, to print with the table."""
         return []

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import ctypes
 import functools
 import json
+import sys
 import threading
 from collections.abc import Callable
 
 import numpy as np
 
 from . import _library as c
-from . import _processes
+from . import _processes, _threads
 from ._arrays import Floats
 from ._computer import Minibatch
 from ._job import POLL_SECONDS, Job
@@ -38,14 +40,15 @@ def serve(job: Job, session: Session, between_requests: Callable[[], None]) -> N
             problem._check_unchanged()
             stack.enter_context(problem._during_job())
         try:
-            # The number of threads is known at the first evaluation.
-            while result == c.TIMEOUT or (result == c.OK and request.kind == c.CALL):
+            while result == c.TIMEOUT or (result == c.OK and not _begins(job, request)):
                 between_requests()
                 result = server.advance(request, result)
             # Start the threads before replying. The run waits for this reply, so their
             # start-up is not part of its time.
             if result == c.OK and (count := job.progress().threads):
                 server = _Server(job, session, c.NO_RANK, POLL_SECONDS)
+                if torch := sys.modules.get("torch"):
+                    stack.callback(torch.set_num_threads, torch.get_num_threads())
                 workers.start(count)
             while result != c.ENDED and workers.error is None:
                 between_requests()
@@ -64,6 +67,11 @@ def serve(job: Job, session: Session, between_requests: Callable[[], None]) -> N
         if result == c.OK:
             job.abandon(request)
         raise workers.error
+
+
+def _begins(job: Job, request: c.CRequest) -> bool:
+    """Whether the request belongs to a run of the user's problem."""
+    return bool(request.kind != c.CALL or job.call_of(request).kind == c.BEGIN)
 
 
 class _Server:
@@ -207,33 +215,47 @@ class _WorkerThreads:
         self.error: BaseException | None = None
 
     def start(self, count: int) -> None:
+        contexts = _threads.callers_settings()
+        if self._session.limits_threads:
+            contexts.append(_threads.one_core())
         for rank in range(count):
             server = _Server(self._job, self._session, rank, _WORKER_POLL_SECONDS)
+            is_prepared = threading.Event()
             # A daemon, so that a gradient that never returns cannot keep Python from ending.
             thread = threading.Thread(
-                target=self._serve,
-                args=(server,),
+                target=contextvars.copy_context().run,
+                args=(self._serve, server, contexts, is_prepared),
                 name=f"worker {rank}",
                 daemon=True,
             )
             thread.start()
             self._threads.append(thread)
+            # BLAS must not compute on this thread while a worker changes its count.
+            is_prepared.wait()
 
     def stop(self) -> None:
         self._is_stopping = True
         for thread in self._threads:
             thread.join()
 
-    def _serve(self, server: _Server) -> None:
+    def _serve(
+        self,
+        server: _Server,
+        contexts: list[_threads.Context],
+        is_prepared: threading.Event,
+    ) -> None:
         request, result = c.CRequest(), c.TIMEOUT
         try:
-            if self._session.problem is not None:
-                self._session.problem._on_worker_thread()
-            while result == c.OK or (result == c.TIMEOUT and not self._is_stopping):
-                result = server.advance(request, result)
+            with contextlib.ExitStack() as stack:
+                for context in contexts:
+                    stack.enter_context(context())
+                is_prepared.set()
+                while result == c.OK or (result == c.TIMEOUT and not self._is_stopping):
+                    result = server.advance(request, result)
         except BaseException as error:  # noqa: BLE001
             if self.error is None:
                 self.error = error
             self._job.abandon(request)
         finally:
+            is_prepared.set()
             server.reset()

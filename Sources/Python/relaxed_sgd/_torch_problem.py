@@ -232,9 +232,6 @@ class TorchProblem(Problem):
             " GroupNorm and LayerNorm take any size"
         )
 
-    def _on_worker_thread(self) -> None:
-        self._objective.on_worker_thread()
-
     def _notes(self) -> list[str]:
         return self._objective.notes
 

@@ -13,6 +13,7 @@ from typing import Any
 import numpy as np
 
 from .. import _processes
+from .._threads import autocast_dtypes
 
 
 def current(packages: set[str]) -> list[Callable[[], object]]:
@@ -34,7 +35,7 @@ def current(packages: set[str]) -> list[Callable[[], object]]:
             partial(torch.set_num_threads, torch.get_num_threads()),
             partial(_set_onednn, torch.backends.mkldnn.enabled),
         ]
-        if (dtype := _autocast_dtype(torch)) is not None:
+        if (dtype := autocast_dtypes(torch).get("cpu")) is not None:
             calls.append(partial(_enter_autocast, dtype))
     if "jax" in packages and (jax := sys.modules.get("jax")):
         plain = (bool, int, float, str)
@@ -51,14 +52,6 @@ def _set_onednn(is_enabled: bool) -> None:
     import torch
 
     torch.backends.mkldnn.enabled = is_enabled
-
-
-def _autocast_dtype(torch: Any) -> Any:
-    """The type of this thread's mixed precision, or None. PyTorch 2.4 renamed the calls."""
-    if hasattr(torch, "get_autocast_dtype"):
-        is_enabled = torch.is_autocast_enabled("cpu")
-        return torch.get_autocast_dtype("cpu") if is_enabled else None
-    return torch.get_autocast_cpu_dtype() if torch.is_autocast_cpu_enabled() else None
 
 
 def _enter_autocast(dtype: Any) -> None:

@@ -22,6 +22,7 @@ from .._problem import Problem
 from .._randomness import drawn_from
 from .._serving import serve
 from .._session import Session
+from .._torch_problem import TorchProblem
 from .code import Code
 from .watch import Watch
 from .witness import LOSSES, SIZES, STEPS, Trail, Witness
@@ -72,7 +73,10 @@ class Trials:
         def choose(run: Any) -> bool:
             return (run["series"], run["identity"]["seed"]) == (series, str(seed))
 
-        task = _Task(choose, crc, record, len(saved), evaluates=times > 1)
+        limits = witness.limits_threads or isinstance(self._problem, TorchProblem)
+        task = _Task(
+            choose, crc, record, len(saved), evaluates=times > 1, limits_threads=limits
+        )
         return [self._made(options, task).steps[: task.length] for _ in range(times)]
 
     def survey(self, times: int, describe: Any = crc) -> list[list[Trail]]:
@@ -122,6 +126,7 @@ class Trials:
         parts = Parts(self._problem, spans_processes=False)
         words = self._words(parts.named(options))
         session = Session(self._problem, parts, None)
+        session.limits_threads = task.limits_threads
         session.follower = session.observer = trial = _Trial(session, self._code, task)
         with Job() as job, contextlib.closing(parts), contextlib.suppress(_Enough):
             job.start(
@@ -139,6 +144,7 @@ class _Task(NamedTuple):
     record: Record | None = None
     length: int = sys.maxsize
     evaluates: bool = False
+    limits_threads: bool = True
 
 
 class _Enough(BaseException):

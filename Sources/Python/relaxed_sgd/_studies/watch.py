@@ -81,6 +81,7 @@ class Watch(Observer):
             self._seconds,
             torch.get_num_threads() if torch else 0,
             self._follows_others,
+            limits_threads=True,
         )
 
     def figures(

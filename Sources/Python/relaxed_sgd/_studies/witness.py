@@ -27,6 +27,9 @@ class Witness:
     # Whether earlier runs or measurements of the same call may have changed the user's
     # objects.
     follows_others: bool = False
+    # Whether real workers computed on one core each. In earlier versions, only those of
+    # a TorchProblem did. The number of threads can change the rounding of a gradient.
+    limits_threads: bool = False
 
 
 def first_difference(a: Trail, b: Trail) -> int | None:

@@ -123,20 +123,8 @@ class Objective:
 
     @contextmanager
     def during_job(self) -> Iterator[None]:
-        threads = torch.get_num_threads()
-        try:
-            with randomness.preserved(), torch.enable_grad():
-                yield
-        finally:
-            # Restore the thread count, because the workers' threads have also changed
-            # the default for future threads.
-            torch.set_num_threads(threads)
-
-    def on_worker_thread(self) -> None:
-        # Each worker uses one core, whatever N is. Query the count first, because
-        # PyTorch initialises it at a thread's first use, which would undo our setting.
-        torch.get_num_threads()
-        torch.set_num_threads(1)
+        with randomness.preserved(), torch.enable_grad():
+            yield
 
     def labels(self) -> Any:
         return _measured(self.train.labels)
