@@ -128,8 +128,6 @@ class Run:
         }
 
     def _summary(self) -> dict[str, Any]:
-        tau = self.record.get("staleness") or {}
-        tau = {} if tau.get("method") == "off" else tau
         point = self._kept_point()
         if self.status == "diverged":
             # Drop the metrics. The run has kept an earlier model, whose loss would look
@@ -140,8 +138,22 @@ class Run:
             **point,
             "updatesPerSecond": self.record.get("updatesPerSecond"),
             "secondsToTarget": self.record.get("secondsToTarget"),
-            "staleness": {key: tau.get(key) for key in ("mean", "p50", "p99", "max")},
+            **self._delays(),
         }
+
+    def _delays(self) -> dict[str, Any]:
+        tau = self.record.get("staleness") or {}
+        tau = {} if tau.get("method") == "off" else tau
+        values = {key: tau.get(key) for key in ("mean", "p50", "p99", "max")}
+        if tau.get("counts") == "merge-delay":
+            return {"mergeDelay": values}
+        return {"staleness": values, "tauUnit": self._tau_unit()}
+
+    def _tau_unit(self) -> str | None:
+        """What tau counts. None if it counts updates."""
+        has_neighbours = (self.record.get("staleness") or {}).get("perNeighbour")
+        usual = "iterations of a neighbour" if has_neighbours else None
+        return self.record.get("delayUnit") or usual
 
 
 def add_notes(
@@ -276,6 +288,8 @@ class Runs(Sequence[Run]):
         """A row for each run. A run that has diverged has no loss and no accuracy.
 
         Columns have the names of the record's keys, and `run` is the index of the run.
+        If tau does not count updates, `tauUnit` says what it counts. The merge delay of
+        a model's copies is not tau, and has its own columns.
 
         Args:
             points: Make a row for each evaluation.
@@ -312,6 +326,7 @@ class Runs(Sequence[Run]):
         summaries = _comparison.summaries([run.record for run in self._runs])
         if not summaries:
             raise ValueError("summary needs several seeds")
+        units = {run.algorithm: run._tau_unit() for run in self._runs}
         rows = []
         for summary in summaries:
             row = {
@@ -321,6 +336,7 @@ class Runs(Sequence[Run]):
                 "runs": len(summary["seeds"]),
                 "diverged": summary["endings"].get("diverged", 0),
                 "interrupted": summary.get("interruptedRuns") or 0,
+                "tauUnit": units.get(summary["algorithm"]),
             }
             for key, figure in summary["columns"].items():
                 for name, statistic in (

@@ -8,6 +8,7 @@ import sys
 import numpy as np
 import pandas
 import pytest
+import relaxed_sgd as rs
 from relaxed_sgd import _progress
 from support import Logistic, train
 
@@ -53,6 +54,29 @@ def test_pandas_gets_a_row_for_each_run_or_evaluation(runs):
     points = runs.to_pandas(points=True)
     assert points["run"].tolist() == [0, 0, 0, 1, 1, 1, 2, 2, 2]
     assert points["loss"].tolist()[-3:] == [p["loss"] for p in runs[2].record["points"]]
+
+
+def test_pandas_does_not_call_a_merge_delay_staleness():
+    algorithms = ["asgd", "hogwild:layout=per-core"]
+    runs = rs.train((LOGISTIC.a, LOGISTIC.y), algorithm=algorithms, workers=2, epochs=2)
+    tau, delay = (run.record["staleness"] for run in runs)
+    assert delay["counts"] == "merge-delay"
+    frame = runs.to_pandas()
+    assert frame["staleness.mean"][0] == tau["mean"]
+    assert frame["mergeDelay.mean"][1] == delay["mean"]
+    assert np.isnan([frame["staleness.mean"][1], frame["mergeDelay.mean"][0]]).all()
+
+
+@pytest.mark.parametrize("summary", [False, True])
+def test_pandas_names_other_units_of_tau(runs, summary):
+    assert "tauUnit" not in runs.to_pandas()
+    options = {"data": LOGISTIC.problem(), "workers": 4, "seeds": 2}
+    others = train(algorithm=["asgd", "ad-psgd"], **options)
+    others += train(algorithm="push-sum", faults="loss:0.25", **options)
+    units = others.to_pandas(summary=summary)["tauUnit"].fillna("").unique()
+    assert list(units) == [
+        *("", "averagings of a worker's own model", "iterations of a neighbour")
+    ]
 
 
 def test_pandas_gets_the_summary_that_the_report_has(tmp_path):
