@@ -199,7 +199,11 @@ def _run_study(
         def words(named: dict[str, Any]) -> list[str]:
             return [verb, *_options.words(verb, {**named, **files}), *operands]
 
-        trials = Trials(problem, code, {**given, "clock": options.get("clock")}, words)
+        repeated = {**given, "clock": options.get("clock")}
+        if verb == "staleness":
+            # A check must begin with the run itself, not with a run that it is compared with.
+            repeated.update(pairs=0, budget=None)
+        trials = Trials(problem, code, repeated, words)
         study.checker = Checker(trials)
         # Without any code of the user's, the library's own threads make the runs.
         if problem or parts.all:
