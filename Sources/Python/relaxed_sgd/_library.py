@@ -203,6 +203,7 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     "mpi_on_stall": (c_void_p,),
     "summarise": (c_char_p, *_TEXT),
     "series": (c_char_p, *_TEXT),
+    "study": (c_char_p, *_TEXT),
     "hold": (_HANDLE, c_uint64, POINTER(_HANDLE)),
     "release": (_HANDLE,),
     "codec_open": (c_char_p, c_int, POINTER(_HANDLE)),

@@ -21,10 +21,14 @@ from ._arrays import Floats
 from ._computer import Snapshot
 from ._job import Job
 from ._keywords import keyword_of, respell
+from ._prices import COLUMNS, prices
 from ._torch_problem import TorchProblem
 
 if TYPE_CHECKING:
     import pandas
+
+# The columns of a study's table that the frame of its runs repeats.
+_OF_STUDY = "speedUp", "pricePercent", "stalenessCostPercent"
 
 
 class Run:
@@ -174,15 +178,19 @@ def warn(text: str, category: type[Warning] = UserWarning) -> None:
     )
 
 
+def _contains(text: str, note: str) -> bool:
+    """Whether the text has the note, however its lines are broken."""
+    return "".join(note.split()) in "".join(text.split())
+
+
 def _followed_by(text: str, notes: Sequence[str], kind: str = "note") -> str:
     """Appends to the text those of the notes that it does not contain yet."""
-    known = "".join(text.split())
     lines = [
         textwrap.fill(
             f"{kind}: {note}", 80, subsequent_indent="  ", break_on_hyphens=False
         )
         for note in dict.fromkeys(notes)
-        if "".join(note.split()) not in known
+        if not _contains(text, note)
     ]
     return "\n".join(filter(None, [text, *lines]))
 
@@ -236,11 +244,17 @@ class Runs(Sequence[Run]):
                     names := warned.setdefault(respell(note["text"]), [])
                 ):
                     names.append(name)
+        studies = prices([run.record for run in self])
+        texts = [f"{s.name}:\n{s.text}" if s.name else s.text for s in studies]
+        if sum(len(study.row_of) for study in studies) < len(self) or not self:
+            texts.insert(0, self.table())
+        table = "\n\n".join(texts)
         lines = [
             text if len(names) == len(series) else f"{'; '.join(names)}: {text}"
             for text, names in warned.items()
+            if not _contains(table, text)
         ]
-        self._table = _followed_by(_followed_by(self.table(), lines, "warning"), notes)
+        self._table = _followed_by(_followed_by(table, lines, "warning"), notes)
         return self
 
     def _with_notes(self, notes: Sequence[str]) -> Runs:
@@ -283,29 +297,34 @@ class Runs(Sequence[Run]):
         return f"<pre>{html.escape(self._table)}</pre>"
 
     def to_pandas(
-        self, *, points: bool = False, summary: bool = False
+        self, *, points: bool = False, summary: bool = False, study: bool = False
     ) -> pandas.DataFrame:
         """A row for each run. A run that has diverged has no loss and no accuracy.
 
         Columns have the names of the record's keys, and `run` is the index of the run.
         If tau does not count updates, `tauUnit` says what it counts. The merge delay of
-        a model's copies is not tau, and has its own columns.
+        a model's copies is not tau, and has its own columns. A run of `staleness` also
+        has `speedUp`, `pricePercent` and `stalenessCostPercent` from its study's table.
 
         Args:
             points: Make a row for each evaluation.
             summary: Make a row for each line of the table, with the means over its seeds
                 and their standard errors.
+            study: Return the table of `staleness`, with a row for each algorithm, swept
+                value and number of workers. It has the price and its parts in percent
+                of the loss. If the runs belong to several studies, `study` names them.
         """
         import pandas
 
         if points and summary:
             raise ValueError("points cannot be combined with summary")
-        rows = [
-            {"run": index, **run._identity(), **figures}
-            for index, run in enumerate(self._runs)
-            for figures in (run.record["points"] if points else [run._summary()])
-        ]
-        frame = pandas.json_normalize(self._summaries() if summary else rows)
+        if study and (points or summary):
+            raise ValueError("study cannot be combined with points or summary")
+        if study or summary:
+            rows = self._study_rows() if study else self._summaries()
+        else:
+            rows = self._run_rows(points=points)
+        frame = pandas.json_normalize(rows)
         # Drop empty columns. As in a report, an empty standard error stays if its own
         # column has values.
         empty = set(frame.columns[frame.isna().all()]) - {"loss"}
@@ -321,6 +340,31 @@ class Runs(Sequence[Run]):
                 except ValueError:
                     continue
         return frame
+
+    def _run_rows(self, *, points: bool) -> list[dict[str, Any]]:
+        rows = [
+            {"run": index, **run._identity(), **figures}
+            for index, run in enumerate(self._runs)
+            for figures in (run.record["points"] if points else [run._summary()])
+        ]
+        for study in [] if points else prices([run.record for run in self]):
+            for index, row in study.row_of.items():
+                rows[index].update({key: row.get(key) for key in _OF_STUDY})
+        return rows
+
+    def _study_rows(self) -> list[dict[str, Any]]:
+        studies = prices([run.record for run in self])
+        if not studies:
+            raise ValueError(
+                "study: found no speed-up or price, expected the runs of staleness"
+                " with pairs, or with one worker among them"
+            )
+        blank = dict.fromkeys(COLUMNS)
+        return [
+            {"study": own.name or None, **blank, **row}
+            for own in studies
+            for row in own.rows
+        ]
 
     def _summaries(self) -> list[dict[str, Any]]:
         summaries = _comparison.summaries([run.record for run in self._runs])

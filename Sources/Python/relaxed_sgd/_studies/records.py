@@ -7,6 +7,7 @@ from typing import Any
 
 from .. import _comparison
 from .._comparison import Record
+from .._prices import prices
 from .._runs import add_notes
 
 Identity = dict[str, str]
@@ -53,9 +54,11 @@ def amend(records: Iterable[Record], known: Iterable[Record]) -> None:
 
 
 def with_runs(content: dict[str, Any], records: list[Record]) -> dict[str, Any]:
-    """The file's content with its runs replaced by `records`, and a new summary."""
+    """The file's content with its runs replaced by `records`, and new tables."""
     changed = {key: content[key] for key in _HEAD if key in content}
     changed["runs"] = [{k: v for k, v in r.items() if k not in _HEAD} for r in records]
     if summary := _comparison.summaries(records):
         changed["summary"] = summary
+    if len(studies := prices(records)) == 1:
+        changed["study"] = studies[0].rows
     return changed
