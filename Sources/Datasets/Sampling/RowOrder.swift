@@ -20,11 +20,23 @@ public enum RowOrder: String, CaseIterable, Codable, Sendable {
     /// The order of the file.
     case sequential
 
-    /// The number of rows in a block of `blocks` and `shuffleOnce`.
+    /// The number of rows in a block of `blocks` and `shuffleOnce`, if each worker has enough rows.
     public static let blockRows = 64
 
-    /// The number of consecutive rows that stay together in this order.
+    /// The number of consecutive rows that stay together in this order, if each worker has enough rows.
     package var rowsPerBlock: Int { self == .blocks || self == .shuffleOnce ? Self.blockRows : 1 }
+
+    /// The number of consecutive rows that stay together when `workers` divide `rowCount` rows. It is 1 if whole blocks
+    /// would give a worker twice the rows of another, or no rows.
+    package func rowsPerBlock(dividing rowCount: Int, among workers: Int) -> Int {
+        // Shares differ by less than two blocks, so large ones are about equal.
+        if rowsPerBlock == 1 || rowCount / workers >= 4 * rowsPerBlock { return rowsPerBlock }
+        // The first worker has the fewest blocks and the last one the most, but its last block may be short.
+        let shares = [0, max(0, workers - 2), workers - 1].map {
+            Partition(rowCount: rowCount, blockLength: rowsPerBlock, rank: $0, workers: workers).rowCount
+        }
+        return shares.allSatisfy { share in shares.allSatisfy { share < 2 * $0 } } ? rowsPerBlock : 1
+    }
 }
 
 /// Variations of a `RowOrder`. The raw values are their names on the command line.
@@ -116,14 +128,26 @@ public struct Partition: Sendable, Equatable {
     public convenience init(
         _ order: RowOrder, rowCount: Int, rank: Int, workers: Int, seed: UInt64
     ) throws(InputError) {
-        let partition = Partition(rowCount: rowCount, blockLength: order.rowsPerBlock, rank: rank, workers: workers)
+        try self.init(
+            order, rowCount: rowCount, rank: rank, workers: workers, seed: seed,
+            rowsPerBlock: order.rowsPerBlock(dividing: rowCount, among: workers))
+    }
+
+    /// The same with a given number of rows that stay together.
+    package convenience init(
+        _ order: RowOrder, rowCount: Int, rank: Int, workers: Int, seed: UInt64, rowsPerBlock: Int
+    ) throws(InputError) {
+        let partition = Partition(rowCount: rowCount, blockLength: rowsPerBlock, rank: rank, workers: workers)
         let share = Double(partition.rowCount) * Double(workers) / Double(max(1, rowCount))
         try self.init(
             order, rowCount: rowCount, partition, weight: order == .withReplacement ? 1 : share, rank: rank, seed: seed,
+            rowsPerBlock: rowsPerBlock,
             shuffled: order == .shuffleOnce
                 ? (
                     RowPermutation(count: rowCount, seed: seed),
-                    RowSchedule(.blocks, rowCount: rowCount, rank: rank, workers: workers, seed: seed)
+                    RowSchedule(
+                        .blocks, rowCount: rowCount, rank: rank, workers: workers, seed: seed,
+                        rowsPerBlock: rowsPerBlock)
                 ) : nil)
     }
 
@@ -133,7 +157,7 @@ public struct Partition: Sendable, Equatable {
     ) throws(InputError) {
         let all = Partition(rowCount: rowCount, blockLength: order.rowsPerBlock, rank: 0, workers: 1)
         try self.init(
-            order, rowCount: rowCount, all, weight: weight, rank: rank, seed: seed,
+            order, rowCount: rowCount, all, weight: weight, rank: rank, seed: seed, rowsPerBlock: order.rowsPerBlock,
             shuffled: order == .shuffleOnce
                 ? (
                     RowPermutation(count: rowCount, seed: seed, rank: rank),
@@ -143,7 +167,7 @@ public struct Partition: Sendable, Equatable {
 
     private init(
         _ order: RowOrder, rowCount: Int, _ partition: Partition, weight: Double, rank: Int, seed: UInt64,
-        shuffled: (rows: RowPermutation, blocks: RowSchedule)?
+        rowsPerBlock: Int, shuffled: (rows: RowPermutation, blocks: RowSchedule)?
     ) throws(InputError) {
         precondition(rowCount <= Int(UInt32.max), "row \(rowCount) does not fit 32 bits")
         self.order = order
@@ -152,7 +176,7 @@ public struct Partition: Sendable, Equatable {
         self.weight = weight
         self.seed = seed
         self.rank = rank
-        let blockLength = order == .shuffleOnce ? 1 : order.rowsPerBlock
+        let blockLength = order == .shuffleOnce ? 1 : rowsPerBlock
         self.blockLength = blockLength
         self.shuffled = shuffled
         blockCount = partition.chunks.reduce(0) { $0 + ($1.count + blockLength - 1) / blockLength }

@@ -44,7 +44,7 @@ extension RunPlan {
         return try RowSampler(
             options.order, rowCount: problem.rowCount, rank: worker % partitions, workers: partitions,
             seed: options.seed, batchSize: options.batchSize, name: problem.summary.train.name,
-            beginsAnywhere: beginsAnywhere
+            beginsAnywhere: beginsAnywhere, rowsPerBlock: rowsPerBlock
         ).following(self)
     }
 
@@ -52,15 +52,20 @@ extension RunPlan {
     func partition(ofWorker worker: Int) -> Partition {
         let partitions = partitionCount
         return Partition(
-            rowCount: problem.rowCount, blockLength: options.order.rowsPerBlock,
-            rank: worker % partitions, workers: partitions)
+            rowCount: problem.rowCount, blockLength: rowsPerBlock, rank: worker % partitions, workers: partitions)
     }
 
-    /// The number of partitions of the rows, normally one per worker. Asynchronous workers share partitions if there
-    /// are too few rows for each to have its own.
+    /// The number of consecutive rows that stay together, if `--partition` does not assign the rows.
+    var rowsPerBlock: Int {
+        if options.replay?.keepsWholeBlocks == true { return options.order.rowsPerBlock }
+        return options.order.rowsPerBlock(dividing: problem.rowCount, among: workers)
+    }
+
+    /// The number of partitions of the rows, normally one per worker. Asynchronous workers share partitions if they
+    /// outnumber the rows.
     private var partitionCount: Int {
         guard options.algorithm.facts.evaluates.countsUpdates else { return workers }
-        let length = options.order.rowsPerBlock
+        let length = rowsPerBlock
         return max(1, min(workers, (problem.rowCount + length - 1) / length))
     }
 }

@@ -47,6 +47,9 @@ extension RecordedOrder {
             optional.append(
                 Fact(key: "optimizer", value: "\(rule.optimizer), \(momentum), weight decay \(rule.weightDecay)"))
         }
+        if plan.rowsPerBlock != plan.order.rowsPerBlock, options.partition == nil {
+            optional.append(Fact(key: rowsPerBlockKey, value: "\(plan.rowsPerBlock)"))
+        }
         return [
             Fact(key: "algorithm", value: options.algorithm.description),
             Fact(key: "stepTable", value: table.map { String($0, radix: 16) } ?? "none"),
@@ -80,6 +83,12 @@ extension RecordedOrder {
 
     /// The order in which the recorded run visited its rows. A replay uses it by default.
     public var rowOrder: RowOrder? { value("order").flatMap(RowOrder.init(rawValue:)) }
+
+    private static let rowsPerBlockKey = "rowsPerBlock"
+
+    /// Whether the recorded run divided its rows in whole blocks. Released versions did that however few rows there
+    /// were, and a replay must give each worker the same rows.
+    var keepsWholeBlocks: Bool { value(Self.rowsPerBlockKey) == nil }
 
     /// The step size of the recorded run. A replay uses it by default.
     public var stepSize: StepSize? { value("stepSize").flatMap { try? StepSize(parsing: $0) } }

@@ -40,7 +40,7 @@ import Testing
                     try RowSchedule(order, rowCount: rowCount, rank: $0, workers: workers, seed: 1)
                 }
                 let sizes = schedules.map(\.partition.rowCount)
-                let together = [.blocks, .shuffleOnce].contains(order) ? RowOrder.blockRows : 1
+                let together = order.rowsPerBlock(dividing: rowCount, among: workers)
                 #expect(sizes.max()! - sizes.min()! <= together, "\(rowCount) rows, \(order)")
                 #expect(schedules.allSatisfy { $0.blockLength == (order == .blocks ? together : 1) })
                 #expect(abs(schedules.reduce(0) { $0 + $1.weight } - Double(workers)) < 1e-9)

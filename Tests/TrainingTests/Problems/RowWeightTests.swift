@@ -49,7 +49,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [(1, 70), (2, 129), (3, 193), (3, 320)])
+    @Test(arguments: [(1, 70), (2, 129), (3, 193), (2, 320)])
     func `rows in short and uneven blocks have the same weight as others`(
         workers: Int, rows: Int
     ) throws {

@@ -36,18 +36,26 @@ public final class RowSampler: @unchecked Sendable {
     /// The sampler for rank `rank` of `workers`, over `rowCount` rows of the data called `name`.
     ///
     /// With `beginsAnywhere`, an order begins at a random row, otherwise with its first. Throws if the worker has no rows.
-    public init(
+    public convenience init(
         _ order: RowOrder, rowCount: Int, rank: Int, workers: Int, seed: UInt64, batchSize: Int, name: String,
         beginsAnywhere: Bool = true
     ) throws(InputError) {
+        try self.init(
+            order, rowCount: rowCount, rank: rank, workers: workers, seed: seed, batchSize: batchSize, name: name,
+            beginsAnywhere: beginsAnywhere, rowsPerBlock: order.rowsPerBlock(dividing: rowCount, among: workers))
+    }
+
+    init(
+        _ order: RowOrder, rowCount: Int, rank: Int, workers: Int, seed: UInt64, batchSize: Int, name: String,
+        beginsAnywhere: Bool, rowsPerBlock: Int
+    ) throws(InputError) {
         self.beginsAnywhere = beginsAnywhere
-        schedule = try RowSchedule(order, rowCount: rowCount, rank: rank, workers: workers, seed: seed)
+        schedule = try RowSchedule(
+            order, rowCount: rowCount, rank: rank, workers: workers, seed: seed, rowsPerBlock: rowsPerBlock)
         guard schedule.blockCount > 0 else {
             throw InputError(
                 at: name, found: "\(rowCount) rows, of which worker \(rank) of \(workers) gets none",
-                expected: order.rowsPerBlock > 1
-                    ? "\(workers * order.rowsPerBlock) rows or more, fewer workers, or \(Setting.order) shuffled"
-                    : "\(workers) rows or more, or fewer workers")
+                expected: "\(workers) rows or more, or fewer workers")
         }
         own = nil
         self.batchSize = batchSize
