@@ -63,12 +63,13 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
     /// Stops the clock of the logs. Call this after the team has ended.
     func pause() { stopped = monotonicNanoseconds() }
 
-    /// Runs `body`, and logs its duration as the same activity for all workers.
+    /// Runs `body`, and logs its duration as the same activity for all workers. Stragglers do not stretch it.
     func together<Result>(_ activity: Activity, _ body: () -> Result) -> Result {
         resume()
         for log in logs { log.enter(activity) }
         defer {
             for log in logs { log.enter(.waiting) }
+            for slowdown in slowdowns { slowdown.settle() }
             pause()
         }
         return body()

@@ -4,12 +4,14 @@ internal import SwitchModel
 
 /// Stretches a worker's computations by spinning, as if its processor were slower. Waits and transfers keep their speed.
 final class Slowdown: @unchecked Sendable {
-    // Sendable: only the worker's thread uses it.
+    // Sendable: only the worker's thread uses it, or the coordinator while the worker waits.
 
     /// Stalls shorter than this do not call `mustEnd`, because it may read another clock.
     private static let briefSeconds = 1e-6
     /// A stall always overshoots a little. The next stall is shortened to compensate, by at most this much.
     private static let mostCreditSeconds = 1e-7
+    /// The first computation also touches new pages and fills caches. This much of it is not stretched.
+    private static let setUpSeconds = 1e-4
 
     /// Returns true if the run must end, which cuts a stall short.
     var mustEnd: () -> Bool = { false }
@@ -19,8 +21,8 @@ final class Slowdown: @unchecked Sendable {
     private let factor: @Sendable (_ step: UInt64) -> Double
     /// The cost of reading the clock once. It does not count as computation.
     private var readingSeconds: Double?
-    /// The worker's total seconds of computation at the end of the last stall.
-    private var settledSeconds = 0.0
+    /// The worker's seconds of computation that need no further stall.
+    private(set) var settledSeconds = 0.0
     /// The time by which the last stall overshot.
     private var creditSeconds = 0.0
     /// Keeps the state of different workers on different cache lines.
@@ -38,6 +40,7 @@ final class Slowdown: @unchecked Sendable {
         log.enter(.computing)
         var now = log.computingSeconds
         let begin = now
+        if count == 0 { settledSeconds = min(now, settledSeconds + Self.setUpSeconds) }
         let work = max(0, now - settledSeconds - (readingSeconds ?? measureReading()))
         let end = settledSeconds + factor(step) * work - creditSeconds
         while now < end {
@@ -48,6 +51,16 @@ final class Slowdown: @unchecked Sendable {
         settledSeconds = now
         count &+= 1
     }
+
+    /// Runs `body`, which is no part of a gradient, without stretching it.
+    func excuse(_ body: () -> Void) {
+        let begin = log.computingSeconds
+        body()
+        settledSeconds += log.computingSeconds - begin
+    }
+
+    /// Leaves all computation so far as it is.
+    func settle() { settledSeconds = log.computingSeconds }
 
     private func measureReading() -> Double {
         let readings = 16

@@ -24,7 +24,20 @@ import Testing
     @Test func `a stall stretches the computation by the factor of its step`() {
         withLog { log in
             Slowdown(log) { $0 == 7 ? 4 : 1 }.stall(step: 7)
-            #expect(log.computingSeconds > 3.9e-3)
+            #expect(log.computingSeconds > 3.6e-3)
+        }
+    }
+
+    @Test func `what is excused or settled is not stretched`() {
+        withLog { log in
+            let slowdown = Slowdown(log) { _ in 2 }
+            slowdown.settle()
+            #expect(slowdown.settledSeconds >= 1e-3)
+            slowdown.excuse {
+                let start = log.computingSeconds
+                while log.computingSeconds < start + 1e-3 {}
+            }
+            #expect(slowdown.settledSeconds >= 2e-3)
         }
     }
 

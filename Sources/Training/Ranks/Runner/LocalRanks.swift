@@ -49,6 +49,7 @@ final class LocalRanks: RankGroup {
         workers = try RankWorker.all(of: plan, partitions, placement: placement)
         for case (let worker, let log?) in zip(workers, fabric.threadLogs) {
             worker.slowdown = plan.run.slowdown(of: worker.rank, log)
+            for sampler in worker.minibatches.samplers { sampler.slowdown = worker.slowdown }
         }
     }
 

@@ -32,6 +32,8 @@ public final class RowSampler: @unchecked Sendable {
     private let beginsAnywhere: Bool
     /// Whether the rows at the end of an order are skipped if they do not fill a minibatch.
     private var dropsLast = false
+    /// The worker's slowdown, which must not stretch the time for ordering the rows.
+    var slowdown: Slowdown?
 
     /// The sampler for rank `rank` of `workers`, over `rowCount` rows of the data called `name`.
     ///
@@ -152,12 +154,17 @@ public final class RowSampler: @unchecked Sendable {
             rest = rows(ofBlock: block)
             return
         }
-        if orders > 0 || !hasFirstOrder { schedule.prepare(epoch: orders) }
+        if orders > 0 || !hasFirstOrder { prepareNextOrder() }
         orders += 1
         left = schedule.partition.rowCount
         let beginning = beginsAnywhere ? schedule.beginning : (block: 0, row: 0)
         block = beginning.block
         rest = rows(ofBlock: block).dropFirst(beginning.row)
+    }
+
+    private func prepareNextOrder() {
+        guard let slowdown else { return schedule.prepare(epoch: orders) }
+        slowdown.excuse { schedule.prepare(epoch: orders) }
     }
 
     private func rows(ofBlock block: Int) -> Range<Int> {
