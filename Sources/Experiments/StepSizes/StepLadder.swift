@@ -106,7 +106,6 @@ final class StepLadder {
     @Sendable private static func losses(
         of trial: PreparedRun, team: WorkerTeam, stop: StopRequest
     ) throws -> (start: Double?, end: Double)? {
-        try TrainingRun(problem: trial.problem, workers: trial.workers, team: team, options: trial.options, stop: stop)
-            .runAsTrial()
+        try trial.training(trial.options, team: team, stop: stop).runAsTrial()
     }
 }

@@ -20,6 +20,12 @@ import Testing
         1 - (run.lastPoint["loss"] as? Double ?? .nan) / (run["constantLoss"] ?? 0)
     }
 
+    @Test(arguments: ["fedavg", "scaffold"]) func `one worker and its server get a pilot`(algorithm: String) throws {
+        try workspace.write("rows", Self.rareFeatures(0..<400))
+        let runs = try workspace.runs("train rows --algorithm \(algorithm) --workers 1 --epochs 2 --step-size pilot")
+        #expect(runs[0].text("status") == "completed" && runs[0].json["pilot"] != nil)
+    }
+
     @Test(arguments: ["rows --test test --standardise none", "table.csv --label class --ignore price --hold-out 5"])
     func `the plain command gains most of what is possible, and auto does not`(data: String) throws {
         try workspace.write("rows", Self.rareFeatures(0..<1_000))
