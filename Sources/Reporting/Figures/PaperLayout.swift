@@ -91,6 +91,8 @@ struct PaperLayout: SheetLayout {
         let own = figure.curves.filter { $0.panel == title }
         let ranges = figure.hasSeparatePanels ? figure.ranges(ofBars: own, colors, marks: marks) : figure.commonRanges
         let values = (figure.hasSeparatePanels ? own : figure.curves).flatMap(\.points).map(\.x)
+        let rangesSetTics = figure.hasSeparatePanels && figure.x.scale == .linear
+        let tics = rangesSetTics ? "" : figure.x.sparseTics(for: values, marks: marks.x + 1)
         return """
             set lmargin \(figure.y.scale == .linear ? 5 : 6.5)
             set rmargin 1.7
@@ -100,8 +102,7 @@ struct PaperLayout: SheetLayout {
             set xtics offset 0,0.2
             set ytics offset 0.4,0
 
-            """ + ranges + (figure.x.scale == .linear ? "" : figure.x.sparseTics(for: values, marks: marks.x + 1))
-                + figure.script(of: own, colors)
+            """ + ranges + tics + figure.script(of: own, colors)
     }
 }
 

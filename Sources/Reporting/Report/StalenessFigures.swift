@@ -89,14 +89,18 @@ extension ReportFigures {
         }
     }
 
-    /// The distribution function of tau, with marks at N - 1 and, for a single curve, at the mean.
+    /// The distribution function of tau. Several worker counts get a panel each. A single one has marks at N - 1 and, for
+    /// a single curve, at the mean.
     var stalenessDistribution: Figure {
         // Leave out runs without stale updates, unless there are no others. Each would be a single point in the corner.
         let stale = tauGroups.filter { $0.runs.contains { $0.staleness.all.max > 0 } }
         let groups = stale.isEmpty ? tauGroups : stale
         let workers = Set(groups.map(\.workers)).sorted()
-        let curves = groups.compactMap(Self.distribution)
-        var marks = workers.count <= 4 ? workers.map { Figure.Mark(Double($0 - 1), "N - 1 = \($0 - 1)") } : []
+        let curves =
+            workers.count > 1
+            ? workers.flatMap { count in groups.filter { $0.workers == count }.compactMap(Self.distributionInPanel) }
+            : groups.compactMap(Self.distribution)
+        var marks = workers.count == 1 ? [Figure.Mark(Double(workers[0] - 1), "N - 1 = \(workers[0] - 1)")] : []
         if curves.count == 1, let mean = groups[0].mean(\.staleness.all.mean)?.mean {
             marks.append(Figure.Mark(mean, "mean \(Quantity.number(mean))"))
         }
@@ -133,6 +137,14 @@ extension ReportFigures {
         guard !points.isEmpty, let mean = group.mean(\.staleness.all.mean)?.mean else { return nil }
         let label = "\(group.label): mean \(Quantity.number(mean))" + group.runs[0].delayLabel
         return group.curve(points, style: .steps, label: label)
+    }
+
+    /// The curve for the panel of the group's N, where one legend serves all panels.
+    private static func distributionInPanel(of group: RunGroup) -> Figure.Curve? {
+        guard let points = distribution(of: group)?.points else { return nil }
+        var curve = group.seriesCurve(points, style: .steps, label: group.algorithm + group.runs[0].delayLabel)
+        curve.panel = "N = \(group.workers)" + (group.runs[0].workersTookTurns ? Self.turnsLabel : "")
+        return curve
     }
 
     /// The distribution function of tau for each server, from the first run of each group that has several servers.

@@ -39,11 +39,12 @@ import Testing
         #expect(outcome.code == 0, "\(outcome.errors)")
         let page = try workspace.text("report.html")
         for figure in [
-            "loss-epochs", "loss-seconds", "loss-virtual-seconds", "loss-bytes", "consensus", "staleness",
+            "loss-epochs", "loss-seconds", "loss-virtual-seconds", "loss-bytes", "consensus",
             "staleness-per-server", "delays-1", "predictions", "bench-encode", "bench-decode", "codec-error",
         ] {
             #expect(page.contains("<figure id=\"\(figure)\"><svg"), "\(figure)")
         }
+        #expect(page.contains("<figure id=\"staleness\"><div class=\"panels\"><svg"))
         #expect(page.contains("&lt;script&gt;alert(1)") && page.contains("Timeline: ring.json"))
         expectOffline(page)
     }

@@ -41,9 +41,12 @@ import Testing
             return run
         }
         let report = try figures(runs)
-        for figure in [report.figure(.loss, against: .epochs), report.stalenessDistribution] {
-            #expect(Set(figure.curves.map { [$0.color % 8, $0.dashes, $0.shade, $0.round] }).count == runs.count)
+        func looks(_ curves: [Figure.Curve]) -> Int {
+            Set(curves.map { [$0.color % 8, $0.dashes, $0.shade, $0.round] }).count
         }
+        #expect(looks(report.figure(.loss, against: .epochs).curves) == runs.count)
+        let panels = Dictionary(grouping: report.stalenessDistribution.curves, by: \.panel)
+        #expect(panels.count == counts && panels.values.allSatisfy { looks($0) == algorithms })
     }
 
     private func run(workers: Int, _ counts: [UInt64: UInt64], law: String?) -> RunRecord {
