@@ -115,6 +115,16 @@ public func listSeries(
     }
 }
 
+@_cdecl("relaxed_study")
+public func describeStudy(
+    _ records: UnsafePointer<CChar>?, _ target: UnsafeMutablePointer<CChar>?, _ capacity: Int,
+    _ length: UnsafeMutablePointer<Int>?
+) -> Int32 {
+    perform {
+        unsafe try copy(Host.study(in: text(records, "records")), to: target, capacity: capacity, length: length)
+    }
+}
+
 @_cdecl("relaxed_run_record")
 public func recordOfRun(
     _ handle: UInt64, _ run: Int64, _ text: UnsafeMutablePointer<CChar>?, _ capacity: Int,

@@ -138,7 +138,7 @@ public final class ToolSection: OptionSection {
             ]), in: 1e-3...1e6)
     public let pairs = count(
         "pairs", in: 0...1_000,
-        "Measure the cost of staleness at every N, with this many runs and twins. Default: 3 to 16, at the largest N.",
+        "Measure the price of N workers with this many repeats of each run; 0 for none. Default: 3 to 24.",
         [.staleness], OptionTraits(rare: true, soughtAs: ["twins", "repeats"]))
 
     // For `relaxed machine`.

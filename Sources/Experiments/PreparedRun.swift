@@ -55,13 +55,16 @@ public struct PreparedRun: Sendable {
     package var origin = Origin()
     /// The extra runs of the `StalenessStudy` that follows this run; nil if none follows.
     package var study: StudyScope?
+    /// If a search or a theorem chooses the step size of a study's run: the same runs with one worker, for all seeds.
+    /// They are never made, but their step size is that of the single worker with which the study compares this run.
+    package var seriesWithOneWorker: [PreparedRun] = []
     /// Identifies a run to the other MPI processes. `number` is its index among the variant's runs with N workers.
     package typealias Place = (variant: Int, workers: Int, number: Int)
     package var place: Place?
 
     private let varied: [String: String]
     /// The threads of this process's ranks; nil if they need none.
-    private let rankPlacement: Placement?
+    let rankPlacement: Placement?
     /// The theorem that determined the step size.
     private var theory: RunRecord.Theory?
     /// The pending search for the step size; nil once the step size is known.
@@ -245,6 +248,9 @@ public struct PreparedRun: Sendable {
         pilot?.wasDiscarded = nil
     }
 
+    /// Whether tuning or a pilot has yet to find the step size.
+    var awaitsStepSize: Bool { tuner != nil || awaitsPilot }
+
     /// Whether a pilot has changed the step size since the run was checked.
     var hasPilotedStepSize: Bool { pilot != nil && options.stepSize.start != safeStepSize }
 
@@ -298,8 +304,9 @@ public struct PreparedRun: Sendable {
         message.add(pilot == nil ? nil : options.stepSize.start)
         message.add(pilot?.momentum)
         try options.clock.processes?.group.broadcast(message)
-        var options = options
-        if study?.pairCounts.isEmpty == false { options.appliedOrder = AppliedOrder() }
+        var scope = study
+        let rehearsal = try rehearse(&scope, team: team, stop: stop, progress: progress)
+        let options = self.options(for: scope)
         var result: TrainingResult
         do {
             let training = try Stage.preparing.time { try self.training(options, team: team, stop: stop) }
@@ -309,28 +316,14 @@ public struct PreparedRun: Sendable {
         if let again = try fallback(after: result, team: team) {
             return try again.make(team: team, stop: stop, checkpoint: checkpoint, progress: progress)
         }
-        var notes: [Note] = []
-        if let study {
-            notes = try Stage.controls.time {
-                try stalenessStudy(options, team: team, stop: stop).explain(&result.record, study)
-            }
+        var notes = try scope.map { try explain(&result.record, options, $0, team: team, stop: stop) } ?? []
+        if let rehearsal {
+            result.record.pairs = rehearsal.pairs
+            notes += rehearsal.notes
         }
         result.record = completed(result.record)
         result.record.notes += notes
         return result
-    }
-
-    /// Estimates the real time of an epoch, from trials of about `seconds`.
-    package func timeEpochs(in seconds: Double, stop: StopRequest) throws -> EpochTimes {
-        try stalenessStudy(options, team: WorkerTeam(placement: placement), stop: stop)
-            .timeEpochs(in: seconds, needsOneWorker: study?.pairCounts.isEmpty == false)
-    }
-
-    private func stalenessStudy(_ options: TrainingOptions, team: WorkerTeam, stop: StopRequest) throws
-        -> StalenessStudy
-    {
-        let ranks = try rankPlacement.map { try WorkerTeam(placement: $0) }
-        return try StalenessStudy(problem, workers: workers, options, team: team, ranks: ranks, stop: stop)
     }
 
     /// Returns `record` with the notes and with the choices that were made before the run.
@@ -346,7 +339,7 @@ public struct PreparedRun: Sendable {
             pilot?.figure(repeatedBy: repeating.joined(separator: " "), share: pilotStepFactor ?? 1),
         ]
         for case let figure? in figures { record.add(figure) }
-        if tuner != nil || awaitsPilot { record.status = .interrupted }
+        if awaitsStepSize { record.status = .interrupted }
         record.notes = origin.notes + notes(on: record) + record.warnings
         return record
     }
@@ -384,7 +377,7 @@ public struct PreparedRun: Sendable {
         return record
     }
 
-    private func training(_ options: TrainingOptions, team: WorkerTeam, stop: StopRequest) throws -> TrainingRun {
+    func training(_ options: TrainingOptions, team: WorkerTeam, stop: StopRequest) throws -> TrainingRun {
         try TrainingRun(
             problem: problem, workers: workers, team: team, ranks: rankPlacement.map { try WorkerTeam(placement: $0) },
             options: options, stop: stop)

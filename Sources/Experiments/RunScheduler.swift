@@ -20,6 +20,9 @@ final class RunScheduler {
     private let team: WorkerTeam
     private let machine: Topology
     private var chooser: WorkerChooser
+    private var pilot: Pilot
+    /// The runs of one worker whose step sizes were searched for only as the baseline of a study.
+    private var searchedBaselines: [PreparedRun] = []
     /// The seconds per minibatch that the first run measured. Later runs reuse the value, so that the comparison is
     /// fair.
     private var computeSeconds: [Minibatch: Double] = [:]
@@ -57,6 +60,7 @@ final class RunScheduler {
         self.team = team
         records = Array(repeating: nil, count: runs.count)
         chooser = WorkerChooser(on: machine)
+        pilot = Pilot(on: machine)
         var ranges: [Range<Int>] = []
         for seeds in series {
             let first = ranges.last?.upperBound ?? 0
@@ -93,7 +97,9 @@ final class RunScheduler {
         for index in runs.indices where records[index]?.status == .interrupted { records[index] = nil }
         func isMissing(_ index: Int) -> Bool { records[index] == nil && !skipped.contains(index) }
         func makeMissing(_ indices: [Int]) throws {
-            let jobs = indices.filter(isMissing).map { index in
+            let missing = indices.filter(isMissing)
+            for index in missing { try findBaseline(of: index, call) }
+            let jobs = missing.map { index in
                 Job(index: index) { result, team in
                     self.records[index] = result.record
                     observer.finished(index, result, team)
@@ -102,28 +108,48 @@ final class RunScheduler {
             try make(jobs, call)
         }
         // Tune only a few series at a time and then run them, so that a long sweep has results to save early on.
-        var untuned = series.filter {
-            (runs[$0.lowerBound].tuner != nil || runs[$0.lowerBound].awaitsPilot) && $0.contains(where: isMissing)
-        }[...]
-        var pilot = Pilot(on: machine)
+        var untuned = series.filter { runs[$0.lowerBound].awaitsStepSize && $0.contains(where: isMissing) }[...]
         while let first = untuned.first {
             let some = Array(
                 untuned.prefix(runs[first.lowerBound].options.clock.kind.isVirtual ? max(1, mostAtOnce) : 1))
             untuned.removeFirst(some.count)
-            for seeds in some where runs[seeds.lowerBound].awaitsPilot && !stop.isRequested {
-                let result = try Stage.pilot.time {
-                    try pilot.search(for: runs[bySeed(seeds)[0]].forPilot, mostAtOnce: mostAtOnce, stop: stop)
-                }
-                guard let result else { break }
-                for index in seeds { runs[index].use(result) }
-            }
-            try chooseWorkers(of: some, stop: stop)
-            let tuned = some.filter { runs[$0.lowerBound].tuner != nil }
-            if !tuned.isEmpty { try Stage.tuning.time { try tune(tuned, call) } }
+            try findStepSizes(of: some, call)
             try makeMissing(some.flatMap(\.self))
         }
         try chooseWorkers(of: series.filter { $0.contains(where: isMissing) }, stop: stop)
         try makeMissing(Array(runs.indices))
+    }
+
+    /// Gives these series their step sizes by a pilot or by tuning, unless a stop is requested.
+    private func findStepSizes(of series: [Range<Int>], _ call: Call) throws {
+        for seeds in series where runs[seeds.lowerBound].awaitsPilot && !call.stop.isRequested {
+            let run = runs[bySeed(seeds)[0]].forPilot
+            let result = try Stage.pilot.time {
+                try pilot.search(for: run, mostAtOnce: call.mostAtOnce, stop: call.stop)
+            }
+            guard let result else { break }
+            for index in seeds { runs[index].use(result) }
+        }
+        try chooseWorkers(of: series, stop: call.stop)
+        let tuned = series.filter { runs[$0.lowerBound].tuner != nil }
+        if !tuned.isEmpty { try Stage.tuning.time { try tune(tuned, call) } }
+    }
+
+    /// Tells the study of a run which step size the same search finds for one worker. The experiment may have made that
+    /// search already.
+    private func findBaseline(of index: Int, _ call: Call) throws {
+        let singles = runs[index].seriesWithOneWorker
+        guard let identity = singles.first?.identity else { return }
+        func isSearched(_ run: PreparedRun) -> Bool { run.identity == identity && !run.awaitsStepSize }
+        var single = runs.first(where: isSearched) ?? searchedBaselines.first(where: isSearched)
+        if single == nil {
+            let search = RunScheduler([singles], on: machine, team: team)
+            search.computeSeconds = computeSeconds
+            try search.findStepSizes(of: search.series, call)
+            searchedBaselines.append(search.runs[0])
+            single = search.runs[0]
+        }
+        runs[index].study?.searchedWithOneWorker = single?.options
     }
 
     /// Gives all seeds of these series their final workers and layout, unless a stop is requested.

@@ -21,8 +21,6 @@ package struct ExperimentPlan {
     package var series: [Series] = []
     /// Text for the top of the output: why N was chosen, or how the workers are divided among MPI processes.
     package private(set) var head = ""
-    /// Whether some runs in real time have more workers than cores.
-    package private(set) var takesTurns = false
     private var variants: [LoadedVariant]
 
     /// Reads the data and checks all runs. If `resumed` names a record, the runs get the same defaults as its runs had.
@@ -91,7 +89,6 @@ package struct ExperimentPlan {
     mutating func plan(for basis: DefaultsBasis) throws {
         series = []
         head = ""
-        takesTurns = false
         for index in variants.indices { variants[index].basis = basis }
         guard variants[0].request.processes?.group.isLeader != false else { return }
         var lines: [String] = []
@@ -126,15 +123,18 @@ package struct ExperimentPlan {
 
     /// The checked runs of a variant with N `workers`, by algorithm and seed.
     private func runs(of loaded: LoadedVariant, workers: Int) throws -> [[PreparedRun]] {
+        try loaded.series(workers: workers, team: placement(of: workers, for: loaded))
+    }
+
+    /// Places the threads that evaluate a variant's runs with N `workers`.
+    func placement(of workers: Int, for loaded: LoadedVariant) throws(InputError) -> Placement {
         let request = loaded.request
-        let evaluators = request.problem == nil ? machine.threads(evaluating: loaded.rows.problem) : 1
-        let placement =
-            if request.clock.hasWorkersElsewhere {
-                try Self.helperPlacement(evaluators, for: request, on: machine)
-            } else if team.count == workers && team.placement.rule == request.placement { team.placement } else {
-                try Placement(request.placement, workers: workers, on: machine)
-            }
-        return try loaded.series(workers: workers, team: placement)
+        if request.clock.hasWorkersElsewhere {
+            let evaluators = request.problem == nil ? machine.threads(evaluating: loaded.rows.problem) : 1
+            return try Self.helperPlacement(evaluators, for: request, on: machine)
+        }
+        if team.count == workers && team.placement.rule == request.placement { return team.placement }
+        return try Placement(request.placement, workers: workers, on: machine)
     }
 
     /// Adds the runs of `train`, and appends a line that explains N to `lines`. Returns the notes on the runs.
@@ -178,17 +178,15 @@ package struct ExperimentPlan {
             )
         }
         let all = counts.compactMap { byCount[$0] }
-        let first = series.count
         for (number, algorithm) in loaded.algorithms.enumerated() {
-            series += all.prefix(algorithm.facts.isSerial ? 1 : all.count).map { (loaded, $0[number]) }
+            for runs in all.prefix(algorithm.facts.isSerial ? 1 : all.count) {
+                series.append((loaded, runs[number]))
+                try addStudy(toSeries: series.count - 1, algorithm: number, counts: Array(byCount.keys))
+            }
         }
-        for index in first..<series.count {
-            let scope = loaded.studyScope(of: series[index].runs[0], counts: Array(byCount.keys))
-            for seed in series[index].runs.indices { series[index].runs[seed].study = scope }
-        }
+        notes += loaded.studyNotes
         notes += all.flatMap { $0[0][0].placement.notices } + loaded.notes(on: byCount[most, default: []].map { $0[0] })
         guard request.clock == .native else { return notes }
-        takesTurns = takesTurns || all.contains { $0[0][0].placement.oversubscription > 1 }
         let hasFewRows = most > 1 && loaded.rows.rowCount < 1_000 * most
         return notes + (hasFewRows ? ["with under 1,000 rows each, workers may barely overlap, which lowers tau"] : [])
     }

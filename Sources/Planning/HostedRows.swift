@@ -1,4 +1,4 @@
-// Presents a host program's problem as the data of `train` and `staleness`. The thread that runs the command uses this
+// Presents a program's own problem as the data of `train` and `staleness`. The thread that runs the command uses this
 // code.
 
 internal import Datasets
@@ -17,7 +17,7 @@ struct HostedRows: TrainingRows {
     let readSeconds = 0.0
     let notes: [String] = []
 
-    init(_ problem: HostedProblem) { self.problem = problem }
+    init(_ problem: any MinibatchProblem) { self.problem = problem }
 
     func describe() -> String {
         let test = problem.summary.test.map { "test   \(Quantity.grouped($0.rows)) rows\n" } ?? ""

@@ -20,7 +20,8 @@ extension LoadedVariant {
         }
         notes +=
             partitionNotes(on: runs) + runs.compactMap(feedbackNote)
-            + [batchSizeNote(runs), guessNote(runs), pilotedContinuation?.stepNote].compactMap(\.self)
+            + [batchSizeNote(runs), fewRowsNote(runs), guessNote(runs), pilotedContinuation?.stepNote].compactMap(
+                \.self)
         if request.hasWeightDecayAsPenalty {
             notes.append(
                 "on sparse rows, \(Setting.weightDecay) is applied as \(Setting.l2), which spares the intercept")
@@ -47,12 +48,21 @@ extension LoadedVariant {
         return "the batch size is \(options.batchSize) instead of \(usual), because each worker has so few rows"
     }
 
+    /// A note if some workers cannot have a row of their own; nil otherwise.
+    private func fewRowsNote(_ runs: [PreparedRun]) -> String? {
+        let dividing = runs.filter { !$0.options.algorithm.facts.isSerial && $0.options.files == nil }
+        guard let workers = dividing.map(\.workers).max(), workers > rows.rowCount else { return nil }
+        return "\(workers) workers outnumber the \(rows.rowCount) rows, so some share a row or have none"
+    }
+
     /// A note if a host program's model uses the default step size, which is only a guess; nil otherwise.
     private func guessNote(_ runs: [PreparedRun]) -> String? {
         let guesses = runs.contains {
             $0.options.stepSize.start == nil && !$0.options.stepRule.optimizer.facts.isAdaptive && !$0.isTuned
         }
-        guard let problem = request.problem, problem.facts.stepSize == nil, guesses else { return nil }
+        guard let problem = request.problem as? HostedProblem, problem.facts.stepSize == nil, guesses else {
+            return nil
+        }
         return "the default step size, at most \(problem.automaticStepSize), is a guess for this model; "
             + "set \(Setting.stepSize), or search for one with \(Setting("tune"))"
     }

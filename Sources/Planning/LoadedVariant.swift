@@ -155,6 +155,7 @@ package struct LoadedVariant {
                 min(epochs(usual: $0, batchSize: $1), shortening?.epochs ?? .max)
             }
             options.maxSeconds = options.maxSeconds ?? shortening?.maxSeconds
+            options.epochParts = algorithm.facts.takesRounds ? nil : shortening?.epochParts
             if request.purpose == .staleness { defaults.lengthenForStaleness(&options, workers: workers) }
             // A pilot search picks large steps. They must decay, or they leave noise in the final model.
             if hasPilot, request.schedule == nil, options.stepSize == StepSize(nil), algorithm.facts.isDataParallel,
@@ -198,6 +199,14 @@ package struct LoadedVariant {
             }
             return runs
         }
+    }
+
+    /// The runs with which one worker would search for the step size of `run`. `number` is the index of its algorithm.
+    func seriesWithOneWorker(like run: PreparedRun, algorithm number: Int, team: Placement) throws -> [PreparedRun] {
+        // Options that name ranks, such as a straggler, may not suit one worker. `forOneWorker` removes them.
+        let options = (try? runOptions(workers: 1)[number]) ?? run.options
+        let request = runRequest(options.forOneWorker(on: rows.problem), workers: 1, team: team)
+        return try PreparedRun.all(of: request, on: machine, stop: self.request.stop)
     }
 
     private func runRequest(_ options: TrainingOptions, workers: Int, team: Placement) -> RunRequest {

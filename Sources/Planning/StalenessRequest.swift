@@ -5,7 +5,7 @@ internal import Experiments
 public import Measurement
 internal import Platform
 public import Preparation
-internal import Reporting
+public import Reporting
 public import Training
 
 /// A study of staleness and its cost, by algorithm and number of workers. Nil stands for the command's default.
@@ -18,18 +18,27 @@ public import Training
 public struct StalenessRequest: Sendable {
     /// The file, how to read it, and the model. A nil path stands for the bundled flights.
     public var data: DataPlan
+    /// Your own problem, which replaces `data`.
+    public private(set) var problem: (any MinibatchProblem)?
     public var algorithms: [Algorithm]?
     /// The numbers of workers, N.
     public var workers: [Int]?
     public var epochs: Int?
+    public var batchSize: Int?
     public var stepSize: StepSize?
-    /// The number of pairs of a run and its twin, at each N.
+    /// The number of repeats at each N. Each compares the run with one worker, and with its twins.
     public var pairs: Int?
     /// The time to plan for, in seconds.
     public var budgetSeconds: Double?
     public var seeds: [UInt64] = [1]
 
     public init(_ data: DataPlan) { self.data = data }
+
+    /// A study of your own problem. Several threads compute its gradients at the same time.
+    public init(problem: any MinibatchProblem) {
+        data = DataPlan(path: nil)
+        self.problem = problem
+    }
 
     /// Makes all runs and their twins. When `stop` is requested, it returns what it has. Throws `InputError` if the request
     /// or the data is unusable.
@@ -50,6 +59,7 @@ public struct StalenessRequest: Sendable {
         try require(
             workers?.isEmpty != true && workers?.allSatisfy { $0 > 0 } != false, "workers", "needs positive numbers")
         try require(epochs ?? 1 > 0, "epochs", "needs a positive number")
+        try require(batchSize ?? 1 > 0, "batchSize", "needs a positive number")
         try require(pairs ?? 0 >= 0, "pairs", "needs a number of at least 0")
         try require(budgetSeconds.map { $0 > 0 && $0 <= 1e9 } ?? true, "budgetSeconds", "needs a positive number")
         try data.check()
@@ -57,7 +67,9 @@ public struct StalenessRequest: Sendable {
             algorithms, focus: nil, given: [], clock: .native, purpose: .staleness, isHosted: false)
         var request = VariantRequest(data, choice, seeds: seeds, purpose: .staleness)
         request.workers = workers.map { Set($0).sorted() }
+        request.problem = problem
         request.epochs = epochs
+        request.batchSize = batchSize
         request.stepSizeChoice = stepSize.map { .given($0) }
         request.pairs = pairs
         request.budget = budgetSeconds
@@ -69,21 +81,22 @@ public struct StalenessRequest: Sendable {
     }
 }
 
-/// The runs of a staleness study, and what follows from them. Its description is the tables and the verdicts.
+/// The runs of a staleness study, and what follows from them. Its description is what `relaxed staleness` prints.
 public struct StalenessResult: Sendable, CustomStringConvertible {
     /// One record for each algorithm, N and seed, with the distribution of tau.
     public let records: [RunRecord]
     /// What the plan has chosen or shortened.
     public let notes: [String]
 
-    /// Sentences on what staleness cost, with its error, and on where the time went.
+    /// The lines of the study's table: one for each algorithm and N, with its speed-up and its price.
+    public var rows: [StudyRow] { StudyReport(records).rows }
+
+    /// Sentences on the price of N workers and its parts, and on where the time went.
     public var verdicts: [String] { StalenessFindings(records).sentences }
 
     public var description: String {
         if records.isEmpty { return "nothing was run\n" }
-        let speedUps = SpeedUpTable(records, showing: Set(records.map(\.settings.workers)))
-        return TrainingTables.comparison(of: records) + speedUps.text + StalenessFindings(records).text
-            + notes.map { $0.wrapped() + "\n" }.joined()
+        return StudyReport(records).text + notes.map { $0.wrapped() + "\n" }.joined()
     }
 
     /// Saves the record that `relaxed staleness --json` writes, from which `relaxed report` draws figures.

@@ -39,34 +39,35 @@ struct StudyBudget {
         guard mayShorten.contains(true) else { return nil }
         for trialSeconds in [0.005, max(0.01, 0.02 * seconds / Double(series.count))] {
             if fits(epochs: .max) || stop.isRequested { return nil }
-            for (index, runs) in series.enumerated() where runs[0].needs.mayBeStudied {
+            for (index, runs) in series.enumerated() where runs[0].needs.mayBeTimed {
                 times[index] = (try? runs[0].timeEpochs(in: trialSeconds, stop: stop)) ?? times[index]
             }
         }
         if fits(epochs: .max) || stop.isRequested { return nil }
         let most = series.map { $0[0].options.epochs }.max() ?? 1
-        if let epochs = (1...most).last(where: fits) {
-            return ChosenDefaults.Shortening(epochs: epochs, maxSeconds: nil)
+        if let epochs = (1...most).last(where: fits) { return ChosenDefaults.Shortening(epochs: epochs) }
+        // All runs get the same share of an epoch. With the same time, faster runs would train on more rows.
+        let needed = (trainingSeconds(ofShortened: true, epochs: 1) / secondsForShortenedRuns).rounded(.up)
+        let limits = series.map {
+            $0[0].problem.mostEpochParts(workers: $0[0].workers, batchSize: $0[0].options.batchSize)
         }
-        let runs = series.indices.filter { mayShorten[$0] }.map { secondsPerEpoch(of: $0) / times[$0].own }
-        let limit = Double(Quantity.plain(secondsForShortenedRuns / runs.reduce(0, +), digits: 2))
-        return ChosenDefaults.Shortening(epochs: 1, maxSeconds: max(1e-3, limit ?? 0))
+        let parts = limits.reduce(Int(min(1e9, needed)), min)
+        return ChosenDefaults.Shortening(epochs: 1, epochParts: parts > 1 ? parts : nil)
     }
 
     /// The time for the extra runs that follow one run of series `index`. Each series gets a share of the budget in
     /// proportion to its work.
     func secondsForStudy(of index: Int) -> Double {
         let share = secondsPerEpoch(of: index) / series.indices.map(secondsPerEpoch).reduce(0, +)
-        let ofExtraRuns = 1 - times[index].own / times[index].withPairs(pairs(of: index), workers: workers(of: index))
+        let ofExtraRuns = 1 - times[index].own / times[index].withPairs(pairs(of: index))
         return 0.8 * seconds * share * max(0.5, ofExtraRuns) / Double(series[index].count)
     }
 
     private func pairs(of index: Int) -> Int { series[index][0].study?.pairCounts.first ?? 0 }
-    private func workers(of index: Int) -> Int { series[index][0].workers }
 
     /// The time of an epoch in all runs of a series, and in their first pairs.
     private func secondsPerEpoch(of index: Int) -> Double {
-        Double(series[index].count) * times[index].withPairs(pairs(of: index), workers: workers(of: index))
+        Double(series[index].count) * times[index].withPairs(pairs(of: index))
     }
 
     private func trainingSeconds(ofShortened isShortened: Bool, epochs: Int) -> Double {
@@ -88,7 +89,7 @@ struct StudyBudget {
 extension LoadedVariant {
     /// Whether the user has left the length of `run` open, and a trial can time it.
     func mayShorten(_ run: PreparedRun) -> Bool {
-        request.hasOpenLength && run.needs.mayBeStudied && !run.options.algorithm.facts.takesRounds
+        request.hasOpenLength && run.needs.mayBeTimed && !run.options.algorithm.facts.takesRounds
     }
 }
 
@@ -102,7 +103,7 @@ extension VariantRequest {
 
 extension ChosenDefaults.Shortening {
     var note: String {
-        let length = maxSeconds.map { "\(Quantity.seconds($0)) of its first epoch" } ?? Quantity.plural(epochs, "epoch")
+        let length = part.map { "\($0) of its first epoch" } ?? Quantity.plural(epochs, "epoch")
         return "to fit \(Setting("budget")), each run trains for at most \(length); \(Setting.epochs) sets the length"
     }
 }

@@ -42,6 +42,8 @@ package struct VariantRequest {
     /// For a staleness study: the seconds to plan for, and the number of pairs of a run and its twin.
     package var budget: Double?
     package var pairs: Int?
+    /// False if a study neither shows nor saves the gradient error.
+    package var needsGradientError = true
     /// The files of a saved model and of a recorded order.
     package var modelIn, replay: String?
 
@@ -64,9 +66,9 @@ package struct VariantRequest {
     /// With MPI: given the total number of ranks, places those that belong to this process.
     package var placeOwnRanks: ((Int) throws(InputError) -> Placement?)?
 
-    /// The problem of a host program, such as Python, which replaces the data. The host may also supply `parts` and
+    /// A program's own problem, which replaces the data. A host program, such as Python, may also supply `parts` and
     /// `stop`.
-    package var problem: HostedProblem?
+    package var problem: (any MinibatchProblem)?
     package var parts = HostedParts()
     package var stop: StopRequest?
 

@@ -69,6 +69,8 @@ import Training
         let findings: [String]?
         let costs: [SeriesCost]?
         let speedUps: [SeriesSpeedUp]?
+        let study: [StudyRow]?
+        let bestSteps: [SeriesBestSteps]?
     }
     private struct Places: Decodable {
         let workers: [Placement.Worker]

@@ -16,7 +16,7 @@ import Testing
     /// For each option that affects the result, by property name: a function that changes it.
     private static let changes: [String: Change] = [
         "algorithm": { $0.algorithm = Algorithm(LocalSGD.self, settings: "period=3") }, "epochs": { $0.epochs = 2 },
-        "rounds": { $0.rounds = 5 }, "batchSize": { $0.batchSize = 3 },
+        "rounds": { $0.rounds = 5 }, "epochParts": { $0.epochParts = 3 }, "batchSize": { $0.batchSize = 3 },
         "shareOfUsualBatch": { $0.shareOfUsualBatch = 0.5 }, "order": { $0.order = .sequential },
         "orderVariant": { $0.orderVariant = OrderVariant(rawValue: "flip-flop") },
         "partition": { $0.partition = try PartitionRule(parsing: "sorted") },

@@ -44,6 +44,9 @@ extension Host {
         try JSONOutput.text(of: NamedSeries.all(in: record))
     }
 
+    /// The table and the text of the staleness study in a record file. The argument and the result are JSON.
+    package static func study(in record: String) throws -> String { try StudyReport.json(ofRecord: record) }
+
     /// Summarises a list of records. The argument and the result are JSON.
     package static func summary(of records: String) throws -> String {
         try JSONOutput.text(of: RunSummary(of: RunRecords.decode(records) { (runs: [RunRecord]) in runs }))

@@ -13,7 +13,7 @@ import Training
 struct StalenessCommand: VerbCommand {
     static let verb = Verb.staleness
     static let configuration = described(
-        "Measure how stale gradients are, by algorithm and number of workers.",
+        "Measure how stale gradients are, and what N workers gain and lose.",
         usage: "[DATA] [OPTIONS] [@FILE of options]",
         more: """
             The staleness tau of a gradient is the number of updates that the model received between the worker's read \
@@ -31,9 +31,10 @@ struct StalenessCommand: VerbCommand {
         let plans = try CheckedVariant.all(of: grid, data: data, purpose: .staleness)
         let (output, seeds) = (plans[0].output, plans[0].request.seeds)
         let environment = console.environment(seed: seeds[0])
-        var plan = try Stage.preparing.time {
-            try ExperimentPlan(plans.map(\.request), resuming: output.resumedRecord())
-        }
+        var requests = plans.map(\.request)
+        let keepsDetails = output.isDetailed || output.given.json != nil || console.host != nil
+        for index in requests.indices { requests[index].needsGradientError = keepsDetails }
+        var plan = try Stage.preparing.time { try ExperimentPlan(requests, resuming: output.resumedRecord()) }
         if Processes.isFollower { return try plan.follow(stop: console.stopRequest()) }
         try plan.noteSmallSteps()
         let making = try ExperimentRun(grid, plans, plan, environment: environment) { groups in
@@ -41,13 +42,12 @@ struct StalenessCommand: VerbCommand {
             let runs = StalenessSpeedUps(groups.flatMap(\.self)).runs
             return RunRecords(byWorkers: runs, summary: summary)
         }
-        let display = StalenessDisplay(
-            output, plan.series[0].loaded, workers: Set(plan.series.map { $0.runs[0].workers }).sorted(),
-            marksTurns: plan.takesTurns)
+        let display = StalenessDisplay(output)
         try making.run(show: display.show)
 
         let records = StalenessSpeedUps(making.records).runs
         let sorted = RunRecords(byWorkers: records)
+        noteMissingPairs(in: records, of: plans[0])
         try making.handOver(records)
         try making.save()
         try output.writeCSV(StalenessRow.all(of: sorted.runs))
@@ -55,6 +55,14 @@ struct StalenessCommand: VerbCommand {
         // End the display last, because it ends the process if the reader of standard output has closed the pipe.
         display.end(records, notes: making.notes.count)
         try making.end()
+    }
+
+    /// A resumed study does not repeat its finished runs, even if they have fewer pairs than it now asks for.
+    private func noteMissingPairs(in records: [RunRecord], of plan: CheckedVariant) {
+        guard plan.output.given.resume != nil, let wanted = plan.request.pairs else { return }
+        let counts = records.map(\.pairs.count).filter { $0 > 0 }
+        guard counts.contains(where: { $0 < wanted / plan.request.seeds.count }) else { return }
+        plan.output.note("resumed runs keep their repeats; for more, run the study without \(Options.output.resume)")
     }
 
     /// Shows the staleness of another program's run, from its log of updates.

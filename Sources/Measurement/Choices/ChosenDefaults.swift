@@ -14,12 +14,15 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
     package struct Shortening: Codable, Sendable, Equatable {
         /// The most epochs of a run.
         package let epochs: Int
-        /// The time limit of each run, if even one epoch would take too long.
+        /// If even one epoch would take too long: each run trains on only one of this many parts of it.
+        package let epochParts: Int?
+        /// The time limit that earlier versions gave each run instead. A resumed study keeps it.
         package let maxSeconds: Double?
 
-        package init(epochs: Int, maxSeconds: Double?) {
+        package init(epochs: Int, epochParts: Int? = nil) {
             self.epochs = epochs
-            self.maxSeconds = maxSeconds
+            self.epochParts = epochParts
+            maxSeconds = nil
         }
     }
 

@@ -3,27 +3,34 @@
 
 internal import HeapModule
 
-/// The worker that made each update of a run. A worker's k-th update uses its k-th minibatch, so this also determines
-/// the order of the rows. An update takes 2 bytes.
+/// The worker that made each update of a run. A worker's k-th update uses its k-th minibatch that was not
+/// dropped, so this also determines the order of the rows. An update takes 2 bytes.
 package final class AppliedOrder: @unchecked Sendable {
     // Sendable: only the coordinator writes, and other threads read only after the run has ended.
 
     package private(set) var ranks: [UInt16] = []
     /// The tau of each update, if the step sizes depend on it. Otherwise empty.
     package private(set) var staleness: [UInt32] = []
+    /// For each worker, the numbers of its minibatches whose gradients the server has dropped, in increasing order.
+    package var droppedMinibatches: [[UInt64]] = []
     /// Whether the workers' logs had room for all updates.
     package private(set) var isComplete = true
 
     package init() {}
 
-    /// Appends `count` updates of a run that has only one worker.
-    package func appendUpdatesOfOneWorker(_ count: Int) { ranks += repeatElement(0, count: count) }
+    /// Appends updates until there are `count`. The workers make them in turn.
+    package func extend(to count: Int, workers: Int) {
+        let added = max(0, count - ranks.count)
+        ranks += (0..<added).lazy.map { UInt16($0 % workers) }
+        if !staleness.isEmpty { staleness += repeatElement(UInt32(workers - 1), count: added) }
+    }
 
-    /// The same updates with the same step sizes, but all made by one worker.
-    package var byOneWorker: AppliedOrder {
+    /// The same number of updates, all made by one worker. With `keepsStepSizes`, a step that the run has shortened for
+    /// its tau stays short.
+    package func byOneWorker(keepsStepSizes: Bool) -> AppliedOrder {
         let order = AppliedOrder()
-        order.appendUpdatesOfOneWorker(ranks.count)
-        order.staleness = staleness
+        order.extend(to: ranks.count, workers: 1)
+        if keepsStepSizes { order.staleness = staleness }
         return order
     }
 

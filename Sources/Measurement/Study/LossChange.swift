@@ -11,10 +11,11 @@ package struct LossChange: Sendable {
     /// mean is too uncertain to decide anything. The mean of the logarithms is not, so verdicts rest on this ratio.
     package let ratio: MeanRatio
 
-    /// Nil if there are no pairs, or if a loss is missing.
-    init?(_ pairs: [(loss: Double?, control: Double?)]) {
+    /// Nil if there are no pairs, or if a loss is missing or negative.
+    package init?(_ pairs: [(loss: Double?, control: Double?)]) {
         let known = pairs.compactMap { pair in pair.loss.flatMap { loss in pair.control.map { (loss, $0) } } }
-        guard known.count == pairs.count, let difference = SampleMean(known.map { $0 - $1 }),
+        guard known.count == pairs.count, known.allSatisfy({ min($0, $1) >= 0 }),
+            let difference = SampleMean(known.map { $0 - $1 }),
             let ratio = MeanRatio(known.map { ($0 + Self.tiny) / ($1 + Self.tiny) })
         else { return nil }
         self.difference = difference

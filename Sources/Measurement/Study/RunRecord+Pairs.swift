@@ -1,15 +1,19 @@
-// Defines the part of a run record that compares the run with its twins. Any thread may use these plain values.
+// Defines the part of a run record that compares the run with one worker and with its twins.
 
 extension RunRecord {
-    /// A run with stale gradients and its twin. The twin trains on one thread with fresh gradients. It has the run's
-    /// rows in the order in which they were applied, its step sizes and its first model.
+    /// One repeat of a run, with the runs that explain its loss. All have the same seed, and train on equally many rows.
+    /// Each of `baseline`, `oneWorker`, `twin` and `stale` differs from the one before it in one respect.
     package struct Pair: Codable, Sendable, Equatable {
         package struct Result: Codable, Sendable, Equatable {
             /// The final loss; nil if the training diverged, or if it was not needed.
             package let loss: Double?
             package let hasDiverged: Bool
             /// Nil for a twin, which is not timed.
-            package let rowsPerSecond: Double?
+            package var rowsPerSecond: Double?
+            /// The passes over the rows that a timed run has made.
+            package var epochs: Double?
+            /// The mean tau of the run itself.
+            package var meanStaleness: Double?
 
             package init(loss: Double?, hasDiverged: Bool, rowsPerSecond: Double? = nil) {
                 self.loss = hasDiverged ? nil : loss
@@ -18,21 +22,28 @@ extension RunRecord {
             }
         }
 
+        /// The run itself.
         package let stale: Result
-        package let twin: Result
+        /// The run on one thread with fresh gradients. It has the run's rows in the order in which they were applied, its
+        /// step sizes and its first model. Nil if the algorithm has no twin.
+        package let twin: Result?
         /// The loss of a twin that has the rows in the order of one worker, and the speed of one worker that is no
-        /// straggler. Nil if the run itself has one worker, or if its settings need several.
+        /// straggler. Nil if the run itself has one worker.
         package let oneWorker: Result?
+        /// One worker without delays, with the step sizes that one worker would get. Nil in records of earlier versions,
+        /// and if one worker could not train on equally many rows.
+        package let baseline: Result?
 
-        package init(stale: Result, twin: Result, oneWorker: Result?) {
+        package init(stale: Result, twin: Result?, oneWorker: Result?, baseline: Result?) {
             self.stale = stale
             self.twin = twin
             self.oneWorker = oneWorker
+            self.baseline = baseline
         }
     }
 
-    /// The pairs that `relaxed staleness` made for this run. The first has the run itself, and the others repeat it
-    /// with other seeds.
+    /// The pairs that `relaxed staleness` made for this run. The first has the run's own seed, unless a stop rule could
+    /// end the run.
     package var pairs: [Pair] {
         get { figures["pairs"] ?? [] }
         set { figures["pairs"] = newValue.isEmpty ? nil : newValue }
@@ -43,16 +54,29 @@ extension RunRecord {
         get { figures["undisturbedRowsPerSecond"] }
         set { figures["undisturbedRowsPerSecond"] = newValue }
     }
+
+    /// Whether runs of these lengths have trained on about equally many rows. Whole minibatches and rounds rarely allow
+    /// exactly the same number.
+    package static func areEquallyLong(_ epochs: Double, _ otherEpochs: Double) -> Bool {
+        abs(epochs - otherEpochs) <= 0.05 * max(epochs, otherEpochs)
+    }
 }
 
+/// The price and its three factors. Each is nil if there are no pairs, or if one of its runs has diverged or is missing.
 extension [RunRecord.Pair] {
-    /// What staleness did to the loss. Nil if there are no pairs, or if a run of one has diverged.
-    package var cost: LossChange? { LossChange(map { ($0.stale.loss, $0.twin.loss) }) }
+    /// The loss of the run over that of one worker: the product of `effectOfSteps`, `effectOfOrder` and `cost`.
+    package var price: LossChange? { LossChange(map { ($0.stale.loss, $0.baseline?.loss) }) }
+
+    /// What the run's step sizes did to the loss, compared with those of one worker.
+    package var effectOfSteps: LossChange? { LossChange(map { (($0.oneWorker ?? $0.twin)?.loss, $0.baseline?.loss) }) }
 
     /// What the workers' order of the rows did to the loss, compared with the order of one worker.
     package var effectOfOrder: LossChange? {
+        // Earlier versions did not test the order in every pair.
         let tested = filter { $0.oneWorker?.loss != nil || $0.oneWorker?.hasDiverged == true }
-        return LossChange(tested.map { ($0.twin.loss, $0.oneWorker?.loss) })
+        return LossChange(tested.map { ($0.twin?.loss, $0.oneWorker?.loss) })
     }
 
+    /// What staleness did to the loss.
+    package var cost: LossChange? { LossChange(map { ($0.stale.loss, $0.twin?.loss) }) }
 }

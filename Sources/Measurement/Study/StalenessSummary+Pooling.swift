@@ -1,6 +1,9 @@
 // Joins the distributions of tau of several seeds. Any thread may use this code.
 
 extension StalenessSummary {
+    /// Whether the run has values of tau. Replicas have a merge delay instead.
+    package var countsTau: Bool { all.count > 0 && counts == .staleness }
+
     /// Pools several seeds: copies the first summary, replaces its histogram with that of all seeds, and fits a
     /// distribution again.
     package init(poolingHistogramsOf seeds: [StalenessSummary]) {

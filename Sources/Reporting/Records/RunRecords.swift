@@ -37,14 +37,17 @@ public struct RunRecords: Encodable, Sendable {
     }
 
     public func encode(to encoder: any Encoder) throws {
-        let findings = StalenessFindings(runs).sentences
+        let all = StalenessFindings(runs)
+        let findings = all.sentences
+        let bestSteps = all.bestSteps.map(SeriesBestSteps.init)
         let series = StudiedSeries.all(of: runs)
         let costs = series.compactMap(SeriesCost.init)
         let speedUps = series.compactMap(SeriesSpeedUp.init)
         let list: JSONObject = [
             "runs": runs, "summary": summary, "tableLines": tableLines, "verdict": verdict,
             "findings": findings.isEmpty ? nil : findings, "costs": costs.isEmpty ? nil : costs,
-            "speedUps": speedUps.isEmpty ? nil : speedUps,
+            "speedUps": speedUps.isEmpty ? nil : speedUps, "study": runs.areOfStudy ? series.map(StudyRow.init) : nil,
+            "bestSteps": bestSteps.isEmpty ? nil : bestSteps,
         ]
         try isList ? list.encode(to: encoder) : runs[0].encode(to: encoder)
     }

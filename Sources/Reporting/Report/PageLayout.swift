@@ -31,7 +31,7 @@ struct PageLayout {
         let byWorkers = hasWorkerCounts ? [[report.stalenessByWorkers]] : []
         let byOthers = sweep("staleness").filter { $0[0].name != "staleness-by-\(Setting.workers.name)" }
         let staleness =
-            [[report.stalenessCost]] + (isStale ? byWorkers + byOthers : []) + [
+            (report.prices + [report.stalenessCost]).map { [$0] } + (isStale ? byWorkers + byOthers : []) + [
                 [report.stalenessHistogram], [report.stalenessTail],
             ]
         // Runs that stop at a target all end with about the same loss, so only their times differ.

@@ -4,26 +4,18 @@ import Measurement
 import Platform
 
 extension ReportFigures {
-    /// The tables that the records have: of runs, of the cost of staleness, and of benchmarks.
+    /// The tables that the records have: of runs, of a staleness study, and of benchmarks.
     package var paperTables: [PaperTable] {
         [runsPaperTable(targetLoss), studyTable].compactMap(\.self) + records.compactMap(Self.table)
     }
 
-    private var studyTable: PaperTable? {
-        let series = groups.map { StudiedSeries($0.runs) }
-        guard series.contains(where: { !$0.pairs.isEmpty }) else { return nil }
-        let rows = zip(groups, series).map { group, one in
-            [
-                group.algorithm, "\(one.workers)",
-                one.speedUp.map { Quantity.estimate($0.value, $0.standardError) } ?? "-",
-                CostVerdict(one)?.cell ?? "-", one.pairs.isEmpty ? "-" : "\(one.pairs.count)",
-            ]
+    /// The table of a staleness study; nil for other runs.
+    var studyTable: PaperTable? {
+        guard groups.flatMap(\.runs).areOfStudy else { return nil }
+        let named = groups.grouped(by: \.algorithm).flatMap { own in
+            StudiedSeries.byWorkers(own.flatMap(\.runs)).map { (name: own[0].algorithm, series: $0) }
         }
-        return PaperTable(
-            head: ["algorithm", "N", "speed-up", "cost of staleness", "pairs"], rows: rows,
-            caption: "The speed-up is in rows per second, over one worker. The cost is the loss minus that of a twin "
-                + "with the same rows and no staleness. ± is one standard error."
-                + (series.contains(where: \.lackedCores) ? " In some runs, workers lacked cores." : ""))
+        return StudyTable(series: named.map(\.series)).paperTable(names: named.map(\.name))
     }
 
     /// The table of one record of a benchmark. It leaves out the columns for which no row has a value.

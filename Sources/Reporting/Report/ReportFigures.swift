@@ -52,9 +52,11 @@ public struct ReportFigures: Sendable {
         staleness + ProgressMeasure.allCases.flatMap(progress) + sweeps + training + ratios + benches + latencies
     }
 
-    /// The cost of staleness, its mean against the number of workers, and its distribution.
+    /// The price of N workers, the cost of staleness, the mean tau against N, and its distribution.
     var staleness: [Figure] {
-        [stalenessCost, stalenessByWorkers, stalenessHistogram, stalenessTail].filter { !$0.isEmpty }
+        (prices + otherStalenessCosts + [stalenessCost, stalenessByWorkers, stalenessHistogram, stalenessTail]).filter {
+            !$0.isEmpty
+        }
     }
 
     /// The measure against each axis for which at least one run has data.
@@ -98,9 +100,12 @@ extension RunRecord {
         let checksum = identity?[RunIdentity.data]
         let hasSameRows = checksum ?? "0" != "0" && checksum == other.identity?[RunIdentity.data]
         let ofRows = hasSameRows ? [] : [(rows(train), rows(other.train)), (testRows(self), testRows(other))]
-        return (ofRows + [("objective \(settings.objective)", "objective \(other.settings.objective)")]).first {
-            $0.0 != $0.1
+        // The objective of a neural network names its loss, and then its layers. These do not change what the loss means.
+        func objective(_ run: RunRecord) -> String {
+            let name = run.settings.objective
+            return "objective " + (run.network == nil ? name : String(name.prefix { $0 != " " }))
         }
+        return (ofRows + [(objective(self), objective(other))]).first { $0.0 != $0.1 }
     }
 }
 

@@ -72,11 +72,14 @@ extension ReportFigures {
         return "<p class=\"verdict\">\(HTML.escaped(verdict.text.asTitle)).</p>\n"
     }
 
-    /// The findings from the control runs of `relaxed staleness`; empty for other records.
+    /// The answer and the table of `relaxed staleness`; empty for other records.
     private var stalenessFindings: String {
-        let sentences = records.flatMap { StalenessFindings($0.runs).sentences }
-        if sentences.isEmpty { return "" }
-        return "<ul class=\"findings\">" + sentences.map { "<li>\(HTML.escaped($0))</li>" }.joined() + "</ul>\n"
+        let sentences = records.map { StalenessFindings($0.runs) }.flatMap { $0.answer + $0.explanations }
+        let items = sentences.map { "<li>\(HTML.escaped($0))</li>" }.joined()
+        let list = sentences.isEmpty ? "" : "<ul class=\"findings\">\(items)</ul>\n"
+        guard let table = studyTable else { return list }
+        return list + "<section><h2>What N workers gain and lose</h2><div class=\"wide\">"
+            + HTML.table(table.head, table.rows) + "</div><p>\(HTML.escaped(table.caption))</p></section>\n"
     }
 
     /// The verb that wrote the first record with runs.

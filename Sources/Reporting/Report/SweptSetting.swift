@@ -18,7 +18,7 @@ struct SweptSetting {
     /// `constant:` in `constant:8`, the key includes that prefix.
     private static let labels = [
         Setting.workers.name: "workers N", Setting.stepSize.name: "step size", Setting.batchSize.name: "batch size B",
-        "law constant:": "delay tau (updates)",
+        Setting.hidden.name: "widths of the hidden layers", "law constant:": "delay tau (updates)",
     ]
 
     /// `values` must be distinct, and there must be at least two.
@@ -35,7 +35,7 @@ struct SweptSetting {
         } else {
             numbers = nil
             self.values = values
-            label = name
+            label = Self.labels[name] ?? name
         }
         indices = Dictionary(uniqueKeysWithValues: zip(self.values, self.values.indices))
     }

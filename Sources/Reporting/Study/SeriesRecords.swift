@@ -19,7 +19,7 @@ package struct SeriesSpeedUp: Codable {
     }
 }
 
-/// What the pairs of one algorithm with one worker count have shown, over all its seeds.
+/// What the twins of one algorithm with one worker count have shown, over all its seeds.
 package struct SeriesCost: Codable {
     struct Change: Codable {
         let difference: Double
@@ -46,15 +46,35 @@ package struct SeriesCost: Codable {
     let staleness: Change?
     let order: Change?
 
-    /// Nil if the series has no pairs.
+    /// Nil if the series has no twins.
     init?(_ series: StudiedSeries) {
-        if series.pairs.isEmpty { return nil }
+        guard series.pairs.contains(where: { $0.twin != nil }) else { return nil }
         algorithm = series.name
         workers = series.workers
         pairs = series.pairs.count
         divergedRuns = series.pairs.count(where: \.stale.hasDiverged)
-        divergedTwins = series.pairs.count(where: \.twin.hasDiverged)
+        divergedTwins = series.pairs.count { $0.twin?.hasDiverged == true }
         staleness = series.pairs.cost.map(Change.init)
         order = series.pairs.effectOfOrder.map(Change.init)
+    }
+}
+
+/// What a sweep of the step size has shown for one algorithm with one worker count.
+package struct SeriesBestSteps: Codable {
+    let algorithm: String
+    let workers: Int
+    let stepSize: String?
+    let stepSizeOfOneWorker: String?
+    let price: SeriesCost.Change?
+    /// The largest step size up to which staleness costs less than 1 percent; nil if the list does not bracket it.
+    let largestHarmlessStepSize: String?
+
+    init(_ steps: BestSteps) {
+        algorithm = steps.name
+        workers = steps.workers
+        stepSize = steps.best?.stepSizeText
+        stepSizeOfOneWorker = steps.bestOfOneWorker?.stepSizeText
+        price = steps.price.map(SeriesCost.Change.init)
+        largestHarmlessStepSize = steps.largestHarmless?.stepSizeText
     }
 }

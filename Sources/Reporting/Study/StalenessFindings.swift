@@ -1,101 +1,87 @@
-// Says where the time of a staleness study went, and what staleness cost. The terminal, the record, the page and the
-// survey all use these sentences. Any thread may use this code.
+// Says what N workers gained and lost, and where their time went. The terminal, the record, the page and the survey all
+// use these sentences.
 
 package import Measurement
 import Platform
 
-/// The findings of a study. Each sentence names the algorithm and the N on which it rests.
+/// The findings of a study. Each names the algorithm and the N on which it rests, and has one or a few sentences.
 package struct StalenessFindings {
-    /// The verdicts of all series with pairs.
-    private let costs: [CostVerdict]
-    private let all: [StudiedSeries]
+    private let prices: [PriceVerdict]
+    let bestSteps: [BestSteps]
     /// For each algorithm, its series with the most workers that extra runs have explained.
     private let explained: [StudiedSeries]
     private let wasBusy: Bool
 
     package init(_ records: [RunRecord]) {
         // Sort by name, because the terminal and the record list their runs in different orders.
-        all = StudiedSeries.all(of: records).sorted { ($0.name, $0.workers) < ($1.name, $1.workers) }
-        costs = all.compactMap(CostVerdict.init)
+        let all = StudiedSeries.all(of: records).sorted { ($0.name, $0.workers) < ($1.name, $1.workers) }
+        prices = records.areOfStudy ? all.compactMap(PriceVerdict.init) : []
+        bestSteps = BestSteps.all(of: all)
         // A resumed record may also contain explained runs of an earlier command, with fewer workers.
         explained = all.filter { $0.runs.contains { $0.gradientError != nil || $0.controls != nil } }
             .grouped(by: \.name).compactMap(\.last)
         wasBusy = RunWarnings.wasBusy(duringAnyOf: records)
     }
 
+    /// All findings.
+    package var sentences: [String] { bestSteps.map(\.text) + prices.map(\.text) + remedies + explanations }
+
+    /// The answer to the study's question. It gives each algorithm's price only at its largest N, because the table has
+    /// the others. A list of step sizes is summed up by the best ones.
+    var answer: [String] { bestSteps.map(\.text) + largestPrices.map(\.text) + remedies }
+
+    /// The same with only the `count` highest prices.
+    func answer(withHighest count: Int) -> [String] {
+        let highest = largestPrices.sorted { $0.severity > $1.severity }.prefix(count)
+        return bestSteps.grouped(by: \.name).compactMap(\.last?.text) + highest.map(\.text)
+    }
+
+    private var largestPrices: [PriceVerdict] {
+        let summedUp = Set(bestSteps.flatMap(\.series).map(\.name))
+        return prices.filter { !summedUp.contains($0.series.name) }.grouped(by: \.series.name).compactMap(\.last)
+    }
+
+    // MARK: Control runs
+
     private var times: [TimeVerdict] { explained.compactMap(TimeVerdict.init) }
+    private var remedies: [String] { wasBusy ? [] : times.compactMap(\.remedy) }
 
-    /// All findings. Each is one or two sentences.
-    package var sentences: [String] { sentences(times, costs, namesAll: true) }
-
-    /// The findings for the terminal, after an empty line. They give each algorithm's cost only at its largest N, because
-    /// the table has the others.
-    package var text: String {
-        Self.text(sentences(times, costs.grouped(by: \.series.name).compactMap(\.last), namesAll: true))
+    /// What the control runs and the gradient error have shown.
+    var explanations: [String] {
+        times.flatMap { $0.sentences(wasBusy: wasBusy) } + [gradientErrors].compactMap(\.self)
     }
 
-    /// A shorter form of `text`. It explains the time of the slowest series only, and names the two highest costs.
-    package var shortText: String {
-        let slowest = times.max { $0.mean.sharedSeconds < $1.mean.sharedSeconds }
-        let highest = costs.sorted { $0.severity > $1.severity }.prefix(2)
-        return Self.text(sentences(slowest.map { [$0] } ?? [], Array(highest), namesAll: explained.count <= 2))
-    }
-
-    /// The shortest form of `text`: the verdict on the highest cost alone.
-    package var highestCost: String { Self.text(costs.max { $0.severity < $1.severity }?.sentences ?? []) }
-
-    /// All findings, after a table of the control runs' times.
-    package var details: String {
+    /// A table of the control runs' times, after an empty line. Empty if there were none.
+    var controlsTable: String {
+        if times.isEmpty { return "" }
         var table = TextTable(
             [.text("time of an update")]
                 + ["alone", "private models", "measuring tau", "shared", "run"].map { .number($0) })
+        var cacheLines = ""
         for time in times {
             let mean = time.mean
             let seconds = [
                 mean.aloneSeconds, mean.privateSeconds, mean.measuringSeconds, mean.sharedSeconds, mean.runSeconds,
             ]
             table.append([time.series.name] + seconds.map { $0.map(Quantity.seconds) ?? "-" })
+            if let lines = time.series.runs[0].cacheLines {
+                cacheLines += "\(time.series.name): \(lines.text)".printable.wrapped() + "\n"
+            }
         }
-        let lines = times.compactMap { time in time.series.runs[0].cacheLines.map { "\(time.series.name): \($0.text)" }
-        }
-        return (times.isEmpty ? "" : "\n" + table.rendered() + Self.text(lines).dropFirst()) + Self.text(sentences)
+        return "\n" + table.rendered() + cacheLines
     }
 
-    private static func text(_ sentences: [String]) -> String {
-        sentences.isEmpty ? "" : "\n" + sentences.map { $0.printable.wrapped() + "\n" }.joined()
-    }
-
-    private func sentences(_ times: [TimeVerdict], _ costs: [CostVerdict], namesAll: Bool) -> [String] {
-        times.flatMap { $0.sentences(wasBusy: wasBusy) } + [gradientErrors(namesAll: namesAll)].compactMap(\.self)
-            + costs.flatMap(\.sentences) + untestedRuns
-    }
-
-    private func gradientErrors(namesAll: Bool) -> String? {
+    private var gradientErrors: String? {
         let errors = explained.compactMap { one in one.gradientError.map { (name: one.name, error: $0) } }
+        if errors.isEmpty { return nil }
         let texts = errors.map { "\(Quantity.estimate($1.value, $1.standardError)) for \($0)" }
-        guard let largest = errors.indices.max(by: { errors[$0].error.value < errors[$1].error.value }) else {
-            return nil
-        }
         let separator = errors.contains { $0.name.contains(",") } ? "; " : ", "
         let doubt = explained.contains(where: \.lackedCores) ? " while workers lacked cores" : ""
-        return "Gradient error\(doubt): \(namesAll ? texts.joined(separator: separator) : "up to " + texts[largest])."
+        return "Gradient error\(doubt): \(texts.joined(separator: separator))."
     }
+}
 
-    /// A sentence for each algorithm that has a verdict, but did clearly worse at an N without one. A reader could
-    /// otherwise apply the verdict to that N.
-    private var untestedRuns: [String] {
-        func loss(_ series: StudiedSeries) -> Double {
-            series.runs.contains { $0.status == .diverged } ? .infinity : .mean(of: series.runs.map(\.kept.loss))
-        }
-        return all.grouped(by: \.name).compactMap { own in
-            let tested = own.filter { !$0.pairs.isEmpty }
-            guard !tested.isEmpty, let usual = (tested + own.filter { $0.workers == 1 }).map(loss).max() else {
-                return nil
-            }
-            let worse = own.filter { $0.pairs.isEmpty && loss($0) > 1.05 * usual }.map { "\($0.workers)" }
-            if worse.isEmpty { return nil }
-            return "\(own[0].name) did worse at N = \(worse.listed("and")), where no twin ran; "
-                + "\(Setting("pairs")) 8 runs twins at every N."
-        }
-    }
+extension [RunRecord] {
+    /// Whether `relaxed staleness` has compared these runs with one worker.
+    var areOfStudy: Bool { contains { $0.speedUp != nil || !$0.pairs.isEmpty } }
 }

@@ -1,4 +1,4 @@
-// Pools the runs of a staleness study that differ only in their seeds. Any thread may use this code.
+// Pools the runs of a staleness study that differ only in their seeds.
 
 import Measurement
 import Platform
@@ -12,6 +12,10 @@ struct StudiedSeries {
     let runs: [RunRecord]
     /// The pairs of all seeds.
     let pairs: [RunRecord.Pair]
+    /// The runs of the same algorithm with one worker.
+    private var singles: [RunRecord] = []
+    /// The pairs of the same algorithm with the most workers. Their baselines repeat the run of one worker.
+    private var pairsOfMostWorkers: [RunRecord.Pair] = []
 
     init(_ runs: [RunRecord]) {
         self.runs = runs
@@ -24,32 +28,129 @@ struct StudiedSeries {
 
     /// The series in order of their names' first appearance, and then of N.
     static func all(of records: [RunRecord]) -> [StudiedSeries] {
-        records.grouped(by: \.variantName).flatMap { own in
-            own.grouped(by: \.settings.workers).map(StudiedSeries.init).sorted { $0.workers < $1.workers }
+        records.grouped(by: \.variantName).flatMap(byWorkers)
+    }
+
+    /// The series of one algorithm, in order of N.
+    static func byWorkers(_ runs: [RunRecord]) -> [StudiedSeries] {
+        var all = runs.grouped(by: \.settings.workers).map(StudiedSeries.init).sorted { $0.workers < $1.workers }
+        for index in all.indices {
+            all[index].singles = all[0].workers == 1 ? all[0].runs : []
+            all[index].pairsOfMostWorkers = all[all.count - 1].pairs
         }
+        return all
     }
 
     var name: String { runs[0].variantName }
     var workers: Int { runs[0].settings.workers }
     /// The name for sentences, such as `asgd at N = 8`.
     var title: String { workers > 1 ? "\(name) at N = \(workers)" : name }
+    var lossName: String { runs[0].test == nil ? "training loss" : "test loss" }
 
     /// Whether workers often had to wait for a core, so that they overlapped less than on N free cores.
     var lackedCores: Bool { runs.contains(where: \.workersTookTurns) || RunWarnings.wasBusy(during: runs) }
 
+    // MARK: The loss
+
+    /// The number of independent runs behind the price.
+    var repeats: Int { pairs.isEmpty ? runs.count : pairs.count }
+
+    var divergedRuns: Int {
+        pairs.isEmpty ? runs.count { $0.status == .diverged } : pairs.count(where: \.stale.hasDiverged)
+    }
+
+    /// Whether a stop rule has ended a run, so that it is not as long as its repeats.
+    var hasStopped: Bool { runs.contains { [.targetReached, .stoppedEarly, .timeLimit].contains($0.status) } }
+
+    /// The final losses of the repeats; empty if there are none, or if they are not as long as the runs.
+    var repeatedLosses: [Double] {
+        if hasStopped { return [] }
+        if !pairs.isEmpty { return pairs.compactMap(\.stale.loss) }
+        // Under faults or with delays of its own, the run of one worker is not the baseline.
+        let baselines = pairsOfMostWorkers.compactMap(\.baseline?.loss)
+        let isBaseline = workers == 1 && baselines.contains { abs($0 - runs[0].kept.loss) <= 1e-5 * $0 }
+        return isBaseline ? baselines : []
+    }
+
+    /// The mean final loss; nil if a run has diverged. It is a geometric mean, so that the ratio of two such losses is a
+    /// price.
+    var loss: Double? {
+        if divergedRuns > 0 || runs.contains(where: { $0.status == .diverged }) { return nil }
+        let losses = repeatedLosses.isEmpty ? RunSummary(ofAll: runs).runs.map(\.kept.loss) : repeatedLosses
+        return MeanRatio(losses)?.value ?? SampleMean(losses)?.value
+    }
+
+    /// Released versions made pairs without a baseline. A pair also has none if one worker cannot use as many rows.
+    var hasBaselines: Bool { pairs.contains { $0.baseline != nil } }
+
+    /// Whether only some runs of a pair have reached a loss of exactly 0, so that their ratio means nothing.
+    var hasZeroLoss: Bool {
+        pairs.contains { pair in
+            let losses = [pair.stale, pair.twin, pair.baseline].compactMap { $0?.loss }
+            return losses.contains(0) && losses.contains { $0 > 0 }
+        }
+    }
+
+    /// The loss over that of the twins.
+    var cost: LossChange? { hasZeroLoss ? nil : pairs.cost }
+
+    /// Whether the study's run of one worker has used fewer rows than this series, as with a length in steps.
+    var outlastsSingles: Bool {
+        guard let own = runs[0].points.last?.epoch, let single = singles.first, single.status == .completed else {
+            return false
+        }
+        return hasBaselines && runs[0].status == .completed && own > 1.5 * (single.points.last?.epoch ?? own)
+    }
+
+    /// The loss over that of one worker. Without pairs that have a baseline, it compares the runs themselves.
+    var price: LossChange? {
+        if hasBaselines { return hasZeroLoss ? nil : pairs.price }
+        guard workers > 1 else { return nil }
+        return LossChange(
+            runs.map { run in
+                let single = singles.first { $0.settings.seed == run.settings.seed }
+                let isComparable =
+                    run.status == .completed && single?.status == .completed
+                    && RunRecord.areEquallyLong(run.points.last?.epoch ?? 0, single?.points.last?.epoch ?? 0)
+                return (run.points.last?.loss, isComparable ? single?.points.last?.loss : nil)
+            })
+    }
+
+    /// The mean number of updates with which the runs reached their target; nil unless all did.
+    var updatesToTarget: Double? {
+        let counts = runs.compactMap(\.updatesToTarget).map { Double($0) }
+        return counts.count == runs.count ? .mean(of: counts) : nil
+    }
+
+    // MARK: The speed
+
     /// The rows per second, divided by those of one undisturbed worker of the same algorithm.
     var speedUp: MeanRatio? { MeanRatio(speedUps) }
 
-    /// One for each repeat. A run is compared with the table's run of one worker, so the error also covers a difference
-    /// between that run and the single workers of the further pairs.
+    /// One for each repeat. If the first pair has not timed one worker, the study's run of one worker takes its place.
     var speedUps: [Double] {
         runs.flatMap { run -> [Double] in
             let ofPairs = run.pairs.map { pair in
                 pair.stale.rowsPerSecond.flatMap { own in pair.oneWorker?.rowsPerSecond.map { own / $0 } }
             }
-            return ([ofPairs.first.flatMap(\.self) ?? run.speedUp?.inRowsPerSecond] + ofPairs.dropFirst()).compactMap(
-                \.self)
+            let first = ofPairs.first.flatMap(\.self) ?? run.speedUp?.inRowsPerSecond
+            return ([first] + ofPairs.dropFirst()).compactMap(\.self)
         }
+    }
+
+    /// The mean rows per second of one undisturbed worker of the same algorithm.
+    var rowsPerSecondAlone: MeanRatio? {
+        MeanRatio((pairs.isEmpty ? pairsOfMostWorkers : pairs).compactMap(\.oneWorker?.rowsPerSecond))
+            ?? MeanRatio(singles.map { $0.undisturbedRowsPerSecond ?? $0.samplesPerSecond })
+    }
+
+    /// The mean over the repeats, which agrees with `speedUp`.
+    var updatesPerSecond: Double? {
+        let run = runs[0]
+        guard let speedUp, let alone = rowsPerSecondAlone, run.samplesPerSecond > 0 else {
+            return MeanRatio(runs.map(\.updatesPerSecond))?.value
+        }
+        return speedUp.value * alone.value * run.updatesPerSecond / run.samplesPerSecond
     }
 
     /// For each seed, how many times as fast as one worker the run reached that worker's final loss. Nil unless there
@@ -58,6 +159,22 @@ struct StudiedSeries {
         let known = runs.compactMap(\.speedUp).filter { $0.bound == nil && $0.ownLoss == nil }
             .compactMap(\.inTimeToLoss)
         return workers > 1 && known.count == runs.count && known.count >= Self.seedsForTimeToLoss ? known : nil
+    }
+
+    // MARK: Staleness
+
+    /// The mean tau over the repeats. The standard error of a single run is that of its sampling.
+    var meanTau: (value: Double, standardError: Double?)? {
+        let summaries = runs.map(\.staleness)
+        if summaries.allSatisfy({ $0.method == .serial || $0.method == .inStep }) { return (0, nil) }
+        guard summaries.allSatisfy(\.countsTau) else { return nil }
+        let mean = SampleMean(pairs.compactMap(\.stale.meanStaleness)) ?? SampleMean(summaries.map(\.all.mean))
+        return mean.map { ($0.value, $0.standardError ?? summaries[0].parts?.total.standardErrorUpdates) }
+    }
+
+    /// The 99th percentile of tau over the updates of all runs.
+    var p99Tau: UInt64? {
+        meanTau.map { _ in StalenessTable.percentiles([0.99], of: runs.map(\.staleness.all.histogram))[0] }
     }
 
     /// The mean gradient error. Its standard error is that over the seeds, or that of the sampling for a single seed.

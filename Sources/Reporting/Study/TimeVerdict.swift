@@ -8,6 +8,8 @@ import Platform
 struct TimeVerdict {
     /// A part of the run time is mentioned only if it has at least this share.
     private static let smallestShare = 0.05
+    /// A remedy reaches the run's loss if its own is higher by at most this share.
+    private static let lossTolerance = 0.01
 
     let series: StudiedSeries
     /// The control runs of each seed. Never empty.
@@ -25,11 +27,11 @@ struct TimeVerdict {
         RunRecord.Controls(rounds: controls.flatMap(\.allRounds), runSeconds: .mean(of: controls.map(\.runSeconds)))
     }
 
-    /// `wasBusy` says whether other programs kept the machine busy during any run of the study. The control runs do not
-    /// measure that themselves.
+    /// Where the time went, and why. `wasBusy` says whether other programs kept the machine busy during any run of
+    /// the study. The control runs do not measure that themselves.
     func sentences(wasBusy: Bool) -> [String] {
         if wasBusy { return ["The machine was too busy to explain the run time of \(series.name)."] }
-        return [onShares, onCause, onRemedy].compactMap(\.self)
+        return [onShares, onCause, trial?.failure].compactMap(\.self)
     }
 
     private var onShares: String {
@@ -63,21 +65,46 @@ struct TimeVerdict {
         return "No main cause was found. Controls saved this much \(extra): \(trials.joined(separator: ", "))."
     }
 
-    private var onRemedy: String? {
+    /// The sentence that offers an algorithm which is clearly faster and reaches the run's loss; nil if there is none.
+    var remedy: String? {
+        guard let trial, trial.failure == nil else { return nil }
+        let gain = "\(Quantity.shortest(trial.gain.value, digits: 2)) times as fast as \(series.title)"
+        let updatesPerRow = series.runs[0].updatesPerSecond / series.runs[0].samplesPerSecond
+        let alone = series.rowsPerSecondAlone?.value ?? 1 / (updatesPerRow * mean.aloneSeconds)
+        let speedUp = Quantity.shortest(trial.updatesPerSecond / updatesPerRow / alone, digits: 2)
+        return
+            "Remedy: \(trial.algorithm) reaches the same loss. It is \(gain), and \(speedUp) times as fast as one worker."
+    }
+
+    /// What the trials of a possible remedy have shown.
+    private struct Trial {
+        let algorithm: String
+        let gain: MeanRatio
+        let updatesPerSecond: Double
+        /// The sentence on why the algorithm is no remedy; nil if it is one.
+        let failure: String?
+    }
+
+    private var trial: Trial? {
         let remedies = controls.compactMap(\.remedy)
         let trials = remedies.filter { $0.algorithm == remedies[0].algorithm }
         // Records of earlier versions have no gains, because their trials had no control.
         guard let gain = MeanRatio(trials.flatMap { $0.gains ?? [] }), let interval = gain.interval else { return nil }
-        let speed =
-            "\(trials[0].algorithm) trains \(Quantity.number(gain.value, digits: 2)) times as fast "
-            + "(± \(Quantity.shortest(gain.standardError ?? 0, digits: 1)))"
-        guard interval.lowerBound > 1 else { return "No clear remedy: \(speed)." }
-        let finished = series.runs.filter { $0.status == .completed }.map(\.kept.loss)
-        let own = series.pairs.isEmpty ? finished : series.pairs.compactMap(\.stale.loss)
-        guard !finished.isEmpty, let loss = SampleMean(trials.flatMap { $0.losses ?? [] }), let usual = SampleMean(own)
-        else { return "Remedy: \(speed). Its trials were too short to compare the loss." }
-        return "Remedy: \(speed), and ends at loss \(Quantity.estimate(loss.value, loss.standardError)) against "
-            + "\(Quantity.estimate(usual.value, usual.standardError))."
+        let speed = "\(trials[0].algorithm) is \(Quantity.estimate(gain.value, gain.standardError)) times as fast"
+        let reason =
+            interval.lowerBound > 1 ? doubt(aboutLosses: trials.flatMap { $0.losses ?? [] }) : "that is no clear gain"
+        return Trial(
+            algorithm: trials[0].algorithm, gain: gain, updatesPerSecond: .mean(of: trials.map(\.updatesPerSecond)),
+            failure: reason.map { "No remedy: \(speed), but \($0)." })
+    }
+
+    /// Why these final losses do not show that an algorithm reaches the run's loss; nil if they do.
+    private func doubt(aboutLosses losses: [Double]) -> String? {
+        guard let loss = SampleMean(losses), let usual = series.loss, !series.hasStopped else {
+            return "its trials were too short to compare the loss"
+        }
+        if loss.value <= usual + Self.lossTolerance * abs(usual) { return nil }
+        return "it ends at loss \(Quantity.estimate(loss.value, loss.standardError)) against \(Quantity.number(usual))"
     }
 
     /// A share such as `64% ± 2`.

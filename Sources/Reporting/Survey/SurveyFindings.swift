@@ -17,7 +17,8 @@ extension ReportFigures {
     }
 
     private var causes: Finding? {
-        let sentences = StalenessFindings(groups.flatMap(\.runs)).sentences
+        let findings = StalenessFindings(groups.flatMap(\.runs))
+        let sentences = findings.answer + findings.explanations
         return sentences.isEmpty ? nil : Finding(text: sentences.joined(separator: " "), figure: nil)
     }
 

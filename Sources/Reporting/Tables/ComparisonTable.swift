@@ -98,9 +98,6 @@ extension RowTable where Row == RunRecord {
 }
 
 extension StalenessSummary {
-    /// Whether the run has values of tau. Replicas have a merge delay instead.
-    var countsTau: Bool { all.count > 0 && counts == .staleness }
-
     /// The mean tau with its standard error, such as `0.793 ± 0.013`.
     var meanText: String {
         countsTau ? Quantity.mean(all.mean, standardError: parts?.total.standardErrorUpdates ?? 0) : "-"

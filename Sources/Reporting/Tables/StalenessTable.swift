@@ -65,17 +65,21 @@ public struct StalenessTable: Sendable {
         let interruption = Quantity.mean(ofSome: runs.map(\.parts?.interruption.meanUpdates)) {
             Quantity.fixed($0, decimals: 3)
         }
-        let lost = Quantity.mean(ofSome: runs.map(\.lostUpdateRate)) { share in
-            // The result must fit into a column of four characters.
-            share > 0 && share < 0.0005 ? "<.1%" : Quantity.fixed(100 * share, decimals: share < 0.0995 ? 1 : 0) + "%"
-        }
-        let isLostUnknown = runs.contains { $0.lostUpdateSamples == 0 }
         let percentiles = Self.percentiles([0.5, 0.99, 1], of: runs.map(\.all.histogram))
         return table.line(
             head + [
                 Quantity.mean(mean.mean, standardError: error ?? 0, digits: 1),
                 interruption ?? "-",
-            ] + percentiles.map { Quantity.grouped($0) } + [isLostUnknown ? "?" : lost ?? "-"])
+            ] + percentiles.map { Quantity.grouped($0) } + [Self.lostWrites(of: runs) ?? "-"])
+    }
+
+    /// The mean share of lost writes, in at most four characters. It is `?` if a run could not count them, and nil if
+    /// the algorithm loses none.
+    static func lostWrites(of runs: [StalenessSummary]) -> String? {
+        if runs.contains(where: { $0.lostUpdateSamples == 0 }) { return "?" }
+        return Quantity.mean(ofSome: runs.map(\.lostUpdateRate)) { share in
+            share > 0 && share < 0.0005 ? "<.1%" : Quantity.fixed(100 * share, decimals: share < 0.0995 ? 1 : 0) + "%"
+        }
     }
 
     /// The percentiles over the updates of all `histograms`, which have pairs of a value and its count. 0.99 in `shares` asks for the 99th

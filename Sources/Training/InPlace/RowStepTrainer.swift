@@ -80,11 +80,12 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     static func places(
         ofRows count: Int, _ order: RowOrder, _ workers: some Collection<Placement.Worker>
     ) -> NodeRanges {
-        NodeRanges(
+        let blockLength = order.rowsPerBlock(dividing: count, among: workers.count)
+        return NodeRanges(
             workers.flatMap { worker -> [(range: Range<Int>, node: Int)] in
                 guard let node = worker.memoryNode else { return [] }
                 let partition = Partition(
-                    rowCount: count, blockLength: order.rowsPerBlock, rank: worker.rank, workers: workers.count)
+                    rowCount: count, blockLength: blockLength, rank: worker.rank, workers: workers.count)
                 return partition.chunks.map { (range: $0, node: node) }
             })
     }

@@ -26,6 +26,8 @@ struct RankRecording: Sendable {
     let keepsLog: Bool
     let returnsLog: Bool
     let returnsOrder: Bool
+    /// Whether the ranks list their dropped minibatches, so that a twin can skip them.
+    let listsDropped: Bool
     /// How many messages and computations are kept for a timeline.
     let keptEvents: Int
     /// How many computations of each worker are timed.
@@ -58,6 +60,7 @@ struct RankRecording: Sendable {
         hasModelledTimes = clock.kind.isModel
         (returnsLog, returnsOrder) = (options.keepsUpdateLog, options.recordsOrder)
         keepsLog = returnsLog || returnsOrder
+        listsDropped = options.appliedOrder != nil
         keptEvents = options.keptEvents
         // The limit keeps the trace short enough to be read back. A replay wraps around when it reaches the end of the
         // trace.

@@ -11,33 +11,44 @@ extension ResolvedPlan {
         }
     }
 
-    /// Whether a `StalenessStudy` can make extra passes for this run. False for replays, and if the passes would need a
-    /// host program's model or algorithm, or other processes.
-    var mayBeStudied: Bool {
-        !run.capabilities.isHosted && run.options.algorithm.hosted == nil && run.options.clock.processes == nil
-            && run.options.replay == nil
-    }
+    /// Whether a `StalenessStudy` can repeat this run. False for replays, and if the passes would need other processes.
+    var mayBeRepeated: Bool { run.options.clock.processes == nil && run.options.replay == nil }
+
+    /// Whether a study can also time variations of the run, at any moment. It cannot with a host program's model or
+    /// algorithm, which keeps a state for the latest run.
+    var mayBeTimed: Bool { mayBeRepeated && !run.capabilities.isHosted && run.options.algorithm.hosted == nil }
 
     /// Whether a pass can measure the gradient error.
-    var comparesGradients: Bool { mayBeStudied && (algorithm as? any GradientComparing)?.comparesGradients == true }
+    var comparesGradients: Bool { mayBeTimed && (algorithm as? any GradientComparing)?.comparesGradients == true }
 
     /// The algorithm, if control runs can show where its workers spend their time. Nil with stragglers, which would
     /// dominate the time.
     var sharingOneModel: (any SharingOneModel)? {
-        mayBeStudied && run.workers > 1 && !run.hasStragglers ? algorithm as? any SharingOneModel : nil
+        mayBeTimed && run.workers > 1 && !run.hasStragglers ? algorithm as? any SharingOneModel : nil
     }
 
     /// Whether the run has one worker that a straggler model may slow down, and a control can show its usual speed. A
     /// trace leaves no usual speed.
     var isDisturbedBaseline: Bool {
-        mayBeStudied && run.workers == 1 && run.hasStragglers && !run.options.clock.straggler.isTrace
+        mayBeTimed && run.workers == 1 && run.hasStragglers && !run.options.clock.straggler.isTrace
     }
 
-    /// Whether a twin can repeat the run. It cannot if a host program's optimizer makes the steps.
+    /// Whether a twin can follow the run's updates. Their order is only known if tau is recorded.
     var hasTwin: Bool {
-        mayBeStudied && !run.options.hasHostedSteps
-            && (algorithm is any TwinnedInPlace || algorithm is any TwinnedByRanks)
+        let knowsOrder = run.options.needsStaleness && (run.options.staleness != .off || run.workers == 1)
+        return mayBeRepeated && knowsOrder && (algorithm is any TwinnedInPlace || algorithm is any TwinnedByRanks)
     }
+
+    /// The rows that the run is to train on, unless it ends early.
+    var plannedRows: Double {
+        switch workers {
+        case .inPlace: Double(run.rowCount) * Double(run.options.epochs)
+        case .ranks(let plan), .replay(let plan, _): Double(plan.steps.total) * plan.steps.rows
+        }
+    }
+
+    /// Whether the run's length can be given in steps, and not only in whole epochs.
+    var countsSteps: Bool { if case .ranks = workers { true } else { false } }
 }
 
 extension RunPlan {
@@ -45,7 +56,7 @@ extension RunPlan {
     var hasThreads: Bool { !options.clock.kind.isVirtual }
 
     /// Makes the twin of a run that has one, and returns it with the bytes that it reserves. `team` has the run's
-    /// workers, if they share memory.
+    /// workers, if they share memory. A host program is told that a new run begins.
     func makeTwin(team: WorkerTeam, stop: StopRequest) throws(InputError) -> (twin: any Twin, bytes: Int) {
         var options = options
         options.isTrial = true
@@ -63,6 +74,7 @@ extension RunPlan {
             }
             return try RankTwin(algorithm, ranks, stop: stop)
         }
+        plan.announceBeginning()
         return (twin, bytes)
     }
 }

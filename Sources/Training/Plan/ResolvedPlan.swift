@@ -27,8 +27,10 @@ struct ResolvedPlan {
     /// Whether an update is a whole round of a server and its clients.
     var updatesAreRounds: Bool { if case .ranks(let plan) = workers { plan.hasRounds } else { false } }
 
-    /// The call that tells a host program that the run begins.
-    var beginning: HostCall {
+    /// Tells a host program that the run begins. Call this before the first gradient or evaluation.
+    func announceBeginning() { run.capabilities.host?.beginRun(announcing: beginning) }
+
+    private var beginning: HostCall {
         let (options, facts) = (run.options, run.options.algorithm.facts)
         let hasClients = updatesAreRounds || options.algorithm.type is any FederatedAlgorithm.Type
         return .begin(

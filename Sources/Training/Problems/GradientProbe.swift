@@ -1,6 +1,7 @@
 // Measures the gradient error of stale updates. It compares the gradient at the model that the worker read with the
 // gradient at the model that receives the update. All workers share one instance.
 
+internal import Glibc
 internal import Kernels
 internal import Measurement
 internal import Objectives
@@ -40,6 +41,9 @@ extension GradientComparing {
     private let outputs: PageBuffer<Float>
     private let isBusy = Atomic(false)
     private var samples = 0
+    /// The thread of the latest sample, and how often a sample came from another thread than the one before it.
+    private var sampledThread: pthread_t?
+    private var changesOfThread = 0
     /// The two squared norms of the current sample, and their ratio over all samples.
     private var squaredError = 0.0
     private var squaredNorm = 0.0
@@ -86,6 +90,19 @@ extension GradientComparing {
         return RunRecord.GradientError(value: value, samples: samples, standardError: samples > 1 ? error : nil)
     }
 
+    /// The gradient error of the first `pass` whose threads ran at the same time, if `needsOverlap`. In a short pass, one
+    /// thread can finish before the next wakes up, and then no gradient is stale. After three such passes, an error of 0
+    /// counts as not measured.
+    static func error(needsOverlap: Bool, of pass: () throws -> GradientProbe?) rethrows -> RunRecord.GradientError? {
+        var best: GradientProbe?
+        for _ in 0..<3 {
+            guard let probe = try pass() else { return nil }
+            if !needsOverlap || 4 * probe.changesOfThread >= probe.samples { return probe.gradientError }
+            if probe.changesOfThread >= best?.changesOfThread ?? 0 { best = probe }
+        }
+        return best?.gradientError.flatMap { $0.value > 0 ? $0 : nil }
+    }
+
     // MARK: Samples
 
     /// Adds a sample. `fill` receives two vectors of zeros, and adds the mean gradient of `rows` at the read and at the
@@ -101,6 +118,8 @@ extension GradientComparing {
         defer { isBusy.store(false, ordering: .releasing) }
         fill(atRead, atWrite)
         samples += 1
+        if let sampledThread, sampledThread != pthread_self() { changesOfThread += 1 }
+        sampledThread = pthread_self()
         squaredError = 0
         squaredNorm = 0
         defer { ratio.add(squaredError, over: squaredNorm) }

@@ -54,6 +54,14 @@ protocol Runner: AnyObject {
 extension Runner {
     func segmentCount(perEpoch: Int, epochs: Int) -> Int { perEpoch * epochs }
     func isProbe(_ segment: Int) -> Bool { false }
+
+    /// The number of segments that a run with `options` makes, unless a stop rule ends it.
+    func segmentCount(perEpoch: Int, _ options: TrainingOptions) -> Int {
+        let all = segmentCount(perEpoch: perEpoch, epochs: options.epochs)
+        guard options.epochParts != nil else { return all }
+        return 1 + (0..<all).prefix(while: isProbe).count
+    }
+
     func checkpoint(_ state: TrainingState) -> RunnerResult? { nil }
     func follow() throws { preconditionFailure("the run has only one process") }
 }

@@ -18,7 +18,7 @@ public struct TrainingProgress: Sendable {
     /// The loss at the last evaluation.
     public let loss: Double
     /// The evaluation that was just made; nil between evaluations.
-    public let point: TrainingPoint?
+    public package(set) var point: TrainingPoint?
 }
 
 /// The result of a run.
@@ -131,7 +131,7 @@ public final class TrainingRun {
     /// Throws if a rank fails. NaN or infinite values do not throw: the run then ends with the status `diverged`.
     public func run(progress: (TrainingProgress) -> Void = { _ in }) throws -> TrainingResult {
         let options = plan.run.options
-        plan.run.capabilities.host?.announce(plan.beginning)
+        plan.announceBeginning()
         runner.keep()
         var state = try TrainingState(
             options: options, hasHeldOutRows: plan.run.problem.summary.test != nil, evaluated)
@@ -174,7 +174,7 @@ public final class TrainingRun {
         let (options, host) = (plan.run.options, plan.run.capabilities.host)
         progress(state.progressWithPoint)
         let segments = runner.segmentsPerEpoch(evaluations: max(1, options.evaluationsPerEpoch))
-        let count = runner.segmentCount(perEpoch: segments, epochs: options.epochs)
+        let count = runner.segmentCount(perEpoch: segments, options)
         saveCheckpoint(state)
         var status = state.hasReachedTarget ? RunStatus.targetReached : nil
         var segment = 0
@@ -204,8 +204,7 @@ public final class TrainingRun {
 
     /// Joins the run that process 0 starts with `run`. Only the other MPI processes call this.
     package func follow() throws {
-        plan.run.capabilities.host?.announce(plan.beginning)
-        plan.run.capabilities.host?.beginRun()
+        plan.announceBeginning()
         try runner.follow()
     }
 

@@ -5,11 +5,9 @@ package struct EpochTimes: Sendable {
     package let own: Double
     let alone: Double
 
-    /// The time of an epoch in the run and in its `pairs`. Each pair times one worker for part of the epochs, and has two
-    /// twins, which run side by side.
-    package func withPairs(_ pairs: Int, workers: Int) -> Double {
-        Double(max(1, pairs)) * own + (Double(pairs) / 2 + Double((2 * pairs + workers - 1) / workers)) * alone
-    }
+    /// The time of an epoch in the run and in its `pairs`. Each pair repeats the run, times one worker for a fifth of the
+    /// epochs, and trains its twins side by side.
+    package func withPairs(_ pairs: Int) -> Double { Double(max(1, pairs)) * own + 1.2 * Double(pairs) * alone }
 }
 
 extension EpochTimes {

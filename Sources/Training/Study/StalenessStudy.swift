@@ -1,4 +1,4 @@
-// Explains a finished run with extra runs: twins for the cost of staleness, a pass for the gradient error, and control
+// Explains a finished run with extra runs: pairs for the price of N workers, a pass for the gradient error, and control
 // runs for the speed. Runs on the coordinator's thread.
 
 internal import Datasets
@@ -31,65 +31,78 @@ package struct StalenessStudy {
     /// if its runs do not fit into memory, or if a stop is requested before their end.
     @discardableResult package func explain(_ record: inout RunRecord, _ scope: StudyScope) -> [Note] {
         let deadline = scope.hasGivenPairs ? nil : scope.seconds.map { monotonicNanoseconds(in: $0) }
-        let hasTau = record.staleness.counts == .staleness
-        let explains = scope.explainsRun && plan.comparesGradients && hasTau
-        let order = plan.hasTwin && hasTau && !scope.pairCounts.isEmpty ? options.appliedOrder : nil
-        guard explains || order != nil || plan.isDisturbedBaseline, record.updates > 0, !passes.stop.isRequested,
-            let run = try? runToRepeat(record)
-        else { return [] }
+        guard record.updates > 0, !passes.stop.isRequested else { return [] }
+        let run = runToRepeat(record)
         if plan.isDisturbedBaseline {
-            record.undisturbedRowsPerSecond = try? passes.make(run.alone).rowsPerSecond
+            record.undisturbedRowsPerSecond = try? passes.make(asLong(run, as: record).alone).rowsPerSecond
         }
-        let sameSteps = run.changing { $0.use(plan.step.size) }
-        if explains {
-            record.gradientError = try? gradientError(of: sameSteps, record, mostSeconds: scope.seconds.map { $0 / 10 })
-            record.controls = try? controls(of: run, record, mostSeconds: scope.seconds.map { $0 / 16 })
+        if scope.explainsRun && plan.comparesGradients && record.staleness.counts == .staleness {
+            try? addControls(of: asLong(run, as: record), to: &record, scope)
         }
-        guard let order else { return [] }
-        let pairs = TwinPairs(
-            passes: passes, run: sameSteps, record: record, order: order, hasSingleWorker: scope.hasSingleWorker)
-        let made = pairs.make(scope, deadline: deadline)
-        record.pairs = made.pairs
-        if made.pairs.isEmpty && !passes.stop.isRequested {
-            return [
-                Note("no twin of \(options.algorithm.name) could be trained, so the cost of its staleness is unknown")
-            ]
-        }
-        guard made.isCutShort else { return [] }
-        return [Note("\(Setting("budget")) left time for only \(made.pairs.count) pairs of \(options.algorithm.name)")]
+        return scope.pairCounts.isEmpty ? [] : addPairs(of: run, to: &record, scope, deadline: deadline)
     }
 
-    /// The original run without its outputs and stop rules. Many rows are reordered once, for all passes.
-    private func runToRepeat(_ record: RunRecord) throws(InputError) -> RunPlan {
+    /// The original run without its outputs and its rules on the loss.
+    private func runToRepeat(_ record: RunRecord) -> RunPlan {
         var options = options.withoutOutputs
         options.clock.computeSeconds = options.clock.computeSeconds ?? record.exchange?.computeSeconds
-        // Repetitions train as long as a run that has stopped at its loss.
-        if record.status == .targetReached || record.status == .stoppedEarly, record.seconds > 0 {
-            options.maxSeconds = record.seconds
+        if options.pausesDelayClients { options.evaluationsPerEpoch = 0 }
+        return RunPlan(problem: problem, workers: plan.run.workers, options: options)
+    }
+
+    /// Limits `run` to the time of the original run, if that has stopped at its loss.
+    private func asLong(_ run: RunPlan, as record: RunRecord) -> RunPlan {
+        let hasStopped = record.status == .targetReached || record.status == .stoppedEarly
+        return hasStopped && record.seconds > 0 ? run.changing { $0.maxSeconds = record.seconds } : run
+    }
+
+    private func addPairs(of run: RunPlan, to record: inout RunRecord, _ scope: StudyScope, deadline: UInt64?) -> [Note]
+    {
+        let order = plan.hasTwin && record.staleness.counts == .staleness ? options.appliedOrder : nil
+        let name = options.algorithm.name
+        var pairs: [RunRecord.Pair] = []
+        defer { record.pairs = pairs }
+        do {
+            let maker = try PairMaker(run, repeating: plan, record, order: order, scope, passes: passes)
+            if try maker.append(to: &pairs, scope, deadline: deadline) { return [] }
+            return [Note("\(Setting("budget")) left time for fewer repeats than planned")]
+        } catch {
+            if passes.stop.isRequested || error is CancellationError { return [] }
+            return [Note("the repeats of \(name) at N = \(run.workers) ended early: \(error)")]
         }
-        let run = RunPlan(problem: problem, workers: plan.run.workers, options: options)
-        // With few blocks for each worker, repetitions would hardly differ unless each shuffles the rows itself. An order
-        // variant may wrap the problem, so its passes reorder the rows, too.
-        let isSmall = problem.rowCount < 4_096 * run.workers && problem.summary.train.nonzeros < 1 << 20
-        return options.orderVariant == nil && !isSmall ? try run.movingRows(team: passes.team) : run
+    }
+
+    /// Adds the gradient error and the control runs.
+    private func addControls(of run: RunPlan, to record: inout RunRecord, _ scope: StudyScope) throws {
+        guard scope.needsGradientError || plan.sharingOneModel != nil else { return }
+        let seconds = scope.seconds
+        // The rows are moved once for all passes, and the probe must have them in the same order. An order variant may
+        // wrap the problem, so each of its passes orders the rows itself.
+        let run = run.options.orderVariant == nil ? try run.movingRows(team: passes.team) : run
+        if scope.needsGradientError {
+            let sameSteps = run.changing { $0.use(plan.step.size) }
+            record.gradientError = try? gradientError(of: sameSteps, record, mostSeconds: seconds.map { $0 / 10 })
+        }
+        record.controls = try controls(of: run, record, mostSeconds: seconds.map { $0 / 16 })
     }
 
     private func gradientError(of run: RunPlan, _ record: RunRecord, mostSeconds: Double?) throws
         -> RunRecord.GradientError?
     {
-        // The probe must have the rows in the order in which the pass has them.
-        let run = run.options.orderVariant == nil ? try run.movingRows(team: passes.team) : run
         let rows = try RunPlan.checked(run.problem, workers: run.workers, run.options)
-        let probe = try rows.fitting { () throws(InputError) in try GradientProbe(for: rows) }.made
         // A run that diverged within its first epoch is followed only as far as it came.
         let hasEndedEarly = record.status == .diverged && record.points.last?.epoch ?? 0 < 1 && record.seconds > 0
         let limits = [run.options.maxSeconds, hasEndedEarly ? record.seconds : nil, mostSeconds.map { max(0.1, $0) }]
-        let probed = run.changing {
-            $0.gradientProbe = probe
-            $0.staleness = .off
-            $0.maxSeconds = limits.compactMap(\.self).min()
+        let mayOverlap = run.hasThreads && run.workers > 1 && passes.team.placement.oversubscription <= 1
+        return try GradientProbe.error(needsOverlap: mayOverlap) {
+            let probe = try rows.fitting { () throws(InputError) in try GradientProbe(for: rows) }.made
+            let probed = run.changing {
+                $0.gradientProbe = probe
+                $0.staleness = .off
+                $0.maxSeconds = limits.compactMap(\.self).min()
+            }
+            return try passes.make(probed, epochs: 1).end == .notFinite ? nil : probe
         }
-        return try passes.make(probed, epochs: 1).end == .notFinite ? nil : probe.gradientError
     }
 
     private func controls(of run: RunPlan, _ record: RunRecord, mostSeconds: Double?) throws -> RunRecord.Controls? {

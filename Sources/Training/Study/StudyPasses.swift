@@ -17,6 +17,8 @@ struct StudyPasses {
     struct Pass {
         /// The updates and the seconds until the end of each epoch, or until the time limit.
         let totals: [(updates: UInt64, seconds: Double)]
+        /// The passes over the rows that have reached the model.
+        let epochs: Double
         /// The part of the time in which workers ordered their rows, or filled their copies of the model.
         let setUpSeconds: Double
         /// How the last epoch ended.
@@ -46,12 +48,14 @@ struct StudyPasses {
         let plan = try ResolvedPlan.resolve(run.problem, workers: run.workers, run.options, team: threads.team)
         let runner = try plan.layOut(team: threads.team, ranks: threads.ranks, stop: stop).runner
         try runner.fill()
+        plan.announceBeginning()
         var state = try TrainingState(options: run.options, hasHeldOutRows: false) { _, _ in ModelFigures(penalty: 0) }
         var end = SegmentEnd.goesOn
         var totals: [(updates: UInt64, seconds: Double)] = []
-        for epoch in 0..<min(epochs, runner.segmentCount(perEpoch: 1, epochs: plan.run.options.epochs))
-        where end == .goesOn {
-            end = try runner.train(segment: epoch, of: 1, &state) { _ in }
+        let perEpoch = runner.segmentsPerEpoch(evaluations: run.options.epochParts ?? 1)
+        for segment in 0..<min(epochs, runner.segmentCount(perEpoch: perEpoch, plan.run.options)) {
+            if end != .goesOn { break }
+            end = try runner.train(segment: segment, of: perEpoch, &state) { _ in }
             totals.append((state.updates, state.seconds))
         }
         let needsLoss = end != .notFinite && evaluates(end) && !stop.isRequested
@@ -60,17 +64,12 @@ struct StudyPasses {
         let result = try runner.finish(state, .interrupted)
         if stop.isRequested || state.updates == 0 { throw CancellationError() }
         return Pass(
-            totals: totals, setUpSeconds: state.orderSeconds, end: end, loss: (figures?.test ?? figures?.train)?.loss,
-            result: result)
-    }
-
-    /// The twin of `run`, and the bytes that it reserves.
-    func makeTwin(of run: RunPlan) throws(InputError) -> (twin: any Twin, bytes: Int) {
-        try run.makeTwin(team: threads(for: run).team, stop: stop)
+            totals: totals, epochs: state.epochs, setUpSeconds: state.orderSeconds, end: end,
+            loss: (figures?.test ?? figures?.train)?.loss, result: result)
     }
 
     /// The threads for `run`. A single worker gets the CPUs of the first threads.
-    private func threads(for run: RunPlan) throws(InputError) -> (team: WorkerTeam, ranks: WorkerTeam?) {
+    func threads(for run: RunPlan) throws(InputError) -> (team: WorkerTeam, ranks: WorkerTeam?) {
         guard run.workers == 1, team.count > 1, run.hasThreads else { return (team, ranks) }
         let count = try TrainingRun.rankCount(problem: run.problem, workers: 1, options: run.options)
         return (try team.firstThreads(1), try count.map { n throws(InputError) in try (ranks ?? team).firstThreads(n) })

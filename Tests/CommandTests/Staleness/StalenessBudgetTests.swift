@@ -14,6 +14,14 @@ import Testing
         #expect(try StoredRun.all(in: workspace.text("record")).map { $0["settings.epochs"] } == [1, 1])
     }
 
+    @Test func `runs that cannot make a whole epoch train on equally many rows`() throws {
+        try workspace.write("data", sampleRows(8_192))
+        let line = "staleness data --workers 1,2 --step-size 0.1 --budget 1ms --json record"
+        #expect(try workspace.relaxed(line).output.ranges(of: "1/4 of an epoch").count == 2)
+        let samples = try StoredRun.all(in: workspace.text("record")).map { $0["samples"] ?? 0 }
+        #expect(samples.count == 4 && samples.allSatisfy { (2_048...2_052).contains($0) }, "\(samples)")
+    }
+
     @Test func `the user's epochs and pairs are not shortened`() throws {
         let runs = try workspace.runs("\(study) --budget 1ms --epochs 3 --pairs 3")
         #expect(runs.map { $0["settings.epochs"] } == [3, 3] && runs.allSatisfy { $0.text("status") == "completed" })
@@ -22,7 +30,15 @@ import Testing
 
     @Test func `fewer pairs are announced`() throws {
         let outcome = try workspace.relaxed("\(study) --budget 1ms --epochs 1")
-        #expect(outcome.errors.contains("--budget left time for only 2 pairs of asgd"))
+        #expect(outcome.errors.contains("--budget left time for fewer repeats than planned"))
+    }
+
+    @Test func `a resumed study says that it makes no more pairs`() throws {
+        let line = "\(study) --epochs 1 --json record"
+        _ = try workspace.relaxed("\(line) --pairs 2")
+        let note = "resumed runs keep their repeats"
+        #expect(try !workspace.relaxed("\(line) --pairs 2 --resume").errors.contains(note))
+        #expect(try workspace.relaxed("\(line) --pairs 3 --resume").errors.contains(note))
     }
 
     @Test func `a resumed study keeps its length`() throws {

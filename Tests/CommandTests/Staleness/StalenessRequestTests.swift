@@ -5,6 +5,7 @@ import Objectives
 import Planning
 import Platform
 import Preparation
+import Reporting
 import Testing
 import Training
 
@@ -24,6 +25,39 @@ struct StalenessRequestTests {
         #expect(study.records[1].pairs.count == 2 && !study.verdicts.isEmpty)
         request.seeds = [1, 1]
         #expect(throws: InputError.self) { try request.run() }
+    }
+
+    /// A problem that offers nothing but gradients and losses, as one from another package does.
+    private struct OwnProblem: MinibatchProblem {
+        let inner: LinearProblem
+        var parameterCount: Int { inner.parameterCount }
+        var rowCount: Int { inner.rowCount }
+        var automaticStepSize: Double { inner.automaticStepSize }
+        var summary: ProblemSummary { inner.summary }
+        func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
+            try inner.makeGradients(batchSize: batchSize)
+        }
+        func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
+            try inner.makeEvaluator(team: team)
+        }
+    }
+
+    /// No two rows share a feature, so neither the order nor a delay can change what Hogwild learns in an epoch.
+    @Test func `a program's own problem gets twins and a price`() throws {
+        let listed: [(label: Float, features: [(UInt32, Float)])] = (0..<UInt32(64)).map { (row: UInt32) in
+            (Float(row.isMultiple(of: 2) ? -1 : 1), [(row, Float(1))])
+        }
+        let rows = try SparseDataset(featureCount: 64, rows: listed)
+        var request = StalenessRequest(
+            problem: OwnProblem(inner: LinearProblem(objective: LinearObjective(intercept: false), train: rows)))
+        request.algorithms = try Algorithm.list(parsing: "asgd,hogwild")
+        request.workers = [2]
+        request.epochs = 1
+        request.pairs = 2
+        request.stepSize = StepSize(1)
+        let found = try request.run().rows
+        #expect(found.map(\.repeats) == [2, 2] && found.allSatisfy { abs($0.stalenessCostPercent ?? 1) < 1e-4 })
+        #expect(try abs(#require(found[1].pricePercent)) < 1e-4 && #require(found[1].loss) < 0.5)
     }
 
     @Test func `unusable rows throw`() throws {

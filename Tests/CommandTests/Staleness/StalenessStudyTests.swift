@@ -34,8 +34,8 @@ import Testing
             "staleness data --algorithm asgd,delayed-sgd:law=binomial:3:7 --workers 1,4 \(virtual) --json record")
         let record = try JSONSerialization.jsonObject(with: Data(workspace.text("record").utf8)) as? [String: Any]
         let findings = try #require(record?["findings"] as? [String])
-        #expect(findings[0].contains("for asgd") && findings[0].contains("for delayed-sgd"))
-        #expect(outcome.output.replacing("\n  ", with: " ").contains(findings.joined(separator: "\n")))
+        #expect(findings.count == 3 && findings[2].contains("for asgd") && findings[2].contains("for delayed-sgd"))
+        #expect(outcome.output.replacing("\n  ", with: " ").contains(findings.prefix(2).joined(separator: "\n")))
     }
 
     /// The rows are so easy that every run has its final loss after a few updates.

@@ -29,13 +29,13 @@ import Testing
     @Test(arguments: ["asgd --workers 1,8", "delayed-sgd:law=constant:7"])
     func `a cost is found although it is tiny beside the fall of the loss`(algorithm: String) throws {
         let line = "line --objective squared --no-intercept --epochs 2 --pairs 16 --algorithm \(algorithm) --step-size"
-        #expect(try study("\(line) 0.19").contains("Staleness raised the training loss"))
+        #expect(try study("\(line) 0.19").contains("Staleness raises the loss"))
         #expect(try entries("costs")[0]["staleness.ratio", as: Double.self] ?? 0 > 1.2)
         _ = try study("\(line) 0.01")
         #expect(try entries("costs")[0]["staleness.ratioHigh", as: Double.self] ?? 9 < 1.01)
     }
 
-    @Test(arguments: [("1", "Staleness made asgd at N = 8 diverge"), ("3", "training fails without staleness, too")])
+    @Test(arguments: [("1", "Staleness is the cause"), ("3", "training fails without staleness, too")])
     func `a divergence is blamed on staleness only below the limit of plain SGD`(step: String, text: String) throws {
         let line = "line --objective squared --no-intercept --epochs 2 --algorithm asgd --workers 1,8 --step-size"
         #expect(try study("\(line) \(step)").contains(text))
@@ -44,7 +44,7 @@ import Testing
     @Test(arguments: [2, 4]) func `the order of a sorted file is not charged to staleness`(workers: Int) throws {
         let line =
             "sorted --order sequential --partition consecutive --epochs 2 --step-size 0.1 --algorithm asgd --workers 1,\(workers)"
-        #expect(try study(line).contains("the order of the rows lowered the training loss"))
+        #expect(try study(line).contains("The order of the rows lowers the loss"))
         let cost = try entries("costs")[0]
         #expect(cost["order.ratio", as: Double.self] ?? 1 < 0.8 && abs((cost["staleness.ratio"] ?? 0.0) - 1) < 0.05)
     }
@@ -63,8 +63,10 @@ import Testing
         #expect(try entries("costs").map { $0.text("algorithm") } == ["asgd"])
     }
 
-    @Test(arguments: [("", [4]), ("--pairs 2", [2, 4]), ("--step-size 0.01,0.02", [2, 4, 2, 4]), ("--pairs 0", [])])
-    func `twins run at the largest N, unless all are needed`(options: String, counts: [Int]) throws {
+    @Test(arguments: [
+        ("", [2, 4]), ("--pairs 2", [2, 4]), ("--step-size 0.01,0.02", [2, 4, 2, 4]), ("--pairs 0", []),
+    ])
+    func `twins run at every N, unless they are switched off`(options: String, counts: [Int]) throws {
         _ = try study("data --algorithm asgd --workers 1,2,4 --epochs 1 \(options)")
         #expect(try entries("costs").map { $0["workers"] ?? 0 } == counts)
     }
@@ -83,10 +85,11 @@ import Testing
         #expect(run["gradientError.value", as: Double.self] == 0)
     }
 
-    @Test func `workers that a column defines have twins, but no single worker`() throws {
+    @Test func `workers that a column defines are compared with one worker on all rows`() throws {
         try workspace.write("groups.csv", "g,x,y\n" + (0..<60).map { "\($0 % 3),\($0 % 7),\($0 % 2)\n" }.joined())
         _ = try study("groups.csv --label y --algorithm asgd --partition by:g --epochs 1 --pairs 2")
-        #expect(try entries("costs").map { $0["pairs"] ?? 0 } == [2] && entries("speedUps").isEmpty)
+        #expect(try entries("costs").map { $0["pairs"] ?? 0 } == [2] && entries("speedUps").count == 1)
+        #expect(try entries("study")[0]["pricePercent", as: Double.self] != nil)
     }
 
     @Test func `an algorithm that is listed twice does not double its pairs`() throws {
@@ -109,15 +112,65 @@ import Testing
         #expect(drawn.count == 4 && zip(drawn.sorted(), costs.sorted()).allSatisfy { abs($0 - $1) < 1e-9 })
     }
 
-    @Test func `a long sweep names its highest costs, and its record keeps all`() throws {
-        let steps = (7...19).map { "\(Double($0) / 100)" }.joined(separator: ",")
+    @Test func `a long sweep names its highest prices, and its record keeps all`() throws {
+        let penalties = (7...19).map { "\(Double($0) / 100)" }.joined(separator: ",")
         let text = try study(
-            "line --objective squared --no-intercept --algorithm asgd --workers 8 --epochs 1 --pairs 2 --step-size \(steps)"
+            "line --objective squared --no-intercept --algorithm asgd --workers 8 --epochs 1 --pairs 2 --step-size 0.15 --sweep l2=\(penalties)"
         )
-        let named = text.matches(of: /Staleness \w+ the training loss of asgd, step-size (\S+)/).map { "\($0.1)" }
-        let costs = try entries("costs").sorted { $0["staleness.ratio"] ?? 0.0 > $1["staleness.ratio"] ?? 0.0 }
-        #expect(costs.count == 13 && text.contains("--details shows all findings"))
-        #expect(named.map { "asgd, step-size \($0)" } == costs.prefix(2).map { $0["algorithm"] ?? "" })
+        let named = text.matches(of: /With 8 workers, asgd, l2 (\S+) is/).map { "\($0.1)" }
+        let rows = try entries("study").sorted { $0["pricePercent"] ?? 0.0 > $1["pricePercent"] ?? 0.0 }
+        #expect(rows.count == 13 && text.contains("--details shows all findings"))
+        #expect((1...2).contains(named.count) && named == rows.prefix(named.count).map { $0.text("varied.l2") })
+    }
+
+    /// With `--tune`, one worker must get the step size of its own search, whether or not the table has it.
+    @Test(arguments: ["asgd --workers 16", "asgd --workers 1,16", "delayed-sgd:law=constant:15"])
+    func `a tuned run is compared with a tuned single worker`(algorithm: String) throws {
+        let line = "line --objective squared --no-intercept --epochs 1 --tune step-size --algorithm"
+        _ = try study("\(line) " + (algorithm.hasPrefix("asgd") ? "asgd --workers 1" : "delayed-sgd:law=constant:0"))
+        let alone = try #require(try entries("runs")[0].lastPoint["loss"] as? Double)
+        _ = try study("\(line) \(algorithm) --pairs 2")
+        let pairs = try #require(try entries("runs").last?.json["pairs"] as? [[String: Any]]).map(StoredRun.init)
+        #expect(abs((pairs[0]["baseline.loss"] ?? 0.0) / alone - 1) < 1e-5)
+        #expect(abs((pairs[0]["twin.loss"] ?? 0.0) / alone - 1) > 1e-4)
+    }
+
+    @Test func `with a target, the table has the updates that each run needed`() throws {
+        let text = try study(
+            "line --objective squared --no-intercept --algorithm asgd --workers 1,4 --step-size 0.01 --target-loss 0.1")
+        let updates = try entries("runs").map { $0["updatesToTarget"] ?? 0 }
+        #expect(try entries("study").map { $0["updatesToTarget"] ?? 0 } == updates && updates[0] > 0)
+        #expect(text.contains("to target") && updates.allSatisfy { text.contains(" \($0) ") })
+    }
+
+    @Test(arguments: [
+        ("hidden", "hidden=4;4,4", "--workers 4"), ("momentum", "momentum=0,0.5", "--workers 4"),
+        ("workers", "l2=0,0.1", "--workers 2,4"),
+    ])
+    func `the price can be drawn against anything that is swept`(setting: String, sweep: String, workers: String) throws
+    {
+        _ = try study("data --algorithm asgd \(workers) --sweep \(sweep) --epochs 1 --step-size 0.05 --pairs 2")
+        let outcome = try workspace.relaxed("report record --figure price-by-\(setting) --out price.csv")
+        try #require(outcome.code == 0, "\(outcome.errors)")
+        let drawn = try workspace.text("price.csv").split(separator: "\n").dropFirst()
+            .compactMap { Double($0.split(separator: ",").dropLast(2).last ?? "") }
+        let prices = try entries("study").map { $0["pricePercent"] ?? 0.0 }
+        #expect(drawn.count == prices.count && zip(drawn.sorted(), prices.sorted()).allSatisfy { abs($0 - $1) < 1e-9 })
+        for file in ["tables.md", "page.html"] {
+            _ = try workspace.relaxed("report record --out \(file)")
+            #expect(try workspace.text(file).contains("extra loss over one worker on equally many rows"))
+        }
+    }
+
+    @Test func `only the details have the gradient error`() throws {
+        let line = "data --algorithm asgd --workers 1,4 --epochs 1"
+        #expect(try !study(line).contains("Gradient error") && study(line + " --details").contains("Gradient error"))
+    }
+
+    @Test(arguments: ["staleness", "train"]) func `workers that outnumber the rows get a note`(verb: String) throws {
+        let line = "\(verb) data --algorithm asgd --epochs 1 \(virtual) --workers"
+        #expect(
+            try [192, 193].map { try workspace.relaxed("\(line) \($0)").errors.contains("outnumber") } == [false, true])
     }
 
     @Test(arguments: ["staleness", "train"]) func `delays in another unit are labelled`(verb: String) throws {
@@ -141,8 +194,8 @@ import Testing
     @Test func `options and files that would mislead are refused`() throws {
         try workspace.write("shares.csv", "tau,share\n0,0.9\n1,0.1\n")
         try expectRefusal("staleness --log shares.csv", in: workspace, ["column count"])
-        try expectRefusal("staleness data --algorithm ssp --workers 2 --pairs 4", in: workspace, ["--pairs"])
+        try expectRefusal("staleness data --algorithm ssp --workers 1 --pairs 4", in: workspace, ["--pairs"])
         try expectRefusal(
-            "staleness data --algorithm ssp --workers 2 --epochs 1 --budget 9s", in: workspace, ["--budget"])
+            "staleness data --algorithm ssp --workers 1 --epochs 1 --budget 9s", in: workspace, ["--budget"])
     }
 }

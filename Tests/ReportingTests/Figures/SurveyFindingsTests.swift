@@ -60,16 +60,21 @@ import Testing
 
     @Test func `each finding has the figures of the record`() throws {
         let findings = try report().findings
+        let speeds = [("asgd", "20.0"), ("hogwild", "0.072 ± 0.007"), ("hogwild:layout=auto", "20.0")]
+        let prices = speeds.map { name, speed in
+            "With 192 workers, \(name) is \(speed) times as fast as one worker, and its training loss differs by less than 0.01%."
+        }
         #expect(
             findings.map(\.text) == [
                 "With 192 workers, a gradient of hogwild on one shared model misses 125 updates on average (tau). Under asgd, which has a lock, it misses 166.",
                 "Use 64 workers for hogwild:layout=auto, the default of relaxed train: they train 12 ± 1 times as many rows per second as one, and reach its loss.",
                 "The tau of hogwild has a median of 96, a 99th percentile of 672 and a maximum of 1,056.",
+                prices.joined(separator: " "),
                 "The fastest AllReduce of 192 workers is direct for 64 B (3 us) and ring-allreduce for 4.00 MiB (2 ms).",
                 "A codec saves time on links slower than this, in Gbit/s: 20.0 for sign, 12.0 for bf16.",
                 "A cache line passes from core to core in 25.0 ns within an L3 and 200 ns between sockets.",
             ])
-        #expect(findings.allSatisfy { $0.figure?.isEmpty == false })
+        #expect(findings.map { $0.figure?.isEmpty } == [false, false, false, nil, false, false, false])
         let curve = try #require(findings[1].figure?.curves.first { $0.label == "hogwild:layout=auto" })
         #expect(curve.points.map(\.x) == [1, 8, 64, 128, 192] && abs(curve.points[1].y - 4) < 1e-12)
         // The logarithms of the seeds are log(1.1) above and below their mean, which is then the standard error.

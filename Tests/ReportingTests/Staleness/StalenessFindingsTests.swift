@@ -34,7 +34,8 @@ import Testing
                 "Time of hogwild at N = 4: 50% ± 10 sharing the model, 25% ± 15 measuring tau, "
                     + "15% ± 5 memory, shared cores and start-up, 10% ± 0 computing."
             ])
-        #expect(cells(findings.details)[1].replacing(".0", with: "") == "hogwild|20 ns|55.5 ns|90 ns|200 ns|200 ns")
+        #expect(
+            cells(findings.controlsTable)[1].replacing(".0", with: "") == "hogwild|20 ns|55.5 ns|90 ns|200 ns|200 ns")
     }
 
     @Test(arguments: [
@@ -65,7 +66,7 @@ import Testing
         for figure in hot.figures { run.add(figure) }
         let findings = StalenessFindings([run])
         #expect(findings.sentences == ["Time of hogwild at N = 4: 90% sharing the model, 10% computing."])
-        #expect(findings.details.contains("100% of the rows write"))
+        #expect(findings.controlsTable.contains("100% of the rows write"))
     }
 
     @Test func `omitted controls are named with the memory that they need`() throws {
@@ -106,20 +107,34 @@ import Testing
 
     @Test(arguments: [
         (
-            [1.9, 2, 2.1], [1.24, 1.25, 1.26],
-            "Remedy: X trains 2.0 times as fast (± 0.06), and ends at loss 1.250 ± 0.006 against 1.00."
+            [1.9, 2, 2.1], [9.9, 10, 10.1],
+            "X is 2.00 ± 0.06 times as fast, but it ends at loss 10.00 ± 0.06 against 1.000."
         ),
         (
-            [1.9, 2, 2.1], [],
-            "Remedy: X trains 2.0 times as fast (± 0.06). Its trials were too short to compare the loss."
+            [1.9, 2, 2.1], [1.02, 1.02, 1.02], "X is 2.00 ± 0.06 times as fast, but it ends at loss 1.02 against 1.000."
         ),
-        ([0.5, 2, 8], [1, 1, 1], "No clear remedy: X trains 2.0 times as fast (± 2)."),
-        ([0.75, 0.76, 0.77], [1, 1, 1], "No clear remedy: X trains 0.76 times as fast (± 0.006)."),
-    ]) func `a remedy must be clearly faster than its control, and does not hide its loss`(
+        ([1.9, 2, 2.1], [], "X is 2.00 ± 0.06 times as fast, but its trials were too short to compare the loss."),
+        ([0.5, 2, 8], [1, 1, 1], "X is 2 ± 2 times as fast, but that is no clear gain."),
+        ([0.75, 0.76, 0.77], [1, 1, 1], "X is 0.760 ± 0.006 times as fast, but that is no clear gain."),
+    ]) func `a remedy must be clearly faster than its control, and reach its loss`(
         gains: [Double], losses: [Double], text: String
     ) throws {
         let run = try hogwild([[10, 10, 10, 100]]) { $0.remedy = remedy(gains, losses: losses.isEmpty ? nil : losses) }
-        #expect(StalenessFindings([run]).sentences[1] == text.replacing("X", with: "hogwild:layout=frequent"))
+        let findings = StalenessFindings([run])
+        #expect(findings.answer.isEmpty)
+        #expect(findings.sentences[1] == "No remedy: " + text.replacing("X", with: "hogwild:layout=frequent"))
+    }
+
+    /// One worker takes 1.1 microseconds for an update, and the remedy makes a million in a second.
+    @Test func `a remedy has its speed over one worker`() throws {
+        let run = try hogwild([[1_100, 1_100, 1_100, 9_600]]) {
+            $0.remedy = remedy([2.3, 2.4, 2.5], losses: [1, 1.01, 1])
+        }
+        #expect(
+            StalenessFindings([run]).answer == [
+                "Remedy: hogwild:layout=frequent reaches the same loss. It is 2.4 times as fast as hogwild at N = 4, "
+                    + "and 1.1 times as fast as one worker."
+            ])
     }
 
     @Test(arguments: [
@@ -143,16 +158,9 @@ import Testing
         #expect(StalenessFindings(runs).sentences == ["Gradient error: 0.25 ± 0.03 for asgd."])
     }
 
-    @Test func `without a twin, nothing is said about the loss`() throws {
+    @Test func `outside a study, nothing is said about the loss`() throws {
         let runs = try [studiedRun("ssp", workers: 1), studiedRun("ssp", workers: 8, loss: 1.9)]
-        #expect(StalenessFindings(runs).text.isEmpty)
-    }
-
-    @Test func `the short form has the largest of many gradient errors`() throws {
-        let runs = try [("asgd", 0.5), ("ssp", 0.75), ("hogwild", 0.25)].map {
-            try studiedRun($0, workers: 8, error: $1)
-        }
-        #expect(StalenessFindings(runs).shortText == "\nGradient error: up to 0.750 for ssp.\n")
+        #expect(StalenessFindings(runs).sentences.isEmpty)
     }
 
     @Test func `the record, the page and the survey have the same findings, and names stay text`() throws {

@@ -6,8 +6,11 @@ import Testing
 
 /// The speed-up over one worker.
 @Suite struct StalenessSpeedUpsTests {
+    /// The cells of N and of the speed-up in each line of the table.
     private func table(_ speedUps: StalenessSpeedUps) -> [String] {
-        cells(SpeedUpTable(speedUps.runs, showing: Set(1...16)).text)
+        let series = StudiedSeries.all(of: speedUps.runs)
+        let table = StudyTable(series: series).paperTable(names: series.map(\.name))
+        return table.head[2] == "speed-up" ? table.rows.map { "\($0[1])|\($0[2])" } : []
     }
 
     /// A run whose loss falls from 2 through `losses`, with an evaluation every `seconds`.
@@ -45,10 +48,7 @@ import Testing
         #expect(four.inUpdatesPerSecond == 3.5 && abs((four.inTimeToLoss ?? 0) - alone / own) < 1e-9)
         #expect(abs((four.secondsToLoss ?? 0) - own) < 1e-9)
         #expect(four.loss == 1.01 && speedUps.runs[1].speedUp?.inTimeToLoss == 1)
-        #expect(
-            table(speedUps) == [
-                "speed-up at N|1|4|8*|16", "asgd|1.00|3.50|0.400|9.00", "speed-up: rows per second over one worker",
-            ])
+        #expect(table(speedUps) == ["1|1.00", "4|3.50", "8*|0.400", "16|9.00"])
     }
 
     @Test(arguments: [(1.0, 1.4, ">"), (1.0, 1.0, ">"), (1.5, 1.0, "<")])
@@ -69,8 +69,8 @@ import Testing
             .prefix(2 * seeds).map { index, one in
                 try run(one.0, rate: one.1, seconds: one.2, [1.5, 1.2, 1]) { $0.settings.seed = UInt64(index / 2) }
             }
-        let lines = table(StalenessSpeedUps(runs))
-        #expect(lines[1] == "asgd|1.00|2.00")
+        #expect(table(StalenessSpeedUps(runs)) == ["1|1.00", "2|2.00"])
+        let lines = cells(StudyReport(StalenessSpeedUps(runs).runs).text)
         let range = "speed-up of asgd to the loss of one worker, over 3 seeds: 0.25 to 10 at N = 2"
         #expect(lines.filter { $0.contains("to the loss") } == (seeds == 3 ? [range] : []))
     }
@@ -82,15 +82,15 @@ import Testing
         ]).runs
         let eight = try #require(runs[1].speedUp)
         #expect(abs(eight.inUpdatesPerSecond - 7) < 1e-9 && abs((eight.inTimeToLoss ?? 0) - 4) < 1e-9)
-        #expect(table(StalenessSpeedUps(runs))[1] == "asgd|0.100|7.00")
+        #expect(table(StalenessSpeedUps(runs)) == ["1|0.100", "8|7.00"])
     }
 
-    @Test func `the first repeat of a speed-up is that of the table`() throws {
+    @Test func `an older first pair takes its speed-up from the run of one worker`() throws {
         func result(_ rate: Double?) -> RunRecord.Pair.Result {
             .init(loss: 1, hasDiverged: false, rowsPerSecond: rate)
         }
         let pairs = [(200.0, nil), (400, 50.0)].map {
-            RunRecord.Pair(stale: result($0), twin: result(nil), oneWorker: result($1))
+            RunRecord.Pair(stale: result($0), twin: result(nil), oneWorker: result($1), baseline: nil)
         }
         let runs = try StalenessSpeedUps([
             run(1, rate: 100, seconds: 8, [1.5, 1.2, 1]),
@@ -177,7 +177,7 @@ import Testing
         ])
         #expect(speedUps.runs.map(\.speedUp?.inUpdatesPerSecond) == [1, 1, 1, 2, 1.5, 4, nil, nil])
         // The seeds of batch size 1 have the speed-ups 2 and 4.
-        #expect(table(speedUps)[1...2] == ["asgd, batch-size 1|1.00|2.8 ± 1.0", "asgd, batch-size 8|1.00|1.50"])
+        #expect(table(speedUps) == ["1|1.00", "2|2.8 ± 1.0", "1|1.00", "2|1.50"])
         #expect(table(StalenessSpeedUps([other])).isEmpty)
     }
 }

@@ -7,6 +7,7 @@ func studiedRun(_ algorithm: String, workers: Int, loss: Double = 1, error: Doub
         $0.settings.workers = workers
         $0.settings.patience = nil
         $0.varied = nil
+        $0.speedUp = nil
         $0.staleness.takesTurns = false
         $0.staleness.lostUpdateRate = nil
         $0.staleness.parts?.interruption.meanUpdates = 0
@@ -17,8 +18,13 @@ func studiedRun(_ algorithm: String, workers: Int, loss: Double = 1, error: Doub
     }
 }
 
-/// A pair with these final losses. Infinity stands for a divergence. By default, one worker ends like the twin.
-func pair(_ stale: Double, twin: Double, oneWorker: Double? = nil) -> RunRecord.Pair {
-    func result(_ loss: Double) -> RunRecord.Pair.Result { .init(loss: loss, hasDiverged: loss.isInfinite) }
-    return RunRecord.Pair(stale: result(stale), twin: result(twin), oneWorker: result(oneWorker ?? twin))
+/// A pair with these final losses. Infinity stands for a divergence. By default, each run ends like the one before it.
+func pair(_ stale: Double, twin: Double, oneWorker: Double? = nil, baseline: Double? = nil) -> RunRecord.Pair {
+    let alone = oneWorker ?? twin
+    return RunRecord.Pair(
+        stale: result(stale), twin: result(twin), oneWorker: result(alone), baseline: result(baseline ?? alone))
+}
+
+func result(_ loss: Double, rowsPerSecond: Double? = nil) -> RunRecord.Pair.Result {
+    .init(loss: loss, hasDiverged: loss.isInfinite, rowsPerSecond: rowsPerSecond)
 }

@@ -33,7 +33,8 @@ import Testing
     func `threads on rows that share nothing have no gradient error`(algorithm: String) throws {
         let problem = LinearProblem(objective: LinearObjective(intercept: false), train: try disjointRows(600))
         // A worker of asgd that is ahead would visit its rows again, but only after it has written them.
-        #expect(try studiedError(problem, algorithm, workers: 3)?.value == 0)
+        // If the threads never overlap, the error is absent.
+        #expect(try studiedError(problem, algorithm, workers: 3)?.value ?? 0 == 0)
     }
 
     @Test(arguments: [false, true]) func `in the control, each worker changes only a model of its own`(isNetwork: Bool)
@@ -95,7 +96,7 @@ import Testing
         let pairs = try studiedPairs(problem, algorithm, workers: 3, count: 3) { $0.batchSize = batchSize }
         #expect(pairs.count == 3)
         for pair in pairs {
-            let (stale, twin) = (try #require(pair.stale.loss), try #require(pair.twin.loss))
+            let (stale, twin) = (try #require(pair.stale.loss), try #require(pair.twin?.loss))
             #expect(stale < 0.69 && abs(stale - twin) < 1e-6)
         }
     }

@@ -10,7 +10,7 @@ import Testing
 
 /// The twin of a run, where the run is deterministic.
 @Suite struct TwinTests {
-    @Test(arguments: ["hogwild", "asgd", "delayed-sgd:law=constant:0"], [1, 3])
+    @Test(arguments: ["hogwild", "asgd", "ssp", "dc-asgd", "ringmaster-asgd", "delayed-sgd:law=constant:0"], [1, 3])
     func `the twin of one worker has that worker's bits`(algorithm: String, batchSize: Int) throws {
         for problem in try builtInProblems() {
             var options = TrainingOptions(try Algorithm(parsing: algorithm))
@@ -21,7 +21,7 @@ import Testing
             options.needsStaleness = true
             let result = try trainingRun(problem, workers: 1, options).run()
             let order = AppliedOrder()
-            order.appendUpdatesOfOneWorker(Int(result.record.updates))
+            order.extend(to: Int(result.record.updates), workers: 1)
             let twin = try RunPlan(problem: problem, workers: 1, options: options)
                 .makeTwin(team: team(1), stop: StopRequest()).twin
             #expect(twin.follow(order, stop: StopRequest()))
@@ -73,7 +73,7 @@ import Testing
             try $0.useFreeNetwork()
         }
         #expect(record.pairs[0].stale.loss == record.points.last?.loss)
-        #expect(Set(record.pairs.map(\.twin.loss)).count == 3)
+        #expect(Set(record.pairs.map(\.twin?.loss)).count == 3)
     }
 
     @Test(arguments: [(0.001, 4), (0.3, 8)]) func `more pairs follow only while the cost is imprecise`(
@@ -99,9 +99,19 @@ import Testing
         #expect(record.pairs.count == (isGiven ? 5 : 2))
     }
 
-    @Test(arguments: ["dc-asgd", "ssp", "gradient-aggregation"])
-    func `other algorithms get no twin`(algorithm: String) throws {
-        let problem = try PlainLinearModel(.logistic).problem
-        #expect(try studiedPairs(problem, algorithm, workers: 2) { try $0.useFreeNetwork() }.isEmpty)
+    /// A gradient that the twin took from the wrong minibatch would change other weights than the run's.
+    @Test(arguments: ["ringmaster-asgd:bound=3", "ssp:bound=1", "dc-asgd:lambda=1e-9"], [1, 2])
+    func `the twins of remedies use the rows that their runs applied`(algorithm: String, batchSize: Int) throws {
+        let problem = LinearProblem(objective: LinearObjective(intercept: false), train: try disjointRows(240))
+        var scope = StudyScope()
+        scope.pairCounts = [2]
+        let record = try studied(problem, algorithm, workers: 4, scope) {
+            try $0.useFreeNetwork()
+            $0.clock.straggler = try Straggler(parsing: "lognormal:0.7", ranks: 5, seed: 1)
+            $0.batchSize = batchSize
+            $0.stepSize = StepSize(0.5, power: .inverseSquareRoot, growth: 0.1)
+        }
+        #expect((record.exchange?.droppedGradients ?? 0 > 0) == algorithm.hasPrefix("ringmaster"))
+        #expect(try abs(#require(record.pairs.cost).ratio.value - 1) < 1e-5)
     }
 }

@@ -150,6 +150,11 @@ int relaxed_summarise(const char *records, char *text, size_t capacity, size_t *
 /// `relaxed_describe`.
 int relaxed_series(const char *record, char *text, size_t capacity, size_t *length);
 
+/// Reports the staleness study in a record file's JSON. The result is a JSON object with the `text` that `relaxed staleness`
+/// prints, and the `rows` of its table, as under the key `study` of a record. Both are empty if the runs are no study. It
+/// is copied in the same way as by `relaxed_describe`.
+int relaxed_study(const char *record, char *text, size_t capacity, size_t *length);
+
 typedef struct relaxed_run_facts {
     int64_t parameter_count;
     /// The `serial` of the run's requests; 0 for a built-in model.
@@ -189,7 +194,8 @@ typedef struct relaxed_request {
     int32_t kind;
     /// The worker whose minibatch this is, or RELAXED_NO_RANK.
     int32_t rank;
-    /// Grows whenever a new run, or a trial of --tune, begins. The runs of a job never overlap.
+    /// Grows whenever a new run, a trial of --tune, or a repeat or twin of `staleness` begins. Trials, repeats and twins
+    /// come before their run. The runs of a job never overlap.
     uint64_t serial;
     /// `seed` is the run's seed, and `step` counts the worker's minibatches from 0. Use them to seed random numbers
     /// such as dropout. An algorithm that needs the same minibatch at two points asks twice with the same step. Both

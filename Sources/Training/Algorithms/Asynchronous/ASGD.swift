@@ -83,17 +83,6 @@ public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm {
     }
 }
 
-extension ASGD: TwinnedByRanks {
-    func freshUpdate(of x: Vector, _ samplers: [RowSampler], _ ranks: RankPlan) throws(InputError) -> FreshUpdate {
-        switch store {
-        case .derivatives(let problem): return try FreshUpdate(of: x, samplers, problem, plan)
-        case .coordinates(let problem):
-            return try FreshUpdate(of: x, samplers) { rows throws(InputError) in
-                try SparseGradients(problem, plan, rows)
-            }
-        case .vectors:
-            let whole = try ServerOptimizer(for: plan)
-            return try FreshUpdate(of: x, samplers, ranks) { whole.descend(x, along: $0, $1) }
-        }
-    }
+extension ASGD: TwinnedByRanks, DelayingOwnGradients {
+    static func removeDelays(from settings: inout SettingTree) { settings["pipelined"] = nil }
 }

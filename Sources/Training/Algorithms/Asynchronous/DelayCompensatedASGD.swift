@@ -98,3 +98,5 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
         }
     }
 }
+
+extension DelayCompensatedASGD: TwinnedByRanks {}

@@ -53,3 +53,5 @@ public struct RingmasterASGD: GradientServerAlgorithm, StatefulAlgorithm {
         }
     }
 }
+
+extension RingmasterASGD: TwinnedByRanks {}

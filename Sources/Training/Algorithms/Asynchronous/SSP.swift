@@ -55,3 +55,5 @@ public struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
         }
     }
 }
+
+extension SSP: TwinnedByRanks {}

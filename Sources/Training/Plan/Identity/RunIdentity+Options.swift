@@ -42,6 +42,7 @@ extension RunIdentity {
         self[.rounds] = rounds.map { "\($0)" }
         self[.steps] = options.steps.map { "\($0)" }
         self[.epochs] = rounds == nil && options.steps == nil ? "\(options.epochs)" : nil
+        self["epoch-parts"] = options.epochParts.map { "\($0)" }
         flag(
             "stretches-step-size", options.steps != nil && options.epochsOfStepSize != nil && options.stepSize.decay < 1
         )

@@ -170,6 +170,9 @@ public struct Algorithm: Sendable, CustomStringConvertible {
     }
 
     public var facts: AlgorithmFacts { hosted?.facts ?? type.facts }
+
+    /// Whether a host program, such as Python, runs the algorithm's loop.
+    package var isHosted: Bool { hosted != nil }
     public var name: String { facts.name }
 
     /// Whether the user gave `layout=auto`. This selects the fastest layout, even one in which tau cannot be measured.

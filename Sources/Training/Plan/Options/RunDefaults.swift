@@ -95,6 +95,10 @@ package struct RunDefaults: Sendable {
                 budget.samplesTrainingRows && !(options.probing == .forSpeedUp && options.clock.kind.isVirtual)
             if options.pausesDelayClients { options.evaluationsPerEpoch = 0 }
         }
+        if let parts = options.epochParts {
+            options.evaluationsPerEpoch = parts
+            options.stepsPerEvaluation = nil
+        }
     }
 }
 

@@ -23,8 +23,10 @@ package struct RunNeeds: Sendable {
     package private(set) var updates: Int?
     /// Whether the workers change one model in shared memory.
     package private(set) var isInPlace = false
-    /// Whether a `StalenessStudy` can time this run, and whether it can train a twin of it.
-    package let mayBeStudied: Bool
+    /// Whether a `StalenessStudy` can repeat this run, and whether it can also time variations of it.
+    package let mayBeRepeated: Bool
+    package let mayBeTimed: Bool
+    /// Whether a twin can follow the run's updates.
     package let hasTwin: Bool
 
     /// Throws the same errors as `TrainingRun.init`, without touching any memory. `evaluators` is the number of threads
@@ -34,7 +36,8 @@ package struct RunNeeds: Sendable {
     {
         let plan = try ResolvedPlan.check(problem, workers: workers, options)
         (epochs, stepSize) = (plan.run.options.epochs, plan.step.size.start ?? 1)
-        mayBeStudied = plan.mayBeStudied
+        mayBeRepeated = plan.mayBeRepeated
+        mayBeTimed = plan.mayBeTimed
         hasTwin = plan.hasTwin
         switch plan.workers {
         case .inPlace:

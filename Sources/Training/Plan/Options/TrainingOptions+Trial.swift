@@ -60,6 +60,27 @@ extension TrainingOptions {
         return pass
     }
 
+    /// The options with which one worker would train on `problem`: without delays, stragglers, faults and attacks. If
+    /// the algorithm needs several workers, plain minibatch SGD takes its place.
+    package func forOneWorker(on problem: any MinibatchProblem) -> TrainingOptions {
+        var single = self
+        (algorithm.type as? any DelayingOwnGradients.Type)?.removeDelays(from: &single.algorithm.tree)
+        single.clock.straggler = .none
+        single.faults = .none
+        single.exchange.attack = nil
+        single.startSpread = nil
+        single.chosenLayout = nil
+        if partition?.groupColumn != nil {
+            single.partition = nil
+            single.rowGroups = nil
+        }
+        if (try? ResolvedPlan.check(problem, workers: 1, single)) == nil {
+            single.algorithm = Algorithm(GradientAggregation.self)
+            single.exchange = ExchangeOptions()
+        }
+        return single
+    }
+
     /// Replaces the step size with the one that a run has derived from it.
     mutating func use(_ resolved: StepSize) {
         stepSize = resolved

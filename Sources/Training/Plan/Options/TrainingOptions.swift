@@ -61,6 +61,8 @@ public struct TrainingOptions: Sendable {
     /// `steps`, `stepsPerEvaluation` and `StepRule.warmUpSteps` are all rounded to whole updates or rounds. Algorithms
     /// that only work in shared memory support none of the three.
     public var steps: Int?
+    /// If set, the first epoch is divided into this many equal parts, and the run ends after the first part.
+    package var epochParts: Int?
     /// B, the number of rows per gradient of one worker; gd and sgd ignore it.
     public var batchSize = 1
     /// B divided by the algorithm's usual batch size. It is below 1 if the default was lowered for lack of rows.

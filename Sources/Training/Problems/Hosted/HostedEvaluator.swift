@@ -12,17 +12,12 @@ final class HostedEvaluator: ProblemEvaluator {
 
     private let problem: HostedProblem
     private let asker = RequestQueue.Asker()
-    private var hasBegun = false
 
     init(_ problem: HostedProblem) { self.problem = problem }
 
     func evaluate(
         _ parameters: Span<Float>, _ figures: EvaluationFigures, gradient: inout [Double]
     ) throws(InputError) -> (train: Evaluation?, test: Evaluation?, penalty: Double) {
-        // The first evaluation marks the start of a run. `init` cannot, because runs that are only checked also create
-        // an evaluator.
-        if !hasBegun { problem.beginRun() }
-        hasBegun = true
         if figures.contains(.gradient) { try fullGradient(at: parameters, into: &gradient) }
         let hasTest = figures.contains(.heldOut) && problem.facts.testRowCount != nil
         return (

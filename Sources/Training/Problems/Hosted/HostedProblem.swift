@@ -83,11 +83,12 @@ package final class HostedProblem: MinibatchProblem {
         if queue.ask(.point(json: json), serial: serial)?.isYes == true { stopped.store(serial, ordering: .relaxed) }
     }
 
-    /// Tells the host that a run is about to begin, before its first evaluation.
-    func announce(_ begin: HostCall) {
+    /// Counts a new run, and tells the host of it. Relaxed ordering suffices: see `serial`.
+    func beginRun(announcing begin: HostCall) {
         if facts.followsRuns {
             followsRounds.store(queue.ask(begin, serial: serial + 1)?.isYes == true, ordering: .relaxed)
         }
+        runs.add(1, ordering: .relaxed)
     }
 
     /// Tells the host that a worker begins local steps from the common model.
@@ -132,9 +133,6 @@ package final class HostedProblem: MinibatchProblem {
     }
 
     package func makeEvaluator(team: WorkerTeam) -> any ProblemEvaluator { HostedEvaluator(self) }
-
-    /// Counts a new run. Relaxed ordering suffices: see `serial`.
-    func beginRun() { runs.add(1, ordering: .relaxed) }
 }
 
 /// Gets one worker's gradients from the host.

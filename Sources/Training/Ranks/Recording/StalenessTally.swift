@@ -39,6 +39,7 @@ final class StalenessTally {
     private func append(to order: AppliedOrder) {
         let (traces, end) = (computing.compactMap { $0.observers[0].trace }, ranks.version(ofChunk: 0))
         order.append(traces, end: end, withStaleness: ranks.plan.gradientServer?.delayed.isConstant == false)
+        order.droppedMinibatches = computing.map { $0.recorder.droppedMinibatches ?? [] }
         // `UpdateOrder.merge` begins the traces' next segment, if there is such an order.
         if orders.isEmpty { for trace in traces { trace.begin(at: end) } }
     }

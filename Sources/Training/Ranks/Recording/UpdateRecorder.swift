@@ -25,6 +25,8 @@ final class UpdateRecorder: @unchecked Sendable {
     private(set) var interrupted: InterruptedUpdates
     /// The number of dropped gradients. Excludes gradients that were still waiting for an update when the run ended.
     private(set) var dropped: UInt64 = 0
+    /// The numbers of their minibatches; nil unless a twin needs them.
+    private(set) var droppedMinibatches: [UInt64]?
     /// For updates that take several gradients: the latest update to which this rank has contributed, and the number of
     /// its gradients in it.
     private var collected: (t: UInt64, count: UInt64) = (0, 0)
@@ -56,6 +58,7 @@ final class UpdateRecorder: @unchecked Sendable {
         recordsStaleness = recording.isOn
         detectsInterruptions = recording.detectsInterruptions
         keepsLog = recording.keepsLog
+        droppedMinibatches = recording.listsDropped ? [] : nil
         // Stagger the workers' first samples, so that even a short run has some.
         updatesUntilWaitSample =
             recording.samplesLockWaits ? 1 + (LockWaits.period / 2 + 37 * rank) % LockWaits.period : .max
@@ -112,8 +115,9 @@ final class UpdateRecorder: @unchecked Sendable {
     /// The number of gradients that this rank has contributed to an unfinished update, if the model is at `version`.
     func collected(at version: UInt64) -> UInt64 { collected.t == version ? collected.count : 0 }
 
-    func recordDropped() {
+    func recordDropped(minibatch: UInt64) {
         dropped += 1
+        droppedMinibatches?.append(minibatch)
         waitedTicks = 0
     }
 

@@ -34,7 +34,7 @@ extension RankWorker {
     }
 
     /// Counts a gradient that goes into no update. It is neither a step nor a sample of the run. See `ExchangeShape.mayDrop`.
-    public func recordDropped() { recorder.recordDropped() }
+    public func recordDropped() { recorder.recordDropped(minibatch: ended) }
 
     /// Records which versions of the windows one read of the model has seen.
     func recordRead(_ versions: [UInt64]) { recorder.record(read: versions) }

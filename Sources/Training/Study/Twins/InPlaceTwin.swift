@@ -2,6 +2,7 @@
 
 internal import Datasets
 internal import Kernels
+internal import Measurement
 internal import Platform
 
 /// Drives all workers of a trainer from one thread, an update at a time. Each worker computes exactly as it does on its
@@ -30,7 +31,12 @@ final class InPlaceTwin: Twin, @unchecked Sendable {
         for worker in trainer.workers { worker.isAtEpochEnd = true }
     }
 
-    func update(_ t: UInt64, as rank: Int, tau: UInt64) -> Bool {
+    func follow(_ order: AppliedOrder, stop: StopRequest) -> Bool {
+        order.ranks.allSatisfy { !stop.isRequested && update(as: Int($0)) }
+    }
+
+    /// Makes an update with the next minibatch of worker `rank`. Returns false if the gradient is not finite.
+    private func update(as rank: Int) -> Bool {
         let worker = trainer.workers[rank]
         if let epoch = epochs[rank], step(worker, epoch.stepSize) { return !worker.sawNonFinite }
         let number = epochs[rank].map { $0.number + 1 } ?? 0

@@ -1,5 +1,6 @@
 // Trains the twin of a run of ranks. One thread at a time uses it.
 
+internal import Measurement
 internal import Messaging
 internal import Platform
 
@@ -8,6 +9,7 @@ final class RankTwin: Twin, @unchecked Sendable {
     // Sendable: one thread at a time uses a twin, and starting or ending the team of threads orders the accesses.
 
     private let x: Vector
+    private let samplers: [RowSampler]
     private let fresh: FreshUpdate
     private let delayed: DelayedStep
     /// `stepSizes` does not keep its schedule alive.
@@ -17,8 +19,7 @@ final class RankTwin: Twin, @unchecked Sendable {
     init(_ algorithm: any TwinnedByRanks, _ plan: RankPlan, stop: StopRequest) throws(InputError) {
         let run = plan.run
         let partitions = try run.partitions()
-        let samplers = try (0..<run.workers).map { rank throws(InputError) in try run.sampler(partitions, worker: rank)
-        }
+        samplers = try (0..<run.workers).map { rank throws(InputError) in try run.sampler(partitions, worker: rank) }
         x = try Vector(count: run.problem.parameterCount)
         fresh = try algorithm.freshUpdate(of: x, samplers, plan)
         delayed = algorithm.delayed
@@ -27,8 +28,22 @@ final class RankTwin: Twin, @unchecked Sendable {
         x.begin(at: try run.startParameters())
     }
 
-    func update(_ t: UInt64, as rank: Int, tau: UInt64) -> Bool {
-        fresh.apply(rank, delayed.size(stepSizes.size(of: t), tau: tau))
+    func follow(_ order: AppliedOrder, stop: StopRequest) -> Bool {
+        let staleness = order.staleness
+        var dropped = order.droppedMinibatches.map { $0[...] }
+        var nextMinibatch = [UInt64](repeating: 0, count: samplers.count)
+        for (t, rank) in order.ranks.lazy.map(Int.init).enumerated() {
+            while rank < dropped.count && dropped[rank].first == nextMinibatch[rank] {
+                dropped[rank].removeFirst()
+                samplers[rank].advance()
+                nextMinibatch[rank] += 1
+            }
+            nextMinibatch[rank] += 1
+            let tau = staleness.isEmpty ? 0 : UInt64(staleness[t])
+            let stepSize = delayed.size(stepSizes.size(of: UInt64(t)), tau: tau)
+            if stop.isRequested || !fresh.apply(rank, stepSize) { return false }
+        }
+        return true
     }
 
     var parameters: [Float] { x.elements }

@@ -8,23 +8,10 @@ internal import Platform
 /// Repeats a run on one thread with fresh gradients. It has the run's first model, and gives each update the same rows
 /// and the same step size. So the two differ only in what concurrency did: delays, and for Hogwild lost writes.
 protocol Twin: AnyObject, Sendable {
-    /// Makes update `t` with the next minibatch of worker `rank`. `tau` is the staleness that the update had in the run,
-    /// if its step size depends on that. Returns false if the gradient is not finite.
-    func update(_ t: UInt64, as rank: Int, tau: UInt64) -> Bool
+    /// Makes all updates of `order`. Returns false if a gradient is not finite, or if a stop is requested.
+    func follow(_ order: AppliedOrder, stop: StopRequest) -> Bool
 
     var parameters: [Float] { get }
-}
-
-extension Twin {
-    /// Makes all updates of `order`. Returns false if a gradient is not finite, or if a stop is requested.
-    func follow(_ order: AppliedOrder, stop: StopRequest) -> Bool {
-        let staleness = order.staleness
-        for (t, rank) in order.ranks.enumerated() {
-            let tau = staleness.isEmpty ? 0 : UInt64(staleness[t])
-            if stop.isRequested || !update(UInt64(t), as: Int(rank), tau: tau) { return false }
-        }
-        return true
-    }
 }
 
 /// An algorithm in shared memory that has a twin.
@@ -39,4 +26,26 @@ protocol TwinnedByRanks: MessageAlgorithm {
 
     /// The algorithm's own update of `x`, without any delay. `samplers` has the rows of each worker.
     func freshUpdate(of x: Vector, _ samplers: [RowSampler], _ plan: RankPlan) throws(InputError) -> FreshUpdate
+}
+
+extension TwinnedByRanks where Self: GradientServerAlgorithm {
+    /// The server's plain step. A correction for the delay has nothing to correct in a fresh gradient.
+    func freshUpdate(of x: Vector, _ samplers: [RowSampler], _ ranks: RankPlan) throws(InputError) -> FreshUpdate {
+        switch store {
+        case .derivatives(let problem): return try FreshUpdate(of: x, samplers, problem, plan)
+        case .coordinates(let problem):
+            return try FreshUpdate(of: x, samplers) { rows throws(InputError) in
+                try SparseGradients(problem, plan, rows)
+            }
+        case .vectors:
+            let whole = try ServerOptimizer(for: plan)
+            return try FreshUpdate(of: x, samplers, ranks) { whole.descend(x, along: $0, $1) }
+        }
+    }
+}
+
+/// An algorithm whose settings can delay the gradients of a single worker.
+protocol DelayingOwnGradients {
+    /// Changes the settings so that one worker has tau = 0.
+    static func removeDelays(from settings: inout SettingTree)
 }

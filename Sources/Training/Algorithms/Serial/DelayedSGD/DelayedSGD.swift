@@ -198,8 +198,12 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
     }
 }
 
-extension DelayedSGD: TwinnedByRanks {
+extension DelayedSGD: TwinnedByRanks, DelayingOwnGradients {
     var delayed: DelayedStep { .constant }
+
+    static func removeDelays(from settings: inout SettingTree) {
+        settings.entries = [SettingTree.Entry("law", SettingValue(parsing: "constant:0"))]
+    }
 
     func freshUpdate(of x: Vector, _ samplers: [RowSampler], _ ranks: RankPlan) throws(InputError) -> FreshUpdate {
         switch store {

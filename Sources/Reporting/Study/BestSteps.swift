@@ -1,0 +1,134 @@
+// Compares N workers with one worker when each has its best step size of a list.
+
+import Measurement
+import Platform
+
+/// What a sweep of the step size shows for one algorithm with one worker count.
+struct BestSteps {
+    /// Staleness counts as harmless if the 95% interval of its cost stays below this share of the loss.
+    private static let harmlessCost = 0.01
+
+    /// The algorithm with its other swept values.
+    let name: String
+    /// The series in order of their step sizes. There are at least two.
+    let series: [StudiedSeries]
+
+    /// One for each algorithm and N whose pairs were made with several step sizes.
+    static func all(of series: [StudiedSeries]) -> [BestSteps] {
+        let swept = series.filter { $0.hasBaselines && $0.runs[0].varied?[Setting.stepSize.name] != nil }
+        return swept.grouped { "\($0.nameWithoutStepSize) \($0.workers)" }.filter { $0.count > 1 }.map { own in
+            BestSteps(name: own[0].nameWithoutStepSize, series: own.sorted { $0.firstStepSize < $1.firstStepSize })
+        }
+    }
+
+    var workers: Int { series[0].workers }
+
+    /// Whether the pairs of all step sizes trained on equally many rows. A stop rule can give each its own length.
+    private var areEquallyLong: Bool {
+        let epochs = series.flatMap(\.pairs).filter { !$0.stale.hasDiverged }.compactMap(\.stale.epochs)
+        return epochs.allSatisfy { RunRecord.areEquallyLong($0, epochs[0]) }
+    }
+
+    /// Whether the step sizes are numbers with the same schedule. Otherwise none is larger than another.
+    private var areOrdered: Bool {
+        series.allSatisfy {
+            $0.givenStepSize.first != nil && $0.givenStepSize.schedule == series[0].givenStepSize.schedule
+        }
+    }
+
+    /// The series in which N workers end at the lowest loss; nil if they diverged with every step size, or if the
+    /// losses cannot be compared.
+    var best: StudiedSeries? { lowest(\.stale.loss) }
+    /// The series in whose pairs one worker ends at the lowest loss.
+    var bestOfOneWorker: StudiedSeries? { lowest(\.baseline?.loss) }
+
+    private func lowest(_ loss: (RunRecord.Pair) -> Double?) -> StudiedSeries? {
+        guard areEquallyLong else { return nil }
+        let means = series.compactMap { own -> (series: StudiedSeries, loss: Double)? in
+            let losses = own.pairs.compactMap(loss)
+            guard losses.count == own.pairs.count else { return nil }
+            return (own, MeanRatio(losses)?.value ?? .mean(of: losses))
+        }
+        return means.min { $0.loss < $1.loss }?.series
+    }
+
+    /// The loss of N workers at their best step size, over that of one worker at its best.
+    var price: LossChange? {
+        guard let best, let bestOfOneWorker else { return nil }
+        return LossChange(zip(best.pairs, bestOfOneWorker.pairs).map { ($0.stale.loss, $1.baseline?.loss) })
+    }
+
+    /// The number of step sizes, from the smallest on, at which staleness is harmless.
+    private var harmlessCount: Int {
+        series.prefix { $0.pairs.cost?.ratio.interval?.upperBound ?? .infinity < 1 + Self.harmlessCost }.count
+    }
+
+    /// The largest step size up to which staleness is harmless; nil unless the list has a larger one, too.
+    var largestHarmless: StudiedSeries? {
+        areOrdered && (1..<series.count).contains(harmlessCount) ? series[harmlessCount - 1] : nil
+    }
+
+    var text: String { [onPrice, onStaleness].compactMap(\.self).joined(separator: " ") }
+
+    private var onPrice: String {
+        let doubt = series.contains(where: \.lackedCores) ? " that lacked cores" : ""
+        let subject = workers > 1 ? "With \(workers) workers\(doubt), \(name)" : name
+        guard areEquallyLong else { return onTarget(of: subject) }
+        guard let best else { return "\(subject) diverged at every step size." }
+        let reference = workers > 1 ? "one worker's" : "that without delays"
+        let single = workers > 1 ? "one worker" : "training without delays"
+        let start = "\(subject) does best at step size \(text(ofBest: best))"
+        guard let price, let bestOfOneWorker else { return "\(start). Its loss cannot be compared with \(reference)." }
+        return "\(start), and \(single) at \(text(ofBest: bestOfOneWorker)). "
+            + "At these steps, its \(best.lossName) \(PriceVerdict.comparison(price.ratio, with: reference))."
+    }
+
+    /// What can be said if a stop rule has given the step sizes different lengths.
+    private func onTarget(of subject: String) -> String {
+        let reached = series.compactMap { own in own.updatesToTarget.map { (series: own, updates: $0) } }
+        guard let first = reached.min(by: { $0.updates < $1.updates }) else {
+            return "\(subject) trained longer at some step sizes than at others, so their losses cannot be compared."
+        }
+        return "\(subject) reaches the target soonest at step size \(text(ofBest: first.series)), "
+            + "after \(Quantity.count(first.updates)) updates."
+    }
+
+    /// The step size, and a remark if a better one may lie beyond the list.
+    private func text(ofBest best: StudiedSeries) -> String {
+        let ends = [series[0].name: " (the smallest tried)", series[series.count - 1].name: " (the largest tried)"]
+        return best.stepSizeText + (areOrdered ? ends[best.name] ?? "" : "")
+    }
+
+    private var onStaleness: String? {
+        guard areOrdered, series[0].pairs[0].twin != nil else { return nil }
+        let limit = LossPercent.percent(Self.harmlessCost)
+        if let largestHarmless {
+            let next = series[harmlessCount]
+            let isAbove = next.pairs.cost?.ratio.interval?.lowerBound ?? 0 > 1 + Self.harmlessCost
+            let beyond = isAbove || next.divergedRuns > 0 ? "" : "; at \(next.stepSizeText), that is undecided"
+            return
+                "Staleness costs less than \(limit) of the loss up to step size \(largestHarmless.stepSizeText)\(beyond)."
+        }
+        let side = harmlessCount == 0 ? "smaller" : "larger"
+        return "The list does not bracket the step size at which staleness costs \(limit); add \(side) ones."
+    }
+}
+
+extension StudiedSeries {
+    /// The swept step size, as the user gave it.
+    var stepSizeText: String { (runs[0].varied?[Setting.stepSize.name] ?? runs[0].settings.stepSize).printable }
+
+    /// The number with which the swept step size begins, if any, and the rest of it.
+    fileprivate var givenStepSize: (first: Double?, schedule: Substring) {
+        let number = stepSizeText.prefix { "0123456789.e+-".contains($0) }
+        return (Double(number), stepSizeText.dropFirst(number.count))
+    }
+
+    fileprivate var firstStepSize: Double { givenStepSize.first ?? .infinity }
+
+    fileprivate var nameWithoutStepSize: String {
+        var run = runs[0]
+        run.varied?[Setting.stepSize.name] = nil
+        return run.variantName
+    }
+}

@@ -1,0 +1,150 @@
+// Makes the figures of the price of N workers, and of the cost of staleness, against a swept setting.
+
+import Measurement
+import Platform
+import Writers
+
+/// A ratio of losses that pairs measure.
+private struct LossMeasure {
+    let title: String
+    /// The run whose loss is the denominator.
+    let reference: String
+    /// The label of an axis in percent.
+    let label: String
+    let change: @Sendable ([RunRecord.Pair]) -> LossChange?
+    let isMeasured: @Sendable (RunRecord.Pair) -> Bool
+
+    static let price = LossMeasure(
+        title: "The price", reference: "one worker without delays", label: "extra loss over one worker (%)",
+        change: \.price, isMeasured: { $0.baseline != nil })
+    static let cost = LossMeasure(
+        title: "The cost of staleness", reference: "a twin with fresh gradients",
+        label: "loss increase from staleness (%)", change: \.cost, isMeasured: { $0.twin != nil })
+}
+
+extension ReportFigures {
+    /// The end of the vertical axis of a cost, in percent. Higher costs would flatten those that a user may accept.
+    private static let highestCost = 100.0
+    /// Prices above this percentage get a logarithmic axis.
+    private static let highestLinearPrice = 300.0
+
+    /// The price against each swept setting, such as `price-by-workers`.
+    var prices: [Figure] {
+        swept.map { setting in
+            let linear = figure("price-by-\(setting.name)", .price, by: setting, highest: .infinity)
+            let isSteep = linear.curves.flatMap(\.points).contains { $0.y > Self.highestLinearPrice }
+            return isSteep ? Self.withRatios(linear) : linear
+        }.filter { !$0.isEmpty }
+    }
+
+    /// The cost of staleness against the step size. Empty unless a study has swept the step size.
+    var stalenessCost: Figure {
+        let setting = swept.first { $0.name == Setting.stepSize.name }
+        return figure("staleness-cost", .cost, by: setting, highest: Self.highestCost)
+    }
+
+    /// The cost of staleness against each other swept setting, such as `staleness-cost-by-hidden`.
+    var otherStalenessCosts: [Figure] {
+        swept.filter { $0.name != Setting.stepSize.name }.map {
+            figure("staleness-cost-by-\($0.name)", .cost, by: $0, highest: Self.highestCost)
+        }
+    }
+
+    /// A line and a band for each combination of the other settings. The axis ends at `highest` percent.
+    private func figure(_ name: String, _ measure: LossMeasure, by setting: SweptSetting?, highest: Double) -> Figure {
+        let (x, positions) = setting?.axis ?? (Figure.Axis("step size"), [])
+        let key = setting?.name ?? Setting.stepSize.name
+        let measured = groups.filter {
+            setting?.index(of: $0) != nil && $0.runs.flatMap(\.pairs).contains(where: measure.isMeasured)
+        }
+        // The column of the step size has had this name in released versions.
+        let column = [Setting.stepSize.name: "stepSize", Setting.workers.name: "value"][key] ?? key.asField
+        var table = "series,workers,\(column),pairs,diverged,waitedForCores,percent,lowPercent,highPercent\n"
+        let curves = measured.series(without: [key]).enumerated().map { number, own in
+            var points: [Figure.Point] = []
+            var divergedAt: [Double] = []
+            let placed = own.groups.compactMap { group in setting?.index(of: group).map { ($0, group) } }
+            for (index, group) in placed.sorted(by: { $0.0 < $1.0 }) {
+                let series = StudiedSeries(group.runs)
+                let point = measure.change(series.pairs).map { Self.point(at: positions[index], $0.ratio) }
+                if let point { points.append(point) } else { divergedAt.append(positions[index]) }
+                let names = [own.name.asField, "\(group.workers)", (setting?.values[index] ?? "").asField]
+                let counts = ["\(series.pairs.count)", "\(series.divergedRuns)", "\(series.lackedCores)"]
+                let numbers = [point?.y, point?.low, point?.high].map { $0.map { NumberText.exact($0) } ?? "" }
+                table += (names + counts + numbers).joined(separator: ",") + "\n"
+            }
+            // One worker is its own reference.
+            if key == Setting.workers.name, setting?.values.first == "1", placed.allSatisfy({ $0.0 > 0 }) {
+                points.insert(Figure.Point(positions[0], 0, low: 0, high: 0), at: 0)
+            }
+            // Bands of one hue would hide each other, so each curve has its own.
+            let look = CurveLook(color: Figure.Curve.color(ofSeries: number), dash: number % 5)
+            var curve = look.curve(own.name + Self.remarks(on: own.groups), points)
+            curve.divergedAt = divergedAt
+            return curve
+        }
+        var figure = Figure(
+            name, title: "\(measure.title) against \(x.label)".replacing(" (updates)", with: ""),
+            caption: "How much higher the final loss is than that of \(measure.reference), on equally many rows. "
+                + "Bands are 95% intervals." + (highest.isFinite ? " A line may leave the frame at the top." : "")
+                + (curves.contains { !$0.divergedAt.isEmpty } ? " A cross at the top marks a divergence." : ""),
+            x: x, y: Self.percentAxis(measure.label, for: curves, highest: highest), .curves(curves))
+        figure.table = table
+        return figure
+    }
+
+    /// What the label of a curve must say besides its name, because a saved figure has no caption.
+    private static func remarks(on groups: [RunGroup]) -> String {
+        let workers = groups[0].workers
+        let showsWorkers = workers == 1 || groups[0].name.differingKeys.contains(Setting.workers.name)
+        let lackedCores = groups.contains { StudiedSeries($0.runs).lackedCores }
+        return (showsWorkers ? "" : ", N = \(workers)") + (lackedCores ? " (waited for cores)" : "")
+    }
+
+    private static func point(at x: Double, _ ratio: MeanRatio) -> Figure.Point {
+        func percent(_ ratio: Double) -> Double { 100 * (ratio - 1) }
+        let interval = ratio.interval
+        return Figure.Point(
+            x, percent(ratio.value), low: interval.map { percent($0.lowerBound) },
+            high: interval.map { percent($0.upperBound) })
+    }
+
+    private static func percentAxis(_ label: String, for curves: [Figure.Curve], highest: Double) -> Figure.Axis {
+        var axis = Figure.Axis(label)
+        let points = curves.flatMap(\.points)
+        let lowest = min(0, points.map(\.y).min() ?? 0)
+        // A wide band may leave the frame, but no line does unless it exceeds `highest`.
+        let topOfLines = max(0, points.map(\.y).max() ?? 0)
+        let topOfBands = max(0, points.map { $0.high ?? $0.y }.max() ?? 0)
+        let high = min(highest, topOfBands, max(Self.highestCost, 2 * topOfLines))
+        let low = max(points.map { $0.low ?? $0.y }.min() ?? 0, lowest - 0.2 * (high - lowest))
+        guard low < high else { return axis }
+        axis.least = min(0, low) - 0.03 * (high - low)
+        axis.most = Figure.top(of: axis, from: low, to: high, curves: curves)
+        return axis
+    }
+
+    /// The same figure with ratios of losses on a logarithmic axis.
+    private static func withRatios(_ figure: Figure) -> Figure {
+        func ratio(_ percent: Double) -> Double { 1 + percent / 100 }
+        let curves = figure.curves.map { own in
+            let points = own.points.map {
+                Figure.Point($0.x, ratio($0.y), low: $0.low.map(ratio), high: $0.high.map(ratio))
+            }
+            var curve = CurveLook(color: own.color, dash: own.dash).curve(own.label, points)
+            curve.divergedAt = own.divergedAt
+            return curve
+        }
+        let ratios = curves.flatMap(\.points).map(\.y).filter { $0 > 0 }
+        let low = 0.8 * min(1, ratios.min() ?? 1)
+        let high = 1.5 * (ratios.max() ?? 1)
+        var scaled = figure
+        scaled.content = .curves(curves)
+        scaled.y = Figure.Axis("loss / loss of one worker", .logarithmic, least: low)
+        scaled.y.most = Figure.top(of: scaled.y, from: low, to: high, curves: curves)
+        if high < 1000 {
+            scaled.y.tics = (-3...3).flatMap { power in [1.0, 2, 5].compactMap { Double("\($0)e\(power)") } }
+        }
+        return scaled
+    }
+}

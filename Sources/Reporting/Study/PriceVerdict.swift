@@ -1,0 +1,144 @@
+// Says what one series gained and lost against one worker, and why.
+
+import Measurement
+import Platform
+
+/// The answer for one algorithm and worker count: its speed, the whole price, and then the parts of the price.
+struct PriceVerdict {
+    let series: StudiedSeries
+
+    /// Nil if the series was not compared with anything.
+    init?(_ series: StudiedSeries) {
+        if series.pairs.isEmpty && series.price == nil { return nil }
+        self.series = series
+    }
+
+    private var pairs: [RunRecord.Pair] { series.pairs }
+    private var hasTwins: Bool { pairs.contains { $0.twin != nil } }
+    private var repeats: String { Quantity.plural(series.repeats, "repeat") }
+
+    /// Orders verdicts from harmless to harmful.
+    var severity: Double { series.divergedRuns > 0 ? .infinity : (series.price ?? pairs.cost)?.ratio.value ?? 0 }
+
+    /// A few sentences.
+    var text: String {
+        if series.divergedRuns > 0 { return onDivergence }
+        if series.hasZeroLoss { return onWhole }
+        return [onWhole, onOtherParts, onStaleness, advice].compactMap(\.self).joined(separator: " ")
+    }
+
+    private var subject: String {
+        let doubt = series.lackedCores ? " that lacked cores" : ""
+        return series.workers > 1 ? "With \(series.workers) workers\(doubt), \(series.name)" : series.name
+    }
+
+    // MARK: The whole price
+
+    private var onWhole: String {
+        let speed = series.workers > 1 ? series.speedUp.map { Quantity.estimate($0.value, $0.standardError) } : nil
+        let loss = onLoss(against: series.workers > 1 ? "one worker's" : "that without delays", isNamed: speed != nil)
+        guard let speed else { return "\(subject) ends at a \(series.lossName) that \(loss)." }
+        return "\(subject) is \(speed) times as fast as one worker, and its \(series.lossName) \(loss)."
+    }
+
+    /// What follows "the loss". With `isNamed`, the sentence has already named the single worker.
+    private func onLoss(against reference: String, isNamed: Bool) -> String {
+        guard let price = series.price else { return "cannot be compared with \(reference): \(whyPriceIsUnknown)" }
+        return Self.comparison(price.ratio, with: isNamed ? nil : reference)
+    }
+
+    /// A clause such as `is 12% higher (95% interval 9% to 15%)`. `reference` names the other loss.
+    static func comparison(_ ratio: MeanRatio, with reference: String?) -> String {
+        func difference(_ ratio: Double) -> String {
+            "is \(LossPercent.percent(abs(ratio - 1))) \(ratio < 1 ? "lower" : "higher")"
+                + (reference.map { " than \($0)" } ?? "")
+        }
+        let differs = "differs" + (reference.map { " from \($0)" } ?? "")
+        switch LossPercent(ratio) {
+        case .difference(let ratio, let interval): return difference(ratio) + LossPercent.text(of: interval)
+        case .bound(let share): return "\(differs) by less than \(LossPercent.roundedUp(share))"
+        case .undecided(let interval):
+            let ends = [interval.lowerBound, interval.upperBound].map(LossPercent.signed)
+            return "\(differs) by \(ends[0]) to \(ends[1]) (95% interval)"
+        case .single(let ratio): return difference(ratio) + " in a single run, which gives no error"
+        }
+    }
+
+    private var whyPriceIsUnknown: String {
+        if pairs.contains(where: { $0.baseline?.hasDiverged == true }) { return "one worker diverged" }
+        if series.hasZeroLoss { return "some runs reach a loss of 0, which has no percentage" }
+        let losses = pairs.flatMap { [$0.stale.loss, $0.baseline?.loss] }.compactMap(\.self)
+        return losses.contains { $0 < 0 }
+            ? "a negative loss has no percentage" : "no single worker trained on equally many rows"
+    }
+
+    // MARK: Its parts
+
+    /// The factors other than staleness, as far as they are clear.
+    private var onOtherParts: String? {
+        let steps =
+            series.runs[0].isTuned ? "the step size that \(series.workers) workers need" : "shortening the steps"
+        let parts = [(steps, pairs.effectOfSteps), ("the order of the rows", pairs.effectOfOrder)]
+        let clauses = parts.compactMap { name, change -> String? in
+            guard let change, case .difference(let ratio, _) = LossPercent(change.ratio) else { return nil }
+            return "\(name) \(Self.changes(by: ratio))"
+        }
+        return clauses.isEmpty ? nil : clauses.joined(separator: ", and ").asTitle + "."
+    }
+
+    private static func changes(by ratio: Double) -> String {
+        "\(ratio < 1 ? "lowers" : "raises") the loss by \(LossPercent.percent(abs(ratio - 1)))"
+    }
+
+    /// A twin loses no writes either, so their harm is part of the cost, even if they could not be counted.
+    private var cause: String {
+        let hasLostWrites = series.runs.map(\.staleness).contains {
+            $0.lostUpdateRate ?? 0 > 0 || $0.lostUpdateSamples == 0
+        }
+        return hasLostWrites ? "Staleness, with lost writes," : "Staleness"
+    }
+
+    private var onStaleness: String? {
+        guard hasTwins else { return nil }
+        guard let cost = pairs.cost else {
+            let hasDiverged = pairs.contains { $0.twin?.hasDiverged == true }
+            return hasDiverged ? "The cost of staleness is unknown, because a twin diverged." : nil
+        }
+        switch LossPercent(cost.ratio) {
+        case .difference(let ratio, let interval):
+            return "\(cause) \(Self.changes(by: ratio))\(LossPercent.text(of: interval))."
+        case .bound(let share): return "\(cause) costs less than \(LossPercent.roundedUp(share)) of the loss."
+        case .undecided(let interval):
+            let ends = [interval.lowerBound, interval.upperBound].map(LossPercent.signed)
+            return "\(cause) changes the loss by \(ends[0]) to \(ends[1]) (95% interval)."
+        case .single(let ratio): return "\(cause) changes the loss by \(LossPercent.signed(ratio)) in one repeat."
+        }
+    }
+
+    private var advice: String? {
+        let isUndecided = [pairs.price, pairs.cost].contains { change in
+            if let change, case .undecided = LossPercent(change.ratio) { true } else { false }
+        }
+        return isUndecided ? "\(repeats) leave this undecided; raise \(Setting("pairs"))." : nil
+    }
+
+    // MARK: Divergence
+
+    /// Whether these runs have all lowered the loss. An absent run has not failed.
+    private func trainsWell(_ results: [RunRecord.Pair.Result?]) -> Bool {
+        let first = series.runs.map { $0.points[0].loss }.max() ?? 0
+        return results.compactMap(\.self).allSatisfy { !$0.hasDiverged && $0.loss ?? first <= first }
+    }
+
+    /// Whether runs have diverged although the same steps work with fresh gradients.
+    var divergesFromStaleness: Bool {
+        series.divergedRuns > 0 && hasTwins && trainsWell(pairs.map(\.twin) + pairs.map(\.oneWorker))
+    }
+
+    private var onDivergence: String {
+        let fact = "\(subject) diverged in \(series.divergedRuns) of \(repeats)"
+        if divergesFromStaleness { return "\(fact). \(cause) is the cause: no twin with fresh gradients diverged." }
+        if hasTwins { return "\(fact), but training fails without staleness, too." }
+        return fact + (trainsWell(pairs.map(\.baseline)) ? "; one worker did not." : ", but one worker fails, too.")
+    }
+}

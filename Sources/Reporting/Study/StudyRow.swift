@@ -1,0 +1,71 @@
+// Defines one line of a study's table as plain numbers, for records and for programs.
+
+import Measurement
+
+/// What a staleness study has found for one algorithm with one worker count. Values are means over the repeats. What was
+/// not measured is nil.
+///
+/// A percentage is a change of the loss. `pricePercent` compares the run with one worker on equally many rows. As a
+/// ratio, it is the product of `shorterStepsPercent`, `rowOrderPercent` and `stalenessCostPercent`.
+public struct StudyRow: Codable, Sendable {
+    public let algorithm: String
+    public let workers: Int
+    /// The swept values, by name.
+    public let varied: [String: String]?
+    public let repeats: Int
+    public let divergedRuns: Int
+    /// The passes over the rows after which the price was measured.
+    public let epochs: Double?
+    public let updatesPerSecond: Double?
+    /// The rows per second over those of one worker.
+    public let speedUp: Double?
+    public let speedUpStandardError: Double?
+    public let loss: Double?
+    public let pricePercent: Double?
+    /// The ends of the 95% interval of the price.
+    public let priceLowPercent: Double?
+    public let priceHighPercent: Double?
+    public let shorterStepsPercent: Double?
+    public let rowOrderPercent: Double?
+    public let stalenessCostPercent: Double?
+    /// The ends of the 95% interval of the cost of staleness.
+    public let stalenessCostLowPercent: Double?
+    public let stalenessCostHighPercent: Double?
+    public let meanTau: Double?
+    public let p99Tau: UInt64?
+    /// What tau counts, such as `updates`.
+    public let tauUnit: String?
+    /// The share of the writes to a shared model that another worker overwrote.
+    public let lostUpdateRate: Double?
+    public let updatesToTarget: Double?
+
+    init(_ series: StudiedSeries) {
+        func percent(_ ratio: Double?) -> Double? { ratio.flatMap { $0.isFinite ? 100 * ($0 - 1) : nil } }
+        let run = series.runs[0]
+        let price = series.price?.ratio
+        let cost = series.cost?.ratio
+        algorithm = run.settings.algorithm
+        workers = series.workers
+        varied = run.varied
+        repeats = max(series.repeats, series.repeatedLosses.count)
+        divergedRuns = series.divergedRuns
+        epochs = SampleMean(series.pairs.compactMap(\.stale.epochs))?.value ?? run.points.last?.epoch
+        updatesPerSecond = series.updatesPerSecond
+        speedUp = series.speedUp?.value
+        speedUpStandardError = series.speedUp?.standardError
+        loss = series.loss
+        pricePercent = percent(price?.value)
+        priceLowPercent = percent(price?.interval?.lowerBound)
+        priceHighPercent = percent(price?.interval?.upperBound)
+        shorterStepsPercent = percent(series.pairs.effectOfSteps?.ratio.value)
+        rowOrderPercent = percent(series.pairs.effectOfOrder?.ratio.value)
+        stalenessCostPercent = percent(cost?.value)
+        stalenessCostLowPercent = percent(cost?.interval?.lowerBound)
+        stalenessCostHighPercent = percent(cost?.interval?.upperBound)
+        meanTau = series.meanTau?.value
+        p99Tau = series.p99Tau
+        tauUnit = meanTau.map { _ in run.delayUnit ?? "updates" }
+        lostUpdateRate = SampleMean(series.runs.compactMap(\.staleness.lostUpdateRate))?.value
+        updatesToTarget = series.updatesToTarget
+    }
+}

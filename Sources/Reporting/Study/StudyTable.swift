@@ -1,0 +1,171 @@
+// Shows what N workers gain and lose, with a line for each algorithm and N. The terminal, the page and the exported
+// tables have the same columns.
+
+package import Measurement
+import Platform
+
+/// The table of a staleness study.
+struct StudyTable {
+    private struct Column {
+        let header: String
+        /// What the legend says about the column.
+        var meaning: String?
+        /// Whether a terminal may leave the column out for lack of room.
+        var isOptional = false
+        /// Nil if the series has no such value. A column without any value is left out.
+        let cell: (StudiedSeries) -> String?
+    }
+
+    /// Never empty.
+    let series: [StudiedSeries]
+
+    private var columns: [Column] {
+        let first = series[0].runs[0]
+        // A table of ratings shows the root of the mean squared error.
+        let loss = first.points[0].rmse == nil ? "loss" : "squared error"
+        let sameSteps = first.varied?[Setting.stepSize.name] == nil ? "" : ", at the same step size"
+        let all = [
+            Column(header: "N") {
+                "\($0.workers)" + ($0.runs.contains(where: \.workersTookTurns) ? StalenessRemarks.turnsMark : "")
+            },
+            Column(header: "speed-up", meaning: "rows per second over \(baseline)") { one in
+                one.speedUp.map { Quantity.estimate($0.value, $0.standardError) }
+            },
+            Column(header: RunColumn.loss(of: first).header(for: first), cell: Self.lossCell),
+            Column(header: "price", meaning: "extra \(loss) over one worker on equally many rows\(sameSteps)") { one in
+                one.workers > 1 && one.divergedRuns > 0 ? "diverges" : one.price.map { LossPercent.cell($0.ratio) }
+            },
+            Column(header: "staleness cost", meaning: "the part of the price that stale gradients cause") { one in
+                if PriceVerdict(one)?.divergesFromStaleness == true { return "diverges" }
+                return one.cost.map { LossPercent.cell($0.ratio) }
+            },
+            Column(header: "to target", meaning: "the updates that a run needed") { one in
+                one.runs[0].hasTarget ? one.updatesToTarget.map { Quantity.count($0) } ?? "missed" : nil
+            },
+            Column(header: "mean tau", meaning: "updates that a gradient missed") { one in
+                one.meanTau.map { $0.value == 0 ? "0" : Self.text(ofTau: $0.value, $0.standardError ?? 0) }
+            },
+            Column(header: "p99", isOptional: true) { $0.p99Tau.map { Quantity.grouped($0) } },
+            Column(header: "lost", meaning: "overwritten writes", isOptional: true) {
+                StalenessTable.lostWrites(of: $0.runs.map(\.staleness))
+            },
+        ]
+        return all.filter { column in series.contains { column.cell($0) != nil } }
+    }
+
+    /// An error of under a thousandth of the mean would only widen the column.
+    private static func text(ofTau mean: Double, _ standardError: Double) -> String {
+        Quantity.mean(mean, standardError: standardError < mean / 1000 ? 0 : standardError, digits: 1)
+    }
+
+    private static func lossCell(_ series: StudiedSeries) -> String {
+        let first = series.runs[0]
+        if series.divergedRuns == series.repeats { return "diverged" }
+        if series.divergedRuns > 0 { return "\(series.divergedRuns)/\(series.repeats) diverged" }
+        guard let loss = series.loss, !series.repeatedLosses.isEmpty else {
+            return RunSummary(ofAll: series.runs).text(of: .loss(of: first), \.mean)
+        }
+        return QualityFields.lossText(first.points[0])(loss)
+    }
+
+    // MARK: For a terminal
+
+    /// The table with a heading above the lines of each algorithm, and its legend.
+    var text: String {
+        var columns = columns
+        while width(of: lines(of: columns)) > Terminal.shortWidth, let spare = columns.firstIndex(where: \.isOptional) {
+            columns.remove(at: spare)
+        }
+        var lines = lines(of: columns)[...]
+        var text = lines.removeFirst() + lines.removeFirst()
+        for own in series.grouped(by: \.name) {
+            text += Self.heading(of: own).wrapped() + "\n" + lines.prefix(own.count).joined()
+            lines.removeFirst(own.count)
+        }
+        return text + legend(of: columns).wrapped() + "\n"
+    }
+
+    private func lines(of columns: [Column]) -> [String] {
+        var table = TextTable(columns.map { .number($0.header) })
+        for one in series { table.append(columns.map { $0.cell(one) ?? "-" }) }
+        return table.rendered(width: nil).split(separator: "\n").map { $0 + "\n" }
+    }
+
+    private func width(of lines: [String]) -> Int { lines.map { $0.count - 1 }.max() ?? 0 }
+
+    /// The name of an algorithm, the settings that the command has chosen for it, and the speed of one worker.
+    private static func heading(of series: [StudiedSeries]) -> String {
+        let first = series[0].runs[0]
+        var heading = first.variantName
+        if first.defaults?.hasAutomaticAlgorithm == true {
+            heading += " as in relaxed train"
+        } else if first.varied?[Setting.batchSize.name] == nil {
+            heading += ", batch size \(first.settings.batchSize)"
+        }
+        if let shortening = first.defaults?.shortening, let part = shortening.part {
+            heading += ", \(part) of an epoch"
+        } else if first.settings.options?[Setting.epochs.name] == nil {
+            heading += ", " + Quantity.plural(first.settings.epochs, "epoch")
+        }
+        if let alone = series[0].rowsPerSecondAlone { heading += "; one worker: \(Quantity.count(alone.value)) rows/s" }
+        return heading + (series.lazy.compactMap(\.runs[0].delayUnit).first.map { "; its tau counts \($0)" } ?? "")
+    }
+
+    // MARK: For a page or a paper
+
+    /// The table with a column of `names`, which has one name for each series.
+    func paperTable(names: [String]) -> PaperTable {
+        let columns = columns
+        let rows = zip(names, series).map { name, one in [name] + columns.map { $0.cell(one) ?? "-" } }
+        let simulated = series.contains { $0.runs[0].isSimulated } ? " Times and tau are simulated." : ""
+        let doubt = series.contains(where: \.lackedCores) ? " In some runs, workers lacked cores." : ""
+        return PaperTable(
+            head: ["algorithm"] + columns.map(\.header), rows: rows,
+            caption: legend(of: columns).asTitle + "." + simulated + doubt)
+    }
+
+    // MARK: The legend
+
+    private func legend(of columns: [Column]) -> String {
+        let meanings = columns.compactMap { column in column.meaning.map { "\(column.header): \($0)" } }
+        return (meanings + [errors, lengthOfRepeats, lengthOfBaseline].compactMap(\.self)).joined(separator: "; ")
+    }
+
+    private var baseline: String {
+        guard series.contains(where: { $0.runs[0].identity?[.straggler] != nil }) else { return "one worker" }
+        let singles = series.filter { $0.workers == 1 }.flatMap(\.runs)
+        let hasTimedAlone = series.contains { $0.pairs.first?.oneWorker?.rowsPerSecond != nil }
+        let isUndisturbed = hasTimedAlone || singles.allSatisfy { $0.undisturbedRowsPerSecond != nil }
+        return isUndisturbed ? "one undisturbed worker" : "one worker, which \(Setting.straggler) slows, too"
+    }
+
+    private var errors: String? {
+        let counts = series.map(\.repeats).filter { $0 > 1 }
+        guard let least = counts.min(), let most = counts.max() else { return nil }
+        return "± standard error of \(least == most ? "" : "\(least) to ")\(most) repeats"
+    }
+
+    private var lengthOfBaseline: String? {
+        series.contains(where: \.outlastsSingles)
+            ? "the price compares with a longer run than the line for N = 1 shows" : nil
+    }
+
+    /// If a stop rule has ended runs, the price does not belong to the losses in the table.
+    private var lengthOfRepeats: String? {
+        let epochs = series.filter(\.hasStopped).flatMap(\.pairs).filter { !$0.stale.hasDiverged }.compactMap(
+            \.stale.epochs)
+        guard let least = epochs.min(), let most = epochs.max() else { return nil }
+        let range = [least, most].map { Quantity.shortest($0, digits: 2) }.distinct.joined(separator: " to ")
+        return "the price is measured without the stop rule, after \(range) epoch\(range == "1" ? "" : "s")"
+    }
+}
+
+extension RunRecord {
+    /// Whether the run's times come from the virtual clock.
+    var isSimulated: Bool { exchange?.clock == "virtual" }
+}
+
+extension ChosenDefaults.Shortening {
+    /// The part of its first epoch that each run trains on, such as `1/12`; nil for whole epochs.
+    package var part: String? { epochParts.map { "1/\($0)" } ?? maxSeconds.map(Quantity.seconds) }
+}

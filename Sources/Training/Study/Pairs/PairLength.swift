@@ -1,0 +1,53 @@
+// Chooses how long the runs of a pair train, so that all train on equally many rows. Runs on the coordinator's thread.
+
+internal import Datasets
+internal import Measurement
+
+/// The length of all runs in the pairs of one finished run. A run that stopped at a lucky dip of its loss would bias a
+/// comparison, so pairs have no stop rules. They train for about as long as the finished run did.
+struct PairLength {
+    /// A diverged run does not show when it would have met its stop rule. Its pairs train for at least this many epochs,
+    /// if the run was planned for as many.
+    private static let epochsAfterDivergence = 20.0
+
+    /// The most epochs.
+    private(set) var epochs = Int.max
+    /// See `TrainingOptions.epochParts`.
+    private(set) var epochParts: Int?
+    /// Whether no stop rule could end the finished run, so that it can be part of the first pair.
+    let includesFinishedRun: Bool
+
+    /// `epochsAloneInTime` returns how far one worker gets within the run's time limit.
+    init(of run: RunPlan, _ record: RunRecord, epochsAloneInTime: () throws -> Double) rethrows {
+        let options = run.options
+        let watchesLoss = options.hasTarget || options.patience != nil
+        let hasDiverged = record.status == .diverged
+        let isTimeLimited = record.status == .timeLimit || hasDiverged && options.maxSeconds != nil
+        epochParts = options.epochParts
+        includesFinishedRun = !watchesLoss && !isTimeLimited
+        guard !includesFinishedRun, record.status != .completed else { return }
+
+        var wanted = record.points.last?.epoch ?? 1
+        if hasDiverged { wanted = max(2 * wanted, Self.epochsAfterDivergence) }
+        // In real time, one worker could otherwise take N times the limit.
+        if isTimeLimited && run.hasThreads { wanted = min(wanted, try epochsAloneInTime()) }
+        epochs = Int(min(1e9, max(1, wanted.rounded())))
+        let most = run.problem.mostEpochParts(workers: run.workers, batchSize: options.rowsPerUpdate)
+        let parts = Int(min(Double(most), (1 / wanted).rounded()))
+        if parts > epochParts ?? 1 { epochParts = parts }
+    }
+
+    /// The updates of a run of this length, if each takes one minibatch.
+    func updates(of plan: ResolvedPlan) -> Int {
+        let rows = Double(plan.run.rowCount) * (epochParts.map { 1 / Double($0) } ?? Double(epochs))
+        return Int((min(rows, plan.plannedRows) / Double(plan.run.options.rowsPerUpdate)).rounded())
+    }
+}
+
+extension MinibatchProblem {
+    /// The most parts into which an epoch may be divided. Each worker then has 16 blocks or minibatches in a part, so
+    /// rounding hardly changes its length.
+    package func mostEpochParts(workers: Int, batchSize: Int) -> Int {
+        max(1, rowCount / workers / max(batchSize, RowOrder.blockRows) / 16)
+    }
+}

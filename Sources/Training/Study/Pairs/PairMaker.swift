@@ -1,0 +1,177 @@
+// Measures the price of N workers and its parts, by repeating a run and the runs that it is compared with. Runs on the
+// coordinator's thread.
+
+internal import Measurement
+internal import Messaging
+internal import Platform
+
+/// Makes the pairs of one finished run. Each has a seed and a shuffle of its own, so they are independent.
+struct PairMaker {
+    typealias Result = RunRecord.Pair.Result
+
+    private let passes: StudyPasses
+    /// The plan and the record of the finished run.
+    private let plan: ResolvedPlan
+    private let record: RunRecord
+    /// The order of its updates; nil if no twin can follow them.
+    private let finishedOrder: AppliedOrder?
+    private let length: PairLength
+    private let runs: ComparedRuns
+    /// The most twins that train at the same time.
+    private let mostTwins: Int
+    /// See `StudyScope.hasSingleWorker`.
+    private let hasSingleWorker: Bool
+
+    /// `run` is the finished run without its outputs and its rules on the loss.
+    init(
+        _ run: RunPlan, repeating plan: ResolvedPlan, _ record: RunRecord, order: AppliedOrder?, _ scope: StudyScope,
+        passes: StudyPasses
+    ) throws {
+        let length = try PairLength(of: plan.run, record) {
+            let options = run.options.forOneWorker(on: run.problem)
+            return try passes.make(RunPlan(problem: run.problem, workers: 1, options: options)).epochs
+        }
+        let unlimited = run.changing {
+            $0.maxSeconds = nil
+            $0.epochParts = length.epochParts
+        }
+        self.passes = passes
+        self.plan = plan
+        self.record = record
+        self.length = length
+        finishedOrder = order
+        runs = try ComparedRuns(
+            unlimited, repeating: plan, searched: scope.searchedWithOneWorker, hasTwins: order != nil)
+        mostTwins = scope.callsHost ? 1 : .max
+        hasSingleWorker = scope.hasSingleWorker
+    }
+
+    /// The most pairs that `make` should get at once. Each holds a copy of the rows until its twins have trained.
+    var mostAtOnce: Int {
+        let affordable = runs.run.spareModelBytes / max(1, runs.run.movedBytes)
+        return finishedOrder == nil ? 1 : max(1, min(affordable, 8, max(2, passes.team.count)))
+    }
+
+    /// Makes the pairs with these numbers. Throws if a stop is requested, or if a run does not fit into memory.
+    func make(_ numbers: Range<Int>) throws -> [RunRecord.Pair] {
+        let repeats = try numbers.map { try makeRepeat(length.includesFinishedRun ? $0 : $0 + 1) }
+        return try finishedOrder == nil ? repeats.map(compareWithOneWorker) : compareWithTwins(repeats)
+    }
+
+    // MARK: The run itself
+
+    private struct Repeat {
+        let runs: ComparedRuns
+        let result: Result
+        /// The order of its updates; empty without twins.
+        let order: AppliedOrder
+        /// The speed of one worker, timed right after the run. Nil without twins, or if the study has timed it.
+        var rowsPerSecondAlone: Double?
+    }
+
+    /// Number 0 is the finished run.
+    private func makeRepeat(_ number: Int) throws -> Repeat {
+        let runs = try runs.repetition(number, team: passes.team)
+        let order = number == 0 ? finishedOrder ?? AppliedOrder() : AppliedOrder()
+        var result = resultOfFinishedRun
+        var seconds = record.seconds
+        var updates = record.updates
+        if number > 0 {
+            let run = runs.run.changing { $0.appliedOrder = finishedOrder == nil ? nil : order }
+            let pass = try passes.make(run, epochs: length.epochs) { _ in true }
+            result = self.result(of: pass)
+            seconds = pass.seconds
+            updates = pass.updates
+        }
+        guard finishedOrder != nil else { return Repeat(runs: runs, result: result, order: order) }
+        if plan.run.workers == 1 { order.extend(to: Int(updates), workers: 1) }
+        guard order.isComplete, !order.ranks.isEmpty else {
+            throw InputError(at: "the run", "made more updates than its logs could hold")
+        }
+        // The twins must go on, or they would never meet a later step that is too large even without staleness.
+        if result.hasDiverged { order.extend(to: length.updates(of: plan), workers: plan.run.workers) }
+        let alone = number == 0 && hasSingleWorker ? nil : try speedAlone(in: runs, after: seconds)
+        return Repeat(runs: runs, result: result, order: order, rowsPerSecondAlone: alone)
+    }
+
+    private var resultOfFinishedRun: Result {
+        var result = result(loss: record.status == .diverged ? nil : record.points.last?.loss)
+        result.rowsPerSecond = record.samplesPerSecond > 0 ? record.samplesPerSecond : nil
+        result.epochs = record.points.last?.epoch
+        result.meanStaleness = record.staleness.countsTau ? record.staleness.all.mean : nil
+        return result
+    }
+
+    private func result(of pass: StudyPasses.Pass) -> Result {
+        var result = result(loss: pass.loss)
+        result.rowsPerSecond = pass.rowsPerSecond
+        result.epochs = pass.epochs
+        result.meanStaleness = pass.result.staleness.countsTau ? pass.result.staleness.all.mean : nil
+        return result
+    }
+
+    /// A missing `loss` means that a gradient was not finite.
+    private func result(loss: Double?) -> Result {
+        let hasDiverged = loss.map { TrainingState.hasDiverged(to: $0, from: record.points[0].loss) } ?? true
+        return Result(loss: loss, hasDiverged: hasDiverged)
+    }
+
+    /// A trace gives each worker its own speed, so there is no undisturbed worker to compare with.
+    private var hasUsualSpeed: Bool { !plan.run.options.clock.straggler.isTrace }
+
+    // MARK: Without twins
+
+    /// One timed run of one worker gives both its loss and its speed.
+    private func compareWithOneWorker(_ own: Repeat) throws -> RunRecord.Pair {
+        let pass = try passes.make(own.runs.oneWorker(with: own.runs.baseline), epochs: length.epochs) { _ in true }
+        var baseline = result(loss: pass.loss)
+        baseline.epochs = pass.epochs
+        let isComparable =
+            own.result.hasDiverged || baseline.hasDiverged
+            || RunRecord.areEquallyLong(own.result.epochs ?? 0, pass.epochs)
+        return RunRecord.Pair(
+            stale: own.result, twin: nil,
+            oneWorker: Result(loss: nil, hasDiverged: false, rowsPerSecond: hasUsualSpeed ? pass.rowsPerSecond : nil),
+            baseline: isComparable ? baseline : nil)
+    }
+
+    // MARK: With twins
+
+    private func compareWithTwins(_ repeats: [Repeat]) throws -> [RunRecord.Pair] {
+        var jobs: [TwinJob] = []
+        /// Returns the index of the new job.
+        func add(_ run: RunPlan, _ order: AppliedOrder) -> Int {
+            jobs.append(TwinJob(run: run, order: order))
+            return jobs.count - 1
+        }
+        let places = repeats.map { own in
+            let runs = own.runs
+            let twin = add(runs.run, own.order)
+            let oneWorker =
+                runs.run.workers == 1
+                ? nil : add(runs.oneWorker(with: runs.withSameSteps), own.order.byOneWorker(keepsStepSizes: true))
+            let hasSameSteps = runs.baseline.stepSize == runs.withSameSteps.stepSize && own.order.staleness.isEmpty
+            let baseline =
+                hasSameSteps
+                ? oneWorker ?? twin
+                : add(runs.oneWorker(with: runs.baseline), own.order.byOneWorker(keepsStepSizes: false))
+            return (twin: twin, oneWorker: oneWorker, baseline: baseline)
+        }
+        let results = try passes.finalLosses(of: jobs, mostAtOnce: mostTwins).map(result(loss:))
+        return zip(repeats, places).map { own, place in
+            var oneWorker = place.oneWorker.map { results[$0] }
+            oneWorker?.rowsPerSecond = own.rowsPerSecondAlone
+            return RunRecord.Pair(
+                stale: own.result, twin: results[place.twin], oneWorker: oneWorker, baseline: results[place.baseline])
+        }
+    }
+
+    /// The speed of one worker, over a fifth of the epochs. A short run is repeated for longer, because cold caches would
+    /// otherwise slow the single worker more than they slowed the run.
+    private func speedAlone(in runs: ComparedRuns, after seconds: Double) throws -> Double? {
+        guard runs.run.workers > 1, hasUsualSpeed else { return nil }
+        let share = min(1, max(0.2, 0.2 / max(seconds, 1e-9)))
+        let epochs = Int((share * Double(min(length.epochs, plan.run.options.epochs))).rounded(.up))
+        return try passes.make(runs.oneWorker(with: runs.withSameSteps), epochs: epochs).rowsPerSecond
+    }
+}
