@@ -122,7 +122,7 @@ import Testing
                 moved.prepare(epoch: epoch)
                 let places = (0..<moved.blockCount).flatMap { block in
                     let start = unsafe Int(moved.starts[block])
-                    return Array(start..<min(start + 64, rowCount))
+                    return Array(start..<min(start + moved.blockLength, rowCount))
                 }
                 #expect((0..<stay.blockCount).map { unsafe Int(stay.starts[$0]) } == places.map { order[$0] })
                 let before = moved.rowCount(inBlocks: 0..<moved.beginning.block)

@@ -76,7 +76,7 @@ import Testing
 
     @Test func `a worker without rows is refused with the number of rows`() throws {
         _ = try sampler(.shuffled, rowCount: 4, rank: 3, workers: 4, batchSize: 9)
-        for (order, rows) in [(RowOrder.shuffled, 4), (.blocks, 200), (.sequential, 4)] {
+        for (order, rows) in [(RowOrder.shuffled, 4), (.blocks, 4), (.sequential, 4)] {
             let error = #expect(throws: InputError.self) {
                 for rank in 0..<5 {
                     _ = try sampler(order, rowCount: rows, rank: rank, workers: 5, batchSize: 9)

@@ -72,7 +72,7 @@ import Testing
         #expect(step.size.start == 0.1 && step.limit == nil)
     }
 
-    @Test(arguments: [50, 96]) func `dc-asgd limits its correction`(workers: Int) throws {
+    @Test(arguments: [64, 96]) func `dc-asgd limits its correction`(workers: Int) throws {
         // Use a larger step size than the default, which would never overshoot and so never need the limit.
         let rows = try #require(Self.problem(hidden: []).capabilities.linearRows)
         let step = try 1 / (rows.largestCurvature() * Double(workers - 1))

@@ -203,16 +203,18 @@ import Testing
 
     @Test(arguments: ["ring-allreduce", "parameter-server"])
     func `unequal partitions of one file weight the models`(collective: String) throws {
-        // The two workers get a block of 64 rows and one of 8 rows, and a minibatch has whole partitions.
-        let problem = TargetProblem(rows: 72, width: 3)
+        // The two workers get a block of 64 rows and one of 48 rows, and a minibatch has whole partitions.
+        let problem = TargetProblem(rows: 112, width: 3)
         let result = try run(problem, period: 8, workers: 2) {
             $0.order = .blocks
-            $0.batchSize = 64
-            $0.epochs = 32
+            $0.batchSize = 192
+            $0.epochs = 64
             $0.stepSize = StepSize(0.5)
             $0.exchange.collective = collective
         }.run()
         let x = result.parameters.map(Double.init)
-        for i in x.indices { #expect(abs((0..<72).reduce(0) { $0 + problem.gradient(of: $1, at: x, i) }) / 72 < 1e-3) }
+        for i in x.indices {
+            #expect(abs((0..<112).reduce(0) { $0 + problem.gradient(of: $1, at: x, i) }) / 112 < 1e-3)
+        }
     }
 }
