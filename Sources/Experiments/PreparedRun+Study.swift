@@ -37,11 +37,7 @@ extension PreparedRun {
         ofPairs.explainsRun = false
         let options = self.options(for: ofPairs)
         var record = try Stage.controls.time {
-            try training(options, team: team, stop: stop).run { state in
-                var withoutPoint = state
-                withoutPoint.point = nil
-                progress(withoutPoint)
-            }.record
+            try training(options, team: team, stop: stop).run { progress($0.withoutPoint) }.record
         }
         let notes = try explain(&record, options, ofPairs, team: team, stop: stop)
         return (record.pairs, notes)

@@ -18,7 +18,12 @@ public struct TrainingProgress: Sendable {
     /// The loss at the last evaluation.
     public let loss: Double
     /// The evaluation that was just made; nil between evaluations.
-    public package(set) var point: TrainingPoint?
+    public let point: TrainingPoint?
+
+    /// The same progress as it would be between evaluations.
+    package var withoutPoint: TrainingProgress {
+        TrainingProgress(epoch: epoch, epochs: epochs, updates: updates, seconds: seconds, loss: loss, point: nil)
+    }
 }
 
 /// The result of a run.

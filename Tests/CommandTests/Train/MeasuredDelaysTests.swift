@@ -90,7 +90,7 @@ import Testing
         try workspace.write("data", sampleRows(100))
         let line = "data --algorithm asgd --workers 4 --epochs 1 --seeds 5 --straggler lognormal:1.5 \(clock) --json r"
         struct List: Decodable { let runs: [RunRecord] }
-        let table = try workspace.relaxed("staleness \(line)").output
+        let table = try workspace.relaxed("staleness \(line) --details").output
         let largest = try decode(List.self, workspace.text("r")).runs.map(\.staleness.all.max)
         let most = try #require(largest.max())
         try #require(largest[0] < most)
