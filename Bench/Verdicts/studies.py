@@ -36,34 +36,92 @@ class Rows:
 class Study:
     rows: Rows
     workers: int
-    step: float
-    order: str = "shuffled"
+    # None stands for the command's default.
+    step: float | None = None
+    order: str | None = None
     algorithm: str = "asgd"
     is_virtual: bool = True
     # How many times as long as the others worker 0 takes for a gradient.
     slowdown: int = 1
+    # Further options. Without `--epochs`, the command chooses the length.
+    options: str = f"--epochs {EPOCHS}"
+    # Whether the linear model is one of PyTorch.
+    is_torch: bool = False
 
     @property
     def name(self) -> str:
         place = "virtual" if self.is_virtual else "cores"
-        straggler = ", straggler" if self.slowdown > 1 else ""
-        return (
-            f"{self.algorithm} {place} {self.workers}: {self.rows.name},"
-            f" step {self.step}{straggler}"
-        )
+        details = [
+            self.rows.name,
+            f"step {self.step or 'default'}",
+            self.order or "default order",
+            "straggler" * (self.slowdown > 1),
+            "PyTorch" * self.is_torch,
+            self.options * (self.options != Study.options),
+        ]
+        joined = ", ".join(filter(None, details))
+        return f"{self.algorithm} {place} {self.workers}: {joined}"
 
 
-def all_studies() -> list[Study]:
+def all_rows() -> tuple[Rows, Rows, Rows, Rows]:
     random = np.random.default_rng(1)
     features = random.normal(size=(ROWS, 16)).round(3)
     scores = features @ random.normal(size=16)
     noise = random.normal(size=ROWS)
-    regression = Rows("regression", "squared", features, (scores + noise / 10).round(3))
-    separable = Rows("separable", "logistic", features, np.sign(scores))
     # The last feature is an intercept, which a sorted file pulls to and fro.
     with_one = np.column_stack([features[:, :15], np.ones(ROWS)])
-    noisy = Rows("noisy", "logistic", with_one, np.sign(scores + 6 * noise))
-    disjoint = Rows("disjoint", "logistic", np.eye(ROWS), np.sign(noise))
+    return (
+        Rows("regression", "squared", features, (scores + noise / 10).round(3)),
+        Rows("separable", "logistic", features, np.sign(scores)),
+        Rows("noisy", "logistic", with_one, np.sign(scores + 6 * noise)),
+        Rows("disjoint", "logistic", np.eye(ROWS), np.sign(noise)),
+    )
+
+
+def with_defaults() -> list[Study]:
+    """Studies with the default order of the rows, and many with the default step."""
+    regression, separable, noisy, disjoint = all_rows()
+    long = "--epochs 40 --evaluations-per-epoch 10"
+    return [
+        *(Study(regression, n, options="") for n in (8, 128)),
+        *(Study(rows, 128, options="") for rows in (separable, noisy)),
+        *(Study(regression, n, options="--epochs 1") for n in (32, 256)),
+        *(Study(regression, 32, step) for step in (0.002, 0.02, 0.029, 0.06)),
+        Study(regression.by_label(), 128, 0.005),
+        Study(disjoint, 128, 4, options="--epochs 1"),
+        Study(regression, 8, 0.05, options=f"{long} --target-loss 0.012"),
+        Study(regression, 32, 0.025, options=f"{long} --target-loss 0.012"),
+        Study(regression, 32, 0.02, options=f"{long} --target-loss 0.02"),
+        Study(regression, 32, 0.02, options="--epochs 40 --max-seconds 0.13"),
+        Study(regression, 8, 0.06, is_virtual=False, options="--budget 10ms"),
+        Study(regression, 32, is_virtual=False, options="--budget 50ms"),
+        Study(regression, 32, 0.06, algorithm="asgd:step=inverse"),
+        Study(separable, 32, 0.3, algorithm="asgd:step=inverse"),
+        *(Study(regression, 32, s, algorithm="ssp") for s in (None, 0.025)),
+        *(Study(regression, 32, s, algorithm="dc-asgd") for s in (None, 0.025)),
+        *(
+            Study(regression, 8, step, algorithm="ringmaster-asgd", slowdown=10)
+            for step in (0.002, 0.06)
+        ),
+        *(Study(separable, n, 0.05, algorithm="local-sgd") for n in (4, 32)),
+        *(Study(regression, 32, step, is_torch=True) for step in (0.002, 0.025)),
+    ]
+
+
+def for_coverage() -> list[Study]:
+    """Studies whose intervals are counted over many seeds."""
+    regression, separable, _, _ = all_rows()
+    one = "--epochs 1"
+    return [
+        Study(regression, 32, 0.02, options=one),
+        Study(regression, 128, options=one),
+        Study(regression, 8, 0.002, options=one),
+        Study(separable, 128, 0.1, options=one),
+    ]
+
+
+def all_studies() -> list[Study]:
+    regression, separable, noisy, disjoint = all_rows()
 
     def on_both_clocks(is_virtual: bool) -> list[Study]:
         def study(rows: Rows, workers: int, step: float, order: str) -> Study:
@@ -82,16 +140,17 @@ def all_studies() -> list[Study]:
 
     return [
         *on_both_clocks(is_virtual=True),
-        *(Study(regression, 32, step) for step in (0.01, 0.025, 0.031)),
-        *(Study(regression, 8, step) for step in (0.02, 0.04)),
+        *(Study(regression, 32, step, "shuffled") for step in (0.01, 0.025, 0.031)),
+        *(Study(regression, 8, step, "shuffled") for step in (0.02, 0.04)),
         *(Study(regression.by_label(), n, 0.002, "sequential") for n in (2, 8)),
         *(Study(noisy.by_label(), 2, step, "sequential") for step in (0.003, 0.02)),
-        *(Study(separable, 32, step) for step in (0.3, 3)),
-        *(Study(noisy, 8, step) for step in (0.003, 0.1)),
-        *(Study(regression, 8, step, slowdown=10) for step in (0.002, 0.05)),
-        *(Study(regression, 32, step, slowdown=4) for step in (0.002, 0.025)),
-        Study(disjoint, 32, 4),
+        *(Study(separable, 32, step, "shuffled") for step in (0.3, 3)),
+        *(Study(noisy, 8, step, "shuffled") for step in (0.003, 0.1)),
+        *(Study(regression, 8, s, "shuffled", slowdown=10) for s in (0.002, 0.05)),
+        *(Study(regression, 32, s, "shuffled", slowdown=4) for s in (0.002, 0.025)),
+        Study(disjoint, 32, 4, "shuffled"),
         *on_both_clocks(is_virtual=False),
         *(racing(disjoint, n, step, "shuffled") for n in (8, 32) for step in (0.1, 4)),
         *(racing(disjoint.by_label(), n, 1, "sequential") for n in (8, 32)),
+        *with_defaults(),
     ]
