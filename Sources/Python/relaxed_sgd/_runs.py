@@ -21,7 +21,7 @@ from ._arrays import Floats
 from ._computer import Snapshot
 from ._job import Job
 from ._keywords import keyword_of, respell
-from ._prices import COLUMNS, prices
+from ._studies.prices import COLUMNS, prices
 from ._torch_problem import TorchProblem
 
 if TYPE_CHECKING:

@@ -67,7 +67,7 @@ package struct StalenessStudy {
             if try maker.append(to: &pairs, scope, deadline: deadline) { return [] }
             return [Note("\(Setting("budget")) left time for fewer repeats than planned")]
         } catch {
-            if passes.stop.isRequested || error is CancellationError { return [] }
+            if passes.stop.isRequested { return [] }
             return [Note("the repeats of \(name) at N = \(run.workers) ended early: \(error)")]
         }
     }

@@ -7,8 +7,8 @@ from typing import Any
 
 from .. import _comparison
 from .._comparison import Record
-from .._prices import prices
 from .._runs import add_notes
+from .prices import prices
 
 Identity = dict[str, str]
 

@@ -1,10 +1,9 @@
-"""Prepares a worker's thread: it gets the caller's settings, and computes on one core."""
+"""Gives a worker's thread the settings of the caller's thread."""
 
 from __future__ import annotations
 
 import contextlib
 import sys
-import threading
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
@@ -12,12 +11,6 @@ from typing import Any
 import numpy as np
 
 Context = Callable[[], contextlib.AbstractContextManager[Any]]
-
-# Some libraries have one thread count for the whole process. So the first worker of all
-# concurrent calls saves each library's count, and the last worker restores it.
-_lock = threading.Lock()
-_saved: dict[str, tuple[Any, int]] = {}
-_workers = 0
 
 
 def callers_settings() -> list[Context]:
@@ -61,37 +54,3 @@ def _configured_jax(jax: Any, values: dict[str, Any]) -> Iterator[None]:
             if callable(context) and values.get(name, own) != own:
                 stack.enter_context(context(values[name]))
         yield
-
-
-def one_core() -> Context:
-    """A context that limits a worker to one thread of BLAS, OpenMP and PyTorch.
-
-    It also changes PyTorch's default for future threads, which the caller must restore.
-    """
-    # Only real threads need threadpoolctl, so other calls do not import it.
-    from threadpoolctl import ThreadpoolController
-
-    return partial(_limited, ThreadpoolController().lib_controllers)
-
-
-@contextlib.contextmanager
-def _limited(pools: list[Any]) -> Iterator[None]:
-    global _workers
-    try:
-        with _lock:
-            _workers += 1
-            for pool in pools:
-                _saved.setdefault(pool.filepath, (pool, pool.num_threads))
-                pool.set_num_threads(1)
-            if torch := sys.modules.get("torch"):
-                # Query the count first, because PyTorch initialises it at a thread's
-                # first use, which would undo our setting.
-                torch.get_num_threads()
-                torch.set_num_threads(1)
-        yield
-    finally:
-        with _lock:
-            _workers -= 1
-            while _saved and not _workers:
-                pool, count = _saved.popitem()[1]
-                pool.set_num_threads(count)

@@ -7,9 +7,9 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from . import _library as c
-from ._comparison import Record
-from ._keywords import respell
+from .. import _library as c
+from .._comparison import Record
+from .._keywords import respell
 
 Row = dict[str, Any]
 # The first columns of a study's data frame. The library sorts its keys by name.
