@@ -55,12 +55,14 @@ struct BestSteps {
     /// The loss of N workers at their best step size, over that of one worker at its best.
     var price: LossChange? {
         guard let best, let bestOfOneWorker else { return nil }
-        return LossChange(zip(best.pairs, bestOfOneWorker.pairs).map { ($0.stale.loss, $1.baseline?.loss) })
+        let losses = zip(best.pairs, bestOfOneWorker.pairs).map { ($0.stale.loss, $1.baseline?.loss) }
+        // A loss of 0 has no percentage.
+        return losses.contains { ($0 == 0) != ($1 == 0) } ? nil : LossChange(losses)
     }
 
     /// The number of step sizes, from the smallest on, at which staleness is harmless.
     private var harmlessCount: Int {
-        series.prefix { $0.pairs.cost?.ratio.interval?.upperBound ?? .infinity < 1 + Self.harmlessCost }.count
+        series.prefix { $0.cost?.ratio.interval?.upperBound ?? .infinity < 1 + Self.harmlessCost }.count
     }
 
     /// The largest step size up to which staleness is harmless; nil unless the list has a larger one, too.
@@ -104,7 +106,7 @@ struct BestSteps {
         let limit = LossPercent.percent(Self.harmlessCost)
         if let largestHarmless {
             let next = series[harmlessCount]
-            let isAbove = next.pairs.cost?.ratio.interval?.lowerBound ?? 0 > 1 + Self.harmlessCost
+            let isAbove = next.cost?.ratio.interval?.lowerBound ?? 0 > 1 + Self.harmlessCost
             let beyond = isAbove || next.divergedRuns > 0 ? "" : "; at \(next.stepSizeText), that is undecided"
             return
                 "Staleness costs less than \(limit) of the loss up to step size \(largestHarmless.stepSizeText)\(beyond)."

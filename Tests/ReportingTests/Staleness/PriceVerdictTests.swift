@@ -165,6 +165,9 @@ import Testing
         #expect(try verdict(pairs).hasSuffix("some runs reach a loss of 0, which has no percentage."))
         let row = try StudyReport([run(pairs)]).rows[0]
         #expect(row.pricePercent == nil && row.stalenessCostPercent == nil)
+
+        let swept = try StalenessFindings(["0.1", "0.2"].map { try run(pairs, step: $0) })
+        #expect(swept.bestSteps[0].price == nil && swept.answer[0].contains("cannot be compared"))
     }
 
     @Test func `a list whose steps are all harmless brackets nothing`() throws {
