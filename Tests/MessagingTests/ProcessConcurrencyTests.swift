@@ -181,7 +181,12 @@ import Testing
                 var message = message
                 return message.take(Int.self) + message.takeAll(Float.self).count
             }
-            if group.process == 2 { throw InputError(at: "a file", "is missing") }
+            // An error ends every wait. So process 2 fails only after process 1, too, has got the shared messages.
+            if group.process == 1 { group.send(ControlMessage(), to: 2) }
+            if group.process == 2 {
+                _ = try group.receive(from: 1)
+                throw InputError(at: "a file", "is missing")
+            }
             let error = #expect(throws: InputError.self) { try group.receive(from: 2) }
             return "\(all) \(error?.description ?? "")"
         }
