@@ -39,11 +39,12 @@ let cold = strict + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
     let hot = strict
 #endif
 
-/// Settings for Kernels, which is optimised in debug builds, too, because tests spend much of their time in it. For
-/// AddressSanitizer, `RELAXED_PLAIN_KERNELS=1` turns this off, so that every access stays as it is written.
+/// Settings for Kernels and CodecKernels, which are optimised in debug builds, too, because tests spend much of their
+/// time in them. For AddressSanitizer, `RELAXED_PLAIN_KERNELS=1` turns this off, so that every access stays as it is
+/// written.
 let kernels = hot + (Context.environment["RELAXED_PLAIN_KERNELS"] == "1" ? [] : [.unsafeFlags(["-O"])])
 
-/// The wide kernels, compiled a second time for AVX-512. They run only if the processor supports it.
+/// The wide kernels of both modules, compiled a second time for AVX-512. They run only if the processor supports it.
 ///
 /// They are optimised in debug builds, too. Otherwise functions that are not inlined could be merged with versions for
 /// other processors.
@@ -109,8 +110,12 @@ let package = Package(
             name: "Kernels", dependencies: ["Platform", "CPlatformShims"] + wide.map { .target(name: $0.name) },
             swiftSettings: kernels),
         .target(
+            name: "CodecKernels",
+            dependencies: ["Kernels", "Platform", "CPlatformShims"] + wide.map { .target(name: $0.name) },
+            swiftSettings: kernels),
+        .target(
             name: "Datasets",
-            dependencies: ["Kernels", "Platform", "CArchive", "CZlib", "CBundledData"],
+            dependencies: ["CodecKernels", "Kernels", "Platform", "CArchive", "CZlib", "CBundledData"],
             swiftSettings: hot),
         .target(
             name: "Messaging",
@@ -129,7 +134,8 @@ let package = Package(
             dependencies: ["Compression", "Messaging", "SwitchModel", "Kernels", "Platform"],
             swiftSettings: hot),
         .target(
-            name: "Compression", dependencies: ["Kernels", "Platform", "CPlatformShims", "CZlib", "CChecksum"],
+            name: "Compression",
+            dependencies: ["CodecKernels", "Kernels", "Platform", "CPlatformShims", "CZlib", "CChecksum"],
             exclude: ["FORMAT.md"],
             swiftSettings: hot),
         .target(
@@ -237,12 +243,13 @@ let package = Package(
         .testTarget(
             name: "CommandOptionsTests", dependencies: ["CommandOptions", "Platform"], swiftSettings: tests),
         .testTarget(name: "PlatformTests", dependencies: ["TestSupport", "Platform"], swiftSettings: tests),
-        .testTarget(name: "KernelsTests", dependencies: ["Kernels", "Platform"], swiftSettings: tests),
+        .testTarget(name: "KernelsTests", dependencies: ["CodecKernels", "Kernels", "Platform"], swiftSettings: tests),
         .testTarget(
             name: "DatasetsTests", dependencies: ["TestSupport", "Datasets", "Kernels", "Platform"],
             swiftSettings: tests),
         .testTarget(
-            name: "CompressionTests", dependencies: ["Compression", "Kernels", "Platform"], swiftSettings: tests),
+            name: "CompressionTests", dependencies: ["Compression", "CodecKernels", "Kernels", "Platform"],
+            swiftSettings: tests),
         .testTarget(
             name: "ObjectivesTests", dependencies: ["TestSupport", "Objectives", "Datasets", "Kernels", "Platform"],
             swiftSettings: tests),

@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import BenchSupport
+import CodecKernels
 import Compression
 import Foundation
 import Kernels

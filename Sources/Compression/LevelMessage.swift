@@ -1,6 +1,7 @@
 // Writes and reads the messages of QSGD and TernGrad: a header, the bucket length, and the levels of each bucket. Only
 // one thread at a time uses an instance.
 
+internal import CodecKernels
 internal import Kernels
 internal import Platform
 

@@ -1,6 +1,6 @@
 // Writes and reads messages that contain an uncompressed vector. The thread that uses the codec runs these functions.
 
-internal import Kernels
+internal import CodecKernels
 
 extension Codec {
     /// Writes the header and the floats of a vector, 8 + 4 d bytes, and returns that number. Throws if a float is not finite.

@@ -1,6 +1,7 @@
 // Defines the message format of codecs that keep only some elements: a header, their positions, then the kept values.
 // Only one thread at a time uses an instance.
 
+internal import CodecKernels
 import Kernels
 
 /// A codec that keeps some elements of a vector and sets the others to zero.

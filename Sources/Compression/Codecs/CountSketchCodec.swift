@@ -1,6 +1,7 @@
 // Implements the count sketch: it adds up the elements in a small table, at positions given by hashes, and estimates
 // them from the table. Only one thread at a time uses an instance.
 
+internal import CodecKernels
 internal import Kernels
 public import Platform
 

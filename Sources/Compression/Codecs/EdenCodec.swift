@@ -1,6 +1,7 @@
 // Implements EDEN, which rounds floats after a random rotation (Vargaftik, Ben Basat, Portnoy, Mendelson, Ben-Itzhak,
 // Mitzenmacher 2022). Only one thread at a time uses an instance.
 
+internal import CodecKernels
 internal import Kernels
 package import Platform
 

@@ -1,7 +1,7 @@
 // Encodes floats in the 8-bit formats E4M3 and E5M2 (Micikevicius et al. 2022). Only one thread at a time uses an
 // instance.
 
-package import Kernels
+package import CodecKernels
 package import Platform
 
 /// Encodes each element as an 8-bit float. Each bucket has a scale, which maps the bucket's largest magnitude to the

@@ -1,6 +1,7 @@
 // Encodes floats in the 16-bit formats float16 and bfloat16 (section 3.1.1 of the book). Only one thread at a time uses
 // an instance.
 
+internal import CodecKernels
 public import Kernels
 public import Platform
 

@@ -1,6 +1,7 @@
 // Implements PowerSGD, which arranges the vector as a matrix and approximates it by two thin factors (Vogels,
 // Karimireddy, Jaggi 2019). Only one thread at a time uses an instance.
 
+internal import CodecKernels
 internal import Kernels
 public import Platform
 

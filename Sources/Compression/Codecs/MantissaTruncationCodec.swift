@@ -1,7 +1,7 @@
 // Sends floats without their low bits, which the book calls clipping (section 3.3). Only one thread at a time uses an
 // instance.
 
-internal import Kernels
+internal import CodecKernels
 internal import Platform
 
 /// Clears the low k bits of every float32 and sends the other 32 - k.

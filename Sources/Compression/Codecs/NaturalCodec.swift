@@ -1,6 +1,7 @@
 // Implements natural compression, which rounds floats at random to powers of two (Horváth, Ho, Horváth, Sahu, Canini,
 // Richtárik 2019). Only one thread at a time uses an instance.
 
+internal import CodecKernels
 internal import Kernels
 public import Platform
 

@@ -1,6 +1,6 @@
 // Compresses sparse vectors without loss. Only one thread at a time uses an instance.
 
-internal import Kernels
+internal import CodecKernels
 public import Platform
 
 /// Sends the nonzero elements and their indices, or all elements if that takes fewer bytes. Lossless, but a negative

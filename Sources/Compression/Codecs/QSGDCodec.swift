@@ -1,7 +1,7 @@
 // Implements QSGD, which rounds floats at random to levels of a bucket's l2 norm (Alistarh, Grubic, Li, Tomioka,
 // Vojnovic 2017). Only one thread at a time uses an instance.
 
-internal import Kernels
+internal import CodecKernels
 public import Platform
 
 /// Rounds every float x of a bucket at random up or down to a multiple of norm / s, so that the mean is x. norm is the

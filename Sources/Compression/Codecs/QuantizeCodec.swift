@@ -1,6 +1,7 @@
 // Rounds floats to evenly spaced values between the smallest and the largest one (section 3.1.1 of the book). Only one
 // thread at a time uses an instance.
 
+internal import CodecKernels
 internal import Kernels
 public import Platform
 

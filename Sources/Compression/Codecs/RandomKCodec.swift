@@ -1,6 +1,6 @@
 // Implements random-k, which sends k elements at random indices. Only one thread at a time uses an instance.
 
-internal import Kernels
+internal import CodecKernels
 public import Platform
 
 /// Keeps exactly k elements, each with probability k/d, and multiplies them by d/k, which makes the codec unbiased.

@@ -1,6 +1,6 @@
 // Sends the signs of floats, with one scale per bucket. Only one thread at a time uses an instance.
 
-internal import Kernels
+internal import CodecKernels
 public import Platform
 
 /// Sends scale * sign(x), with one scale per bucket. This is the book's 1-bit quantization (section 3.1.1), which is

@@ -1,7 +1,7 @@
 // Keeps each element with a certain probability, and divides it by that probability. Only one thread at a time uses an
 // instance.
 
-internal import Kernels
+internal import CodecKernels
 public import Platform
 
 /// Keeps each element z with a probability p, independently of the others, and sends z/p. This is unbiased

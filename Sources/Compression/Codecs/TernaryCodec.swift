@@ -1,7 +1,7 @@
 // Implements TernGrad, which rounds floats to -1, 0 or 1 times the largest magnitude of a bucket (Wen et al. 2017).
 // Only one thread at a time uses an instance.
 
-internal import Kernels
+internal import CodecKernels
 public import Platform
 
 /// Rounds every float x of a bucket to m sign(x) with probability |x| / m, and otherwise to 0. m is the largest magnitude of the bucket.

@@ -1,5 +1,6 @@
 // Sends the elements whose magnitude reaches a threshold. Only one thread at a time uses an instance.
 
+internal import CodecKernels
 internal import Kernels
 public import Platform
 

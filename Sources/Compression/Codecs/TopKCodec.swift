@@ -1,5 +1,6 @@
 // Implements top-k, which sends the k elements of largest magnitude. Only one thread at a time uses an instance.
 
+internal import CodecKernels
 internal import Kernels
 public import Platform
 

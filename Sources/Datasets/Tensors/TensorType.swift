@@ -1,5 +1,6 @@
 // Names the types of elements in tensor files, and converts floats of these types. Any thread may use this code.
 
+internal import CodecKernels
 internal import Kernels
 internal import Platform
 

@@ -46,7 +46,7 @@ internal import CPlatformShims
     }
 
     /// Stores base and key, two words each. The wide kernels compute their random bits from these words.
-    func store(to state: UnsafeMutablePointer<UInt64>) {
+    @inlinable package func store(to state: UnsafeMutablePointer<UInt64>) {
         unsafe state[0] = base.x
         unsafe state[1] = base.y
         unsafe state[2] = key.x
@@ -93,7 +93,8 @@ internal import CPlatformShims
         SIMD2(base.x &+ index &* Self.increment.x, base.y &+ index &* Self.increment.y)
     }
 
-    @inline(__always) @inlinable static func scramble(_ counter: SIMD2<UInt64>, _ key: SIMD2<UInt64>) -> SIMD2<UInt64> {
+    @inline(__always) @inlinable
+    package static func scramble(_ counter: SIMD2<UInt64>, _ key: SIMD2<UInt64>) -> SIMD2<UInt64> {
         aesRound(aesRound(aesRound(counter, key), key), key)
     }
 }

@@ -1,3 +1,4 @@
+import CodecKernels
 import Compression
 import Glibc
 import Kernels

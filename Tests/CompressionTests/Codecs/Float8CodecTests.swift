@@ -1,5 +1,5 @@
+import CodecKernels
 import Compression
-import Kernels
 import Platform
 import Testing
 

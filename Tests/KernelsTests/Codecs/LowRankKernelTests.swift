@@ -1,3 +1,4 @@
+import CodecKernels
 import Kernels
 import Testing
 

@@ -2,6 +2,7 @@
 // pads the end of a vector, and chooses between the AVX2 and AVX-512 kernels.
 
 internal import CPlatformShims
+package import Kernels
 package import Platform
 
 #if arch(x86_64)

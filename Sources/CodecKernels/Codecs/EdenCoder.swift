@@ -2,6 +2,7 @@
 // the vector into blocks, computes their scales, and chooses between the AVX2 and AVX-512 kernels.
 
 internal import CPlatformShims
+internal import Kernels
 package import Platform
 
 #if arch(x86_64)

@@ -2,6 +2,7 @@
 // between the AVX2 and AVX-512 kernels, and encodes the floats that do not fill a whole block.
 
 internal import CPlatformShims
+public import Kernels
 public import Platform
 
 #if arch(x86_64)

@@ -2,6 +2,7 @@
 // each bucket. It also encodes the end of a bucket, which may be too short for the SIMD kernels.
 
 internal import CPlatformShims
+public import Kernels
 public import Platform
 
 #if arch(x86_64)

@@ -1,6 +1,7 @@
 // Samples elements of a vector with the probabilities that minimise the variance (Wangni et al., 2018, Algorithm 3).
 // Only one thread at a time uses an instance.
 
+public import Kernels
 public import Platform
 
 #if arch(x86_64)

@@ -86,11 +86,6 @@ internal import CPlatformShims
     return (low, high)
 }
 
-/// How many floats ahead the encoder prefetches: two buckets of 512. One bucket would be too little, because the search
-/// for the next bucket's range does not prefetch, and disturbs the hardware prefetcher. Other loops over two vectors
-/// use the same distance.
-var prefetchDistance: Int { @inline(__always) get { 1024 } }
-
 /// Returns the step and the factor (see `BucketConstant`) of a bucket whose floats span `range`. Returns nil if the
 /// range is NaN, or so small or so large that it needs rescaling.
 ///

@@ -1,5 +1,7 @@
 // Chooses the elements that random-k keeps. Any thread may use this code.
 
+public import Kernels
+
 /// Chooses exactly k of d indices, each with probability k/d. The vector is treated as a circle, rotated at random and
 /// cut into k strata of floor(d/k) or floor(d/k) + 1 elements. One element of each stratum is drawn.
 ///

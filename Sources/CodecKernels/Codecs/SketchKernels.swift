@@ -5,6 +5,8 @@
 // scatters faster. Estimates are gathered row by row for a block of elements, and their medians are computed for eight
 // elements at a time.
 
+public import Kernels
+
 /// The hashes of one row of a count sketch: 32 bits of a `DrawBits` give a column and a sign for every element.
 ///
 /// The highest bit is the sign. The other 31 choose a column, each with probability 1 / width, accurate to 2^-31.

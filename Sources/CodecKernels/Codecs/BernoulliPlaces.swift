@@ -1,5 +1,6 @@
 // Chooses elements of a vector independently, each with the same probability. Any thread may use this code.
 
+public import Kernels
 public import Platform
 
 #if arch(x86_64)

@@ -1,8 +1,6 @@
 // Defines the values that the codes of a quantized bucket represent, and computes the constants for signed levels (QSGD
 // and TernGrad). The thread that uses the quantizer runs this code.
 
-internal import CPlatformShims
-
 extension Quantizer {
     /// The values that the codes of a bucket represent.
     public enum Scaling: Sendable, Equatable {
@@ -73,32 +71,4 @@ extension Quantizer {
             return Float(bitPattern: (pattern + rest) & ~rest)
         }
     }
-}
-
-/// The sum of the squares of `count` floats in double precision, where they neither overflow nor underflow. Not finite if one of the floats is
-/// not.
-///
-/// Uses sixteen partial sums in a fixed order, which is the same on every machine.
-@_documentation(visibility: internal)
-public func sumOfSquares(_ x: UnsafePointer<Float>, count: Int) -> Double {
-    let bytes = unsafe UnsafeRawPointer(x)
-    var (even, odd) = (SIMD8<Double>(), SIMD8<Double>())
-    var i = 0
-    while i &+ 16 <= count {
-        let a = unsafe SIMD8<Double>(load8(bytes, i))
-        let b = unsafe SIMD8<Double>(load8(bytes, i &+ 8))
-        unsafe relaxed_prefetch(bytes + 4 &* (i &+ prefetchDistance))
-        even.addProduct(a, a)
-        odd.addProduct(b, b)
-        i &+= 16
-    }
-    let eight = even + odd
-    let four = eight.lowHalf + eight.highHalf
-    var sum = (four.x + four.z) + (four.y + four.w)
-    while i < count {
-        let value = unsafe Double(x[i])
-        sum.addProduct(value, value)
-        i &+= 1
-    }
-    return sum
 }

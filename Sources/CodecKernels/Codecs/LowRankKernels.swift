@@ -6,6 +6,8 @@
 //
 // The matrix is stored row by row and may lack elements at the end, which count as zeros. The factors are stored vector by vector.
 
+internal import Kernels
+
 /// A matrix of `rows` x `columns`, stored row by row. Only the first `count` elements are given; the others are zeros.
 @_documentation(visibility: internal)
 @frozen @unsafe public struct PaddedMatrix {

@@ -1,20 +1,20 @@
-// Loads, stores and sums eight floats at a time, for the loops of the codecs. Any thread may call these functions.
+// Loads, stores and sums eight floats at a time, and searches vectors for their extremes.
 
 /// The eight floats from `index` on. The address need not be aligned.
 @inline(__always) @inlinable
-func load8(_ source: UnsafeRawPointer, _ index: Int) -> SIMD8<Float> {
+package func load8(_ source: UnsafeRawPointer, _ index: Int) -> SIMD8<Float> {
     unsafe source.loadUnaligned(fromByteOffset: 4 &* index, as: SIMD8<Float>.self)
 }
 
 /// Stores eight floats from `index` on.
 @inline(__always) @inlinable
-func store8(_ value: SIMD8<Float>, _ target: UnsafeMutableRawPointer, _ index: Int) {
+package func store8(_ value: SIMD8<Float>, _ target: UnsafeMutableRawPointer, _ index: Int) {
     unsafe target.storeBytes(of: value, toByteOffset: 4 &* index, as: SIMD8<Float>.self)
 }
 
 /// The sum of the lanes, in a fixed order that is the same on every machine.
 @inline(__always) @inlinable
-func laneSum(_ v: SIMD8<Float>) -> Float {
+package func laneSum(_ v: SIMD8<Float>) -> Float {
     let four = v.lowHalf + v.highHalf
     let two = four.lowHalf + four.highHalf
     return two.x + two.y

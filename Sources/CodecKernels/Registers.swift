@@ -1,0 +1,1 @@
+../Kernels/Wide/Registers.swift
