@@ -20,8 +20,8 @@ let tests: [SwiftSetting] = [
 let strict = tests + [.strictMemorySafety()]
 
 /// Settings for targets that only declare options, check them and print. To optimise them takes four times as long.
-/// Their loops that are timed belong in Benchmarks, and those that grow with the data in Datasets, DataTools,
-/// Prediction or Writers.
+/// Their loops that are timed belong in Benchmarks, and those that grow with the data in DataRows, Datasets,
+/// DataTools, Prediction or Writers.
 let cold = strict + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
 
 /// Settings for targets with hot loops. They are compiled for AVX2, FMA (x86-64-v3) and AES, because Swift's default,
@@ -113,9 +113,10 @@ let package = Package(
             name: "CodecKernels",
             dependencies: ["Kernels", "Platform", "CPlatformShims"] + wide.map { .target(name: $0.name) },
             swiftSettings: kernels),
+        .target(name: "DataRows", dependencies: ["Kernels", "Platform"], swiftSettings: hot),
         .target(
             name: "Datasets",
-            dependencies: ["CodecKernels", "Kernels", "Platform", "CArchive", "CZlib", "CBundledData"],
+            dependencies: ["DataRows", "CodecKernels", "Kernels", "Platform", "CArchive", "CZlib", "CBundledData"],
             swiftSettings: hot),
         .target(
             name: "Messaging",
@@ -138,8 +139,9 @@ let package = Package(
             dependencies: ["CodecKernels", "Kernels", "Platform", "CPlatformShims", "CZlib", "CChecksum"],
             exclude: ["FORMAT.md"],
             swiftSettings: hot),
+        .target(name: "Losses", dependencies: ["DataRows", "Kernels", "Platform"], swiftSettings: hot),
         .target(
-            name: "Objectives", dependencies: ["Datasets", "Kernels", "Platform"],
+            name: "Objectives", dependencies: ["Losses", "Datasets", "Kernels", "Platform"],
             swiftSettings: hot),
         .target(
             name: "Measurement",
@@ -156,15 +158,15 @@ let package = Package(
             name: "Training",
             dependencies: [
                 "CommandOptions",
-                "Objectives", "Collectives", "Compression", "Messaging", "Graphs", "SwitchModel", "Measurement",
-                "Datasets", "Kernels", "Platform",
+                "Losses", "Collectives", "Compression", "Messaging", "Graphs", "SwitchModel", "Measurement",
+                "DataRows", "Kernels", "Platform",
             ],
             swiftSettings: ranks),
         .target(
             name: "Theory",
             dependencies: [
-                "Training", "Collectives", "Compression", "Messaging", "Graphs", "SwitchModel", "Objectives",
-                "Measurement", "Datasets", "Kernels", "Platform",
+                "Training", "Collectives", "Compression", "Messaging", "Graphs", "SwitchModel", "Losses",
+                "Measurement", "DataRows", "Kernels", "Platform",
             ],
             swiftSettings: strict),
         .target(
@@ -179,7 +181,7 @@ let package = Package(
         .target(
             name: "Experiments",
             dependencies: [
-                "Theory", "Training", "Collectives", "Messaging", "Objectives", "Datasets", "Measurement", "Reporting",
+                "Theory", "Training", "Collectives", "Messaging", "Losses", "DataRows", "Measurement", "Reporting",
                 "Platform",
             ],
             swiftSettings: strict),
@@ -231,13 +233,13 @@ let package = Package(
         .target(
             name: "TestSupport", dependencies: ["Messaging", "Platform"], path: "Tests/Support", swiftSettings: tests),
         .target(
-            name: "RatingFixtures", dependencies: ["Objectives", "Datasets", "Kernels", "Platform"],
+            name: "RatingFixtures", dependencies: ["Losses", "Datasets", "DataRows", "Kernels", "Platform"],
             path: "Tests/Fixtures/Ratings", swiftSettings: hot),
         .target(
             name: "RateFixtures",
             dependencies: [
-                "Theory", "Training", "Compression", "Collectives", "Messaging", "SwitchModel", "Objectives",
-                "Measurement", "Datasets", "Kernels", "Platform",
+                "Theory", "Training", "Compression", "Collectives", "Messaging", "SwitchModel", "Losses",
+                "Measurement", "DataRows", "Kernels", "Platform",
             ],
             path: "Tests/Fixtures/Rates", swiftSettings: hot),
         .testTarget(
@@ -245,13 +247,14 @@ let package = Package(
         .testTarget(name: "PlatformTests", dependencies: ["TestSupport", "Platform"], swiftSettings: tests),
         .testTarget(name: "KernelsTests", dependencies: ["CodecKernels", "Kernels", "Platform"], swiftSettings: tests),
         .testTarget(
-            name: "DatasetsTests", dependencies: ["TestSupport", "Datasets", "Kernels", "Platform"],
+            name: "DatasetsTests", dependencies: ["TestSupport", "Datasets", "DataRows", "Kernels", "Platform"],
             swiftSettings: tests),
         .testTarget(
             name: "CompressionTests", dependencies: ["Compression", "CodecKernels", "Kernels", "Platform"],
             swiftSettings: tests),
         .testTarget(
-            name: "ObjectivesTests", dependencies: ["TestSupport", "Objectives", "Datasets", "Kernels", "Platform"],
+            name: "ObjectivesTests",
+            dependencies: ["TestSupport", "Objectives", "Losses", "Datasets", "Kernels", "Platform"],
             swiftSettings: tests),
         .testTarget(
             name: "MessagingTests", dependencies: ["TestSupport", "Messaging", "SwitchModel", "Kernels", "Platform"],

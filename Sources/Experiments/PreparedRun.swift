@@ -1,10 +1,10 @@
 // Checks and executes one run of an experiment. The main thread prepares it, and any one thread may execute it.
 
 internal import Collectives
-internal import Datasets
+internal import DataRows
+internal import Losses
 public import Measurement
 internal import Messaging
-internal import Objectives
 package import Platform
 internal import Reporting
 internal import Theory

@@ -32,6 +32,12 @@ package struct ModelTrailer: Sendable, Equatable {
 
     package init() {}
 
+    /// The trailer that a model carries; empty if it has none.
+    init(_ attachment: ModelAttachment) { self = attachment.value as? Self ?? Self() }
+
+    /// An empty trailer is not stored, so that a model from a plain file equals the same model made in code.
+    var attachment: ModelAttachment { ModelAttachment(self == Self() ? nil : self) }
+
     package func text() throws -> String {
         let encoder = JSONEncoder()
         encoder.outputFormatting = .sortedKeys

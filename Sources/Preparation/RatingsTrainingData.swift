@@ -68,7 +68,10 @@ struct RatingsTrainingData: TrainingRows {
         var problem = try RatingsProblem(
             factors: plan.factors ?? model?.shape.factors ?? 16, l2: plan.l2 ?? 0.1, train: train,
             test: test)
-        if let model { problem = try problem.keepingScale(of: model) }
+        if let model {
+            problem = try problem.keepingScale(
+                of: model.shape, range: model.range, knowsDeviation: model.history != nil)
+        }
         // Adapt the problem to the scale of the ratings only if the penalty is the default. Rescaling changes the
         // penalty, and an explicit `l2` must be kept.
         return plan.l2 == nil && !plan.hasVersion04Defaults ? problem.followingScale(within: range) : problem

@@ -1,8 +1,8 @@
 internal import Collectives
-internal import Datasets
+internal import DataRows
+internal import Losses
 internal import Measurement
 internal import Messaging
-internal import Objectives
 public import Platform
 internal import SwitchModel
 public import Training

@@ -1,8 +1,8 @@
 public import Compression
 internal import Glibc
 internal import Kernels
+internal import Losses
 public import Measurement
-internal import Objectives
 public import Platform
 public import Training
 

@@ -1,5 +1,5 @@
 internal import Compression
-internal import Datasets
+internal import DataRows
 internal import Measurement
 public import Messaging
 public import Platform

@@ -3,6 +3,7 @@ import Kernels
 import Platform
 import Testing
 
+@testable import Losses
 @testable import Objectives
 
 /// Tests the passes that are divided into blocks, at sizes that need several.

@@ -2,6 +2,7 @@ import Datasets
 import Platform
 import Testing
 
+@testable import Losses
 @testable import Objectives
 
 /// Tests counts and sums over more rows than a Float can count exactly.

@@ -93,8 +93,10 @@ extension DenseDataset {
         let origins = (0..<width).map { c in unsafe values[c].number.isNaN ? 0 : values[c].number }
         let totals = tiles(rowCount, width) { unsafe Self.totals(values, $0, $1, width: width, origins) }
         let counts = totals.map { $0.reduce(0) { $0 + $1.count } }
-        let means = (0..<width).map { c in
-            counts[c] == 0 ? 0 : origins[c] + totals[c].reduce(0) { $0 + $1.sum } / Double(counts[c])
+        let means = (0..<width).map { c -> Double in
+            if counts[c] == 0 { return 0 }
+            let sum: Double = totals[c].reduce(0) { $0 + $1.sum }
+            return origins[c] + sum / Double(counts[c])
         }
         let squares = tiles(rowCount, width) { unsafe sumSquares(values, $0, $1, width: width, means) }
         return (0..<width).map { c in

@@ -1,6 +1,6 @@
 // Makes the trials of a pilot on one sample. The main thread uses this code.
 
-internal import Datasets
+internal import DataRows
 internal import Measurement
 internal import Platform
 internal import Training

@@ -9,9 +9,9 @@ internal import Synchronization
 ///
 /// The body runs on several threads at once, so it may write only to memory of its own block. All its writes are
 /// visible when the call returns. It may itself call `Blocks`: the inner loop then runs on its own thread.
-package enum Blocks {
+@usableFromInline package enum Blocks {
     /// The default block length. It suits loops that take about a nanosecond per element.
-    package static let usualLength = 1 << 16
+    @usableFromInline package static let usualLength = 1 << 16
 
     /// The number of threads that would work on a long loop if this thread started one. No result may depend on it.
     package static var threadCount: Int { SpareThreads.count }
@@ -20,6 +20,7 @@ package enum Blocks {
     package static func limitThreads(to count: Int) { SpareThreads.requestedLimit.store(count, ordering: .relaxed) }
 
     /// Calls `body` with each block of `0..<count`. All blocks but the last have `length` elements.
+    @usableFromInline
     package static func forEach(of count: Int, length: Int = usualLength, _ body: (Range<Int>) -> Void) {
         precondition(count >= 0 && length > 0, "blocks of \(length) in \(count) elements")
         SpareThreads.run(tasks: (count + length - 1) / length) { number in
@@ -28,7 +29,7 @@ package enum Blocks {
     }
 
     /// The results of `body` for the blocks of `0..<count`, in the order of the blocks.
-    package static func map<Result>(
+    @usableFromInline package static func map<Result>(
         of count: Int, length: Int = usualLength, _ body: (Range<Int>) -> Result
     ) -> [Result] {
         let blocks = (count + length - 1) / length
@@ -42,7 +43,7 @@ package enum Blocks {
     }
 
     /// The sum of the results of `body`, added in the order of the blocks.
-    package static func sum<Sum: AdditiveArithmetic>(
+    @usableFromInline package static func sum<Sum: AdditiveArithmetic>(
         of count: Int, length: Int = usualLength, _ body: (Range<Int>) -> Sum
     ) -> Sum {
         map(of: count, length: length, body).reduce(.zero, +)
@@ -87,7 +88,7 @@ package enum Blocks {
 
     /// Builds an array of `count` elements in parallel. `fill` gets a block and the start of the whole array, and must
     /// initialise the elements of that block.
-    package static func array<Element>(
+    @usableFromInline package static func array<Element>(
         of count: Int, length: Int = usualLength, _ fill: (Range<Int>, UnsafeMutablePointer<Element>) -> Void
     ) -> [Element] {
         unsafe [Element](unsafeUninitializedCapacity: count) { buffer, initialised in

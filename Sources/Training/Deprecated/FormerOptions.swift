@@ -2,7 +2,7 @@
 // written against those versions still use it.
 
 public import CommandOptions
-public import Datasets
+public import DataRows
 public import Platform
 
 extension TrainingOptions {

@@ -3,9 +3,9 @@
 
 public import Collectives
 public import Compression
-public import Datasets
+public import DataRows
+public import Losses
 public import Messaging
-public import Objectives
 public import Platform
 
 /// Trains a linear model on sparse rows.

@@ -2,7 +2,7 @@
 // algorithm. Any thread may use this code.
 
 internal import Collectives
-internal import Datasets
+internal import DataRows
 public import Graphs
 internal import Messaging
 public import Platform

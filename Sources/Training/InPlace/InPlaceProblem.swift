@@ -2,7 +2,7 @@
 // one instance of a problem.
 
 internal import Kernels
-internal import Objectives
+internal import Losses
 internal import Platform
 
 /// A problem that offers SGD steps in place. It also describes its rows, so that hogwild can choose a layout.

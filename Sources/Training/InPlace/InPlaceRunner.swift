@@ -1,9 +1,9 @@
 // Runs algorithms on one vector in shared memory, segment by segment. The coordinator's thread runs this code.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
+internal import Losses
 internal import Measurement
-internal import Objectives
 internal import Platform
 
 /// The setup of a run in shared memory: its problem, its model and its threads.

@@ -2,7 +2,7 @@
 // thread has its own step.
 
 internal import Kernels
-internal import Objectives
+internal import Losses
 
 /// One worker's SGD step on a single row. It updates the parameters in place, while other workers may change them too.
 ///

@@ -1,7 +1,7 @@
 // Runs the workers that update a model in place: gives them their rows, and collects what they measure. Runs on the
 // coordinator's thread.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
 @_spi(Bench) internal import Measurement
 internal import Platform

@@ -1,7 +1,7 @@
 // Holds the state of one worker on a shared model. The worker's thread writes it during a run, and the coordinator
 // reads it between runs.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
 internal import Measurement
 internal import Platform

@@ -1,7 +1,7 @@
 // Chooses the default evaluation schedule, which takes at most a fifth of the training time. Any thread may use this
 // code.
 
-internal import Objectives
+internal import Losses
 
 /// Chooses how often a run is evaluated, and on which rows.
 ///

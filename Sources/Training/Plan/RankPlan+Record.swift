@@ -1,9 +1,9 @@
 // Builds the part of the record that describes how ranks exchange messages. The coordinator's thread uses this code.
 
 internal import Collectives
+internal import Losses
 internal import Measurement
 internal import Messaging
-internal import Objectives
 internal import Platform
 internal import SwitchModel
 

@@ -1,6 +1,6 @@
 // Makes all decisions about a run before it starts. The coordinator's thread uses this code.
 
-internal import Datasets
+internal import DataRows
 internal import Messaging
 internal import Platform
 internal import SwitchModel

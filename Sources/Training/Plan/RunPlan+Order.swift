@@ -1,6 +1,6 @@
 // Applies `--order flip-flop` and `--order importance` to a run. The coordinator's thread uses this code.
 
-internal import Datasets
+internal import DataRows
 internal import Platform
 
 extension RunPlan {

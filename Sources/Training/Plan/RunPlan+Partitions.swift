@@ -1,7 +1,7 @@
 // Divides the rows as `--partition` says, and decides the weight of each worker. The coordinator's thread uses this
 // code.
 
-internal import Datasets
+internal import DataRows
 internal import Measurement
 package import Platform
 

@@ -1,7 +1,7 @@
 // Adapts the plan of a run to several processes: its checks, and the rows of each process. The coordinator's thread
 // uses this code.
 
-internal import Datasets
+internal import DataRows
 internal import Graphs
 internal import Measurement
 internal import Messaging

@@ -1,6 +1,6 @@
 // Creates each worker's row sampler and gradient buffers. The coordinator's thread uses this code.
 
-internal import Datasets
+internal import DataRows
 internal import Measurement
 internal import Platform
 

@@ -1,6 +1,6 @@
 // Defines what an algorithm knows about its run. Any thread may use this code.
 
-internal import Datasets
+internal import DataRows
 internal import Measurement
 internal import Platform
 

@@ -1,9 +1,9 @@
 // Computes the baseline loss of a model that predicts the same value for every row. The coordinator uses this code
 // after a run.
 
-internal import Datasets
+internal import DataRows
 internal import Glibc
-internal import Objectives
+internal import Losses
 internal import Platform
 
 /// A data set in which each row has a class or a target value.

@@ -1,10 +1,10 @@
 // Defines the problem of fitting linear models and multi-layer perceptrons to dense rows. It also has the in-place step
 // for models without hidden layers. All workers share the problem, and each has its own step.
 
-public import Datasets
+public import DataRows
 internal import Kernels
+public import Losses
 internal import Measurement
-public import Objectives
 public import Platform
 internal import Synchronization
 

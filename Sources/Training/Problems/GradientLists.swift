@@ -1,8 +1,8 @@
 // Writes the gradient of a minibatch as a list of nonzeros. Each worker's thread calls this code for its own list.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
-internal import Objectives
+internal import Losses
 
 /// A problem that can list the nonzeros of a gradient without a dense vector. Summing them in one would double the cache
 /// misses of a step.

@@ -3,8 +3,8 @@
 
 internal import Glibc
 internal import Kernels
+internal import Losses
 internal import Measurement
-internal import Objectives
 internal import Platform
 internal import Synchronization
 

@@ -1,9 +1,9 @@
 // Weights the gradients of a linear model whose rows are drawn by importance. All workers share one instance.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
+internal import Losses
 internal import Measurement
-internal import Objectives
 internal import Platform
 
 /// A linear problem with importance sampling. Row i is drawn with a probability p_i proportional to its norm, and has

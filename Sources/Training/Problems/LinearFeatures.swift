@@ -1,8 +1,8 @@
 // Describes the features of sparse rows, as hogwild's layout `frequent` needs them. All workers share one instance.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
-internal import Objectives
+internal import Losses
 internal import Platform
 
 /// The features of a model whose K predictions are linear in sparse rows. The intercept is the last feature.

@@ -1,9 +1,9 @@
 // Keeps the pending gradients of a linear model on single sparse rows. The worker's thread uses this code.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
+internal import Losses
 internal import Messaging
-internal import Objectives
 internal import Platform
 
 /// Gradients that are computed now and applied later. Each one waits in a numbered slot.

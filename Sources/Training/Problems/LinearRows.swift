@@ -1,9 +1,9 @@
 // Gives all linear models one view of their rows, sparse or dense. All workers share the view; each has its own reader.
 
-internal import Datasets
+internal import DataRows
 internal import Glibc
+internal import Losses
 internal import Measurement
-internal import Objectives
 internal import Platform
 
 /// The rows of a model whose K scores are linear in its parameters. The intercept is a last column of ones.

@@ -2,8 +2,8 @@
 // evaluations. All workers share one instance of a problem.
 
 internal import Kernels
+public import Losses
 public import Measurement
-public import Objectives
 public import Platform
 
 /// A training problem: an objective on training rows, and optional test rows. The objective is f(x) = (1/M) sum_m F(x;

@@ -1,6 +1,6 @@
 // Estimates the curvature of a neural network with the squared loss. The coordinator's thread uses this code.
 
-internal import Objectives
+internal import Losses
 internal import Platform
 
 /// The curvature of a neural network f with the squared loss, near its initial model.

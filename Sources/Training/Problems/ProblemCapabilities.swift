@@ -1,8 +1,8 @@
 // Defines what the library's problems offer beyond gradients and evaluations. Any thread may use this code.
 
-internal import Datasets
+internal import DataRows
+internal import Losses
 internal import Measurement
-internal import Objectives
 internal import Platform
 internal import SwitchModel
 

@@ -1,9 +1,9 @@
 // Describes the users and items of ratings as features, which hogwild's layout `frequent` needs. All workers share one
 // instance.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
-internal import Objectives
+internal import Losses
 internal import Platform
 
 /// The features of a matrix factorisation: first all users, then all items. Each has K factors in one table, and a bias in the other.

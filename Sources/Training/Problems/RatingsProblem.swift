@@ -1,10 +1,10 @@
 // Defines the problem of fitting a matrix factorisation to ratings, and its steps in shared memory. All workers share
 // one instance of the problem. Each worker has its own step.
 
-public import Datasets
+public import DataRows
 internal import Kernels
+public import Losses
 internal import Measurement
-public import Objectives
 public import Platform
 internal import Synchronization
 
@@ -35,14 +35,16 @@ public final class RatingsProblem: MinibatchProblem {
         self.counts = counts
     }
 
-    /// The same problem, with the mean and the standard deviation of the ratings that `model` was first trained on. A
-    /// later file may be small, so its own statistics can be far off.
-    package func keepingScale(of model: RatingsModel) throws(InputError) -> RatingsProblem {
+    /// The same problem, with the mean and the standard deviation of the ratings that a model of the shape `earlier`
+    /// was first trained on. A later file may be small, so its own statistics can be far off.
+    package func keepingScale(
+        of earlier: MatrixFactorisation, range: ClosedRange<Float>?, knowsDeviation: Bool
+    ) throws(InputError) -> RatingsProblem {
         // Earlier versions did not save the deviation. On the usual scales, it is about a quarter of the range.
-        let guess = model.range.map { $0.upperBound / 4 - $0.lowerBound / 4 } ?? 0
+        let guess = range.map { $0.upperBound / 4 - $0.lowerBound / 4 } ?? 0
         let kept = try MatrixFactorisation(
-            users: shape.users, items: shape.items, factors: shape.factors, mean: model.shape.mean,
-            deviation: model.history != nil ? model.shape.deviation : max(shape.deviation, guess), l2: shape.l2)
+            users: shape.users, items: shape.items, factors: shape.factors, mean: earlier.mean,
+            deviation: knowsDeviation ? earlier.deviation : max(shape.deviation, guess), l2: shape.l2)
         return RatingsProblem(kept, train: train, test: test, counts: counts)
     }
 

@@ -1,8 +1,8 @@
 // Estimates the largest curvature of a linear model from a sample of its rows. The coordinator's thread uses this code.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
-internal import Objectives
+internal import Losses
 internal import Platform
 
 /// An evenly spaced sample of the rows. Each row includes a 1 for the intercept. Only the columns that occur in the

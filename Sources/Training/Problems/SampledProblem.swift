@@ -1,8 +1,8 @@
 // Makes smaller problems from samples of the training rows, for trying step sizes. The coordinator's thread uses this
 // code.
 
-internal import Datasets
-internal import Objectives
+internal import DataRows
+internal import Losses
 package import Platform
 
 /// A built-in problem, whose rows can be sampled and held out.

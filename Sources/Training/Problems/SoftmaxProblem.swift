@@ -1,10 +1,10 @@
 // Defines the problem of softmax regression on sparse rows, and its steps in shared memory. All workers share one
 // instance of the problem. Each worker has its own step.
 
-public import Datasets
+public import DataRows
 internal import Kernels
+public import Losses
 internal import Measurement
-public import Objectives
 public import Platform
 internal import Synchronization
 

@@ -1,10 +1,10 @@
 // Computes gradients that are 0 except at the coordinates of a few rows, and takes steps along them. The worker's
 // thread uses this code.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
+internal import Losses
 internal import Messaging
-internal import Objectives
 internal import Platform
 
 /// A range of adjacent parameters that a row's gradient changes together.

@@ -1,7 +1,7 @@
 // Finds the row with the largest curvature, which is the first to make a large step overshoot. Any thread may use this
 // code.
 
-internal import Objectives
+internal import Losses
 internal import Platform
 
 /// The largest curvature of one row's squared loss, norm(x)^2. It is cached, because it takes a pass over the rows.

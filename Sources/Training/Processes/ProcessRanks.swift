@@ -1,8 +1,8 @@
 // Joins the ranks of several processes into one group. The coordinator's thread of each process uses this code.
 
+internal import Losses
 internal import Measurement
 internal import Messaging
-internal import Objectives
 internal import Platform
 internal import SwitchModel
 

@@ -1,9 +1,9 @@
 // Records the order of a run's updates together with the run's data and options, and checks that a replay has the same
 // data and options. The coordinator's thread uses this code.
 
-public import Datasets
+public import DataRows
+internal import Losses
 internal import Messaging
-internal import Objectives
 internal import Platform
 
 extension RecordedOrder {

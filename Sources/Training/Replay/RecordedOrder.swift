@@ -1,7 +1,7 @@
 // Defines the order of a run's updates, and reads and writes the file that stores it. A replay needs only this file and
 // the data. Any thread may use this code.
 
-internal import Datasets
+internal import DataRows
 public import Platform
 
 /// The gradients that a server has applied during a run, in order. Each has its worker, minibatch, staleness and step size. The rows of a worker's

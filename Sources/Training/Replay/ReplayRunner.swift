@@ -1,7 +1,7 @@
 // Replays the updates of a recorded run in their order. The coordinator's thread uses this code.
 
+internal import Losses
 internal import Measurement
-internal import Objectives
 internal import Platform
 
 /// Runs an algorithm's ordinary loop on a virtual clock, where each worker's `ReplayLink` follows the recorded order.

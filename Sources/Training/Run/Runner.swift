@@ -1,8 +1,8 @@
 // Defines the interface through which a run trains segment by segment, in shared memory or over messages. The
 // coordinator's thread uses this code.
 
+internal import Losses
 internal import Measurement
-internal import Objectives
 internal import Platform
 internal import SwitchModel
 

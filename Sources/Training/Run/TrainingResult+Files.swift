@@ -1,6 +1,6 @@
 // Makes the content of `--gradient-out` and `--update-log`. The main thread uses this code after a run.
 
-internal import Objectives
+internal import Losses
 package import Platform
 
 extension TrainingResult {

@@ -1,10 +1,10 @@
 // Controls a training run: its epochs, evaluations and stop rules, the kept model and the record. The coordinator's
 // thread runs it; worker threads run the algorithm.
 
-internal import Datasets
+internal import DataRows
+internal import Losses
 public import Measurement
 internal import Messaging
-internal import Objectives
 public import Platform
 public import SwitchModel
 

@@ -1,8 +1,8 @@
 // Keeps the evaluations of a run and applies the rules that stop it, in the same way for all runners. The coordinator's
 // thread uses this code.
 
+internal import Losses
 internal import Measurement
-internal import Objectives
 internal import Platform
 
 /// The metrics of one model. Metrics that were not requested are nil.

@@ -1,7 +1,7 @@
 // Times control runs, to find what limits the speed of workers on one shared model. Runs on the coordinator's thread.
 
+internal import Losses
 internal import Measurement
-internal import Objectives
 internal import Platform
 
 /// An algorithm whose workers race on one shared model, and that supports `TrainingOptions.controlModels`.

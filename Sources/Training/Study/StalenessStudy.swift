@@ -1,10 +1,10 @@
 // Explains a finished run with extra runs: pairs for the price of N workers, a pass for the gradient error, and control
 // runs for the speed. Runs on the coordinator's thread.
 
-internal import Datasets
+internal import DataRows
+internal import Losses
 package import Measurement
 internal import Messaging
-internal import Objectives
 package import Platform
 
 /// The extra runs that `relaxed staleness` makes after a run. Each starts from an initial model, and none changes the

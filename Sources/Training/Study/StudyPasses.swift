@@ -1,9 +1,9 @@
 // Makes the extra passes of a staleness study, and evaluates their models. Runs on the coordinator's thread.
 
-internal import Datasets
+internal import DataRows
+internal import Losses
 internal import Measurement
 internal import Messaging
-internal import Objectives
 internal import Platform
 
 /// Trains variations of one run, on its threads and without evaluations.

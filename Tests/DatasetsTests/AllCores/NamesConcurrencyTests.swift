@@ -2,6 +2,7 @@ import Foundation
 import Platform
 import Testing
 
+@testable import DataRows
 @testable import Datasets
 
 /// The sizes are a little above one block, so that several threads take part.

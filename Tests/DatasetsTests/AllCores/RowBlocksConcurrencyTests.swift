@@ -4,6 +4,7 @@ import Platform
 import TestSupport
 import Testing
 
+@testable import DataRows
 @testable import Datasets
 
 /// Each loop has more than one block here, and is compared with a plain loop.

@@ -1,6 +1,7 @@
 import Platform
 import Testing
 
+@testable import DataRows
 @testable import Datasets
 
 /// Tests the passes over sparse rows at sizes that need several blocks.

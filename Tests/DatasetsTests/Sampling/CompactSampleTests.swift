@@ -1,6 +1,7 @@
 import Platform
 import Testing
 
+@testable import DataRows
 @testable import Datasets
 
 @Suite struct CompactSampleTests {

@@ -4,6 +4,7 @@ import Platform
 import TestSupport
 import Testing
 
+@testable import DataRows
 @testable import Datasets
 
 /// The partitions whose workers have unequal numbers of rows.

@@ -2,6 +2,7 @@ import Platform
 import TestSupport
 import Testing
 
+@testable import DataRows
 @testable import Datasets
 
 /// Tests columns of whole numbers that are really category codes.

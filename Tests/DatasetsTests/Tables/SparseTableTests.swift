@@ -3,6 +3,7 @@ import Platform
 import TestSupport
 import Testing
 
+@testable import DataRows
 @testable import Datasets
 
 @Suite struct SparseTableTests {

@@ -1,7 +1,7 @@
 // Runs delayed-sgd on quadratics, to measure how a prescribed delay changes the rate and the largest stable step size.
 // The coordinator's thread uses it.
 
-internal import Datasets
+internal import DataRows
 internal import Measurement
 internal import Messaging
 internal import Platform

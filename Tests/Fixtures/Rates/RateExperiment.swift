@@ -2,7 +2,7 @@
 // coordinator's thread uses it.
 
 public import Compression
-internal import Datasets
+internal import DataRows
 internal import Kernels
 internal import Measurement
 internal import Messaging

@@ -2,8 +2,8 @@
 // own gradient object.
 
 internal import Kernels
+internal import Losses
 internal import Measurement
-internal import Objectives
 public import Platform
 public import Training
 

@@ -2,7 +2,7 @@
 // uses it.
 
 public import Compression
-internal import Datasets
+internal import DataRows
 public import Measurement
 internal import Messaging
 internal import Platform

@@ -1,7 +1,7 @@
 // Compares how fast algorithms reach a gradient norm if workers have very different speeds, in virtual time. The
 // coordinator's thread uses it.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
 internal import Measurement
 internal import Messaging

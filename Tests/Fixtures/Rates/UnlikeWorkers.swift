@@ -1,8 +1,8 @@
 // Defines a quadratic that differs from worker to worker, in its curvatures too. Decentralized training is slower on
 // such a problem. The threads of all workers share it.
 
+internal import Losses
 internal import Measurement
-internal import Objectives
 public import Platform
 public import Training
 

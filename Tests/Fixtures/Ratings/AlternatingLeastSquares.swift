@@ -1,8 +1,8 @@
 // Factorises matrices by alternating least squares (Zhou et al. 2008), the baseline for stochastic gradients. One
 // thread runs it, with plain loops.
 
-public import Datasets
-public import Objectives
+public import DataRows
+public import Losses
 
 /// Minimises the objective of `MatrixFactorisation` exactly, in turn over all (p_u, b_u) and over all (q_i, c_i).
 public struct AlternatingLeastSquares {

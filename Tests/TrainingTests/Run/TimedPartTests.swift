@@ -5,6 +5,7 @@ import Kernels
 import Measurement
 import Testing
 
+@testable import Losses
 @testable import Objectives
 @testable import Training
 

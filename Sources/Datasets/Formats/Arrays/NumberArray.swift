@@ -87,7 +87,7 @@ private struct Content {
     private var rows: Int { shape[0] }
     private var columns: Int { count / shape[0] }
 
-    func values<Value: DenseElement>(_ bytes: ByteReader) throws(InputError) -> PageBuffer<Value> {
+    func values<Value: ArrayElement>(_ bytes: ByteReader) throws(InputError) -> PageBuffer<Value> {
         let values = try PageBuffer<Value>(count: count, hugePages: true)
         let isTransposed = isColumnMajor && columns > 1 && rows > 1
         let read =
@@ -110,7 +110,7 @@ private struct Content {
     }
 
     /// Reads a column-major array, several columns at a time, so that whole cache lines are written. Returns how many numbers were read.
-    private func readColumns<Value: DenseElement>(
+    private func readColumns<Value: ArrayElement>(
         _ bytes: ByteReader, into values: UnsafeMutablePointer<Value>
     ) throws(InputError) -> Int {
         let (rows, columns) = (rows, columns)
@@ -146,7 +146,7 @@ private struct Content {
         return place
     }
 
-    private func firstInfinite<Value: DenseElement>(_ values: UnsafePointer<Value>) -> Int? {
+    private func firstInfinite<Value: ArrayElement>(_ values: UnsafePointer<Value>) -> Int? {
         let found = Blocks.map(of: count) { block -> Int? in
             var isInfinite = false
             for k in block { unsafe isInfinite = isInfinite || Float(values[k].number).magnitude == .infinity }
@@ -195,7 +195,7 @@ private struct Content {
     }
 
     /// Reads and converts `wanted` numbers, or fewer at the end of the file; returns how many.
-    func numbers<Value: DenseElement>(
+    func numbers<Value: ArrayElement>(
         _ wanted: Int, _ type: NumberType, into target: UnsafeMutablePointer<Value>
     ) throws(InputError) -> Int {
         var done = unsafe numbersOnAllCores(wanted, type, into: target)
@@ -214,7 +214,7 @@ private struct Content {
 
     /// Reads and converts numbers of an uncompressed file in parallel blocks. Returns how many numbers were read. If a
     /// block fails, only the blocks before it count.
-    private func numbersOnAllCores<Value: DenseElement>(
+    private func numbersOnAllCores<Value: ArrayElement>(
         _ wanted: Int, _ type: NumberType, into target: UnsafeMutablePointer<Value>
     ) -> Int {
         guard let descriptor = regularFile?.descriptor else { return 0 }

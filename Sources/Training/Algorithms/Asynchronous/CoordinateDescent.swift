@@ -1,10 +1,10 @@
 // coordinate-descent: asynchronous stochastic coordinate descent (section 6.3 of the book; Liu et al. 2014). All
 // workers run it on one shared model, without a lock.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
+internal import Losses
 internal import Measurement
-internal import Objectives
 public import Platform
 
 /// Coordinate descent updates one feature j at a time: x_j -= (gamma / L_j) df/dx_j, where L_j bounds the curvature

@@ -1,10 +1,10 @@
 // gd: gradient descent, x_(t+1) = x_t - gamma f'(x_t) (section 1.1 of the book, equation 1.2). The coordinator runs it;
 // all workers compute the gradient.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
+internal import Losses
 internal import Measurement
-internal import Objectives
 public import Platform
 
 /// Gradient descent.

@@ -1,7 +1,7 @@
 // minibatch-sgd: x_(t+1) = x_t - gamma (1/B) sum of F'_m(x_t) over B rows (section 1.2.3 of the book). Runs on a single
 // worker's thread.
 
-internal import Datasets
+internal import DataRows
 public import Messaging
 public import Platform
 

@@ -1,7 +1,7 @@
 // sgd: x_(t+1) = x_t - gamma F'_m(x_t), one row at a time (section 1.2 of the book, equation 1.10). Runs on a single
 // worker's thread.
 
-internal import Datasets
+internal import DataRows
 public import Platform
 
 /// Serial SGD on single rows.

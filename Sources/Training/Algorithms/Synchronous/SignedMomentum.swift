@@ -1,7 +1,7 @@
 // signed-momentum: steps along the sign of the momentum (Signum, Bernstein et al. 2018). The thread of each rank runs
 // it, or one worker's thread on the shared model.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
 public import Measurement
 public import Messaging

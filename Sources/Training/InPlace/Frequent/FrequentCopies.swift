@@ -9,7 +9,7 @@
 // a step or a merge can overwrite another. Only its worker uses a private copy. Between segments, each rank works on
 // its own part of every vector.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
 internal import Measurement
 internal import Platform

@@ -1,6 +1,6 @@
 // Counts the writes that workers on one shared model lose. Runs on the coordinator's thread, after the run.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
 internal import Measurement
 internal import Platform

@@ -1,7 +1,7 @@
 // Measures the staleness of updates in shared memory: chooses which updates to stamp, and evaluates the workers' logs.
 // Runs on the coordinator's thread between stretches of training.
 
-internal import Datasets
+internal import DataRows
 internal import Measurement
 internal import Platform
 internal import Synchronization

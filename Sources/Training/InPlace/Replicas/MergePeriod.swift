@@ -2,9 +2,9 @@
 // determines how much of a replica's change counts in a merge. The coordinator computes both from a sample of rows
 // before a run.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
-internal import Objectives
+internal import Losses
 internal import Platform
 
 /// The penalty (l2 / 2) norm(w)^2, spread over the rows so that each row's step applies a share of it. These are

@@ -1,6 +1,6 @@
 // Holds the parts that all federated algorithms share. Runs on the threads of the clients and of the server.
 
-internal import Datasets
+internal import DataRows
 internal import Messaging
 public import Platform
 internal import Synchronization

@@ -1,6 +1,6 @@
 // Makes the local steps of clients. Runs on the thread of each client.
 
-internal import Datasets
+internal import DataRows
 internal import Messaging
 internal import Platform
 

@@ -1,6 +1,6 @@
 // Computes step sizes that depend on the staleness of a gradient. The thread that applies the gradient uses this code.
 
-internal import Datasets
+internal import DataRows
 public import Platform
 
 /// A factor on the step size gamma that depends on the staleness tau: the setting `step` of asynchronous algorithms.

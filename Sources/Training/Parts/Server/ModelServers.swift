@@ -1,7 +1,7 @@
 // Defines how asgd splits the model among several servers, and how workers visit them. The coordinator's thread uses
 // these plain values.
 
-internal import Datasets
+internal import DataRows
 internal import Platform
 internal import SwitchModel
 

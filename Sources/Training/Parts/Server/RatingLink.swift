@@ -1,9 +1,9 @@
 // Connects a worker to a server in shared memory, for steps along single ratings. The worker's thread uses this code.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
+internal import Losses
 internal import Messaging
-internal import Objectives
 
 /// A fast path for matrix factorisation, which reads and changes only the parameters of one user and one item. Its
 /// results are bit-identical to those of `SparseGradients`, whose general loops are too slow for so small an update.

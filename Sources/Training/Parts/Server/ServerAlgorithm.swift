@@ -1,6 +1,6 @@
 // Defines what asynchronous algorithms with a parameter server have in common. The coordinator's thread uses this code.
 
-internal import Datasets
+internal import DataRows
 internal import Messaging
 public import Platform
 public import SwitchModel

@@ -1,10 +1,10 @@
 // Takes the steps of linear models on sparse rows. A step reads and changes only the coordinates of its rows, in a
 // vector that a lock protects. The worker's thread uses this code.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
+internal import Losses
 internal import Messaging
-internal import Objectives
 internal import Platform
 internal import Synchronization
 

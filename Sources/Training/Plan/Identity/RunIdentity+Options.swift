@@ -5,7 +5,7 @@
 
 internal import Collectives
 internal import Compression
-internal import Datasets
+internal import DataRows
 package import Measurement
 internal import Messaging
 internal import Platform

@@ -2,7 +2,7 @@
 // use this code.
 
 internal import Compression
-internal import Datasets
+internal import DataRows
 internal import Glibc
 package import Measurement
 internal import Platform

@@ -1,8 +1,8 @@
 // Adds the problem to the identity of a run. Any thread may use this code.
 
-internal import Datasets
+internal import DataRows
+internal import Losses
 package import Measurement
-internal import Objectives
 internal import Platform
 
 extension RunIdentity {

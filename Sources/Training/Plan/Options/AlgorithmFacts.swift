@@ -1,7 +1,7 @@
 // Defines the facts that describe an algorithm. Each algorithm declares them once, in its own file. Any thread may use
 // these plain values.
 
-public import Datasets
+public import DataRows
 public import Platform
 
 /// The facts about an algorithm that the command, the run, the documentation and the tests use.

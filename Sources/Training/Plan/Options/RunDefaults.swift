@@ -1,6 +1,6 @@
 // Chooses the default options of a run, for the command and for programs. Any thread may use this code.
 
-public import Datasets
+public import DataRows
 internal import Measurement
 internal import Messaging
 

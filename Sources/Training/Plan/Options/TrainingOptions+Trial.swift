@@ -1,6 +1,6 @@
 // Derives the options of a tuning trial, a pilot or a control run from those of a run. Any thread may use this code.
 
-internal import Datasets
+internal import DataRows
 internal import Messaging
 package import Platform
 internal import SwitchModel

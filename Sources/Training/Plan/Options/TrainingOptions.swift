@@ -1,6 +1,6 @@
 // Defines the options of a training run. Any thread may use these plain values.
 
-public import Datasets
+public import DataRows
 package import Measurement
 public import Messaging
 public import Platform

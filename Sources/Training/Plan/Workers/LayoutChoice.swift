@@ -1,6 +1,6 @@
 // Chooses the layout of hogwild, from the counts of features, rows and workers. The coordinator uses this code.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
 internal import Measurement
 internal import Platform

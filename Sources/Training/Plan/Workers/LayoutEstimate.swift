@@ -3,7 +3,7 @@
 // The estimate uses this machine's caches and sockets, but the timings of a typical server. So it only shortlists the
 // candidates for a timing trial. It decides alone if the job is too short for a trial.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
 internal import Measurement
 internal import Platform

@@ -1,7 +1,7 @@
 // Finds the number of workers and the layout with which an algorithm in shared memory is fastest. The coordinator's
 // thread uses this code.
 
-internal import Datasets
+internal import DataRows
 package import Measurement
 package import Platform
 

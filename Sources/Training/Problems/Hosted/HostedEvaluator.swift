@@ -1,6 +1,6 @@
 // Asks a host program for the metrics of a model. The coordinator's thread uses this code.
 
-internal import Objectives
+internal import Losses
 internal import Platform
 
 /// The evaluator of a host program's problem. It throws once the queue is cancelled, which ends the run without a

@@ -2,8 +2,8 @@
 // one instance.
 
 internal import Kernels
+internal import Losses
 internal import Measurement
-internal import Objectives
 package import Platform
 internal import SwitchModel
 internal import Synchronization

@@ -1,7 +1,7 @@
 // Weights the workers' models by their numbers of rows. The types in this file are plain values, so any thread may use
 // them.
 
-internal import Datasets
+internal import DataRows
 
 /// The weights with which the workers' models are averaged after local steps: N times each worker's share of the rows.
 ///

@@ -1,9 +1,9 @@
 // Measures after a run how much the workers' data differ: varsigma in section 5.2 of the book. Runs on the threads of
 // the coordinator and the evaluators.
 
-internal import Datasets
+internal import DataRows
+internal import Losses
 internal import Measurement
-internal import Objectives
 internal import Platform
 
 /// The rows that `--partition` has given the workers, and buffers for their gradients.

@@ -1,8 +1,8 @@
 // Makes the result of a run whose workers exchange messages. Runs on the coordinator's thread while the ranks are
 // paused.
 
+internal import Losses
 internal import Measurement
-internal import Objectives
 internal import Platform
 
 /// Collects what the ranks have recorded, segment by segment.

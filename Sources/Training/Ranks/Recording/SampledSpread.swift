@@ -1,6 +1,6 @@
 // Estimates varsigma^2 from some rows of each worker. The coordinator's thread uses this code.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
 
 /// An unbiased estimate of (1/N) sum_n norm(f_n'(x) - f'(x))^2, for gradients that are too slow for a pass over all

@@ -3,10 +3,10 @@
 
 internal import Collectives
 internal import Compression
-internal import Datasets
+internal import DataRows
+internal import Losses
 internal import Measurement
 internal import Messaging
-internal import Objectives
 internal import Platform
 
 /// The ranks of this process, their threads and the fabric between them.

@@ -1,8 +1,8 @@
 // Defines the interface of all ranks of a run, in this process or in several. The coordinator's thread uses this code.
 
 internal import Collectives
+internal import Losses
 internal import Messaging
-internal import Objectives
 internal import Platform
 
 /// All ranks of a run: `LocalRanks` or `ProcessRanks`.

@@ -1,9 +1,9 @@
 // Runs algorithms whose workers exchange messages, one segment at a time. This code runs on the coordinator's thread,
 // and the ranks run the algorithm's loop.
 
+internal import Losses
 internal import Measurement
 internal import Messaging
-internal import Objectives
 internal import Platform
 internal import Synchronization
 

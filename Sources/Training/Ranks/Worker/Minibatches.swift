@@ -2,8 +2,8 @@
 // coordinator between runs.
 
 internal import Collectives
+internal import Losses
 internal import Messaging
-internal import Objectives
 internal import Platform
 
 /// The minibatches that one rank computes in a step, and their gradient.

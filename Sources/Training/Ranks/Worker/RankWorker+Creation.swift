@@ -1,6 +1,6 @@
 // Creates the workers of a run that exchanges messages. The coordinator's thread runs this code.
 
-internal import Datasets
+internal import DataRows
 internal import Messaging
 internal import Platform
 

@@ -2,9 +2,9 @@
 
 public import Collectives
 internal import Kernels
+internal import Losses
 internal import Measurement
 public import Messaging
-internal import Objectives
 internal import Platform
 internal import SwitchModel
 

@@ -1,6 +1,6 @@
 // Chooses the rows of each minibatch for a worker of data-parallel SGD. Only one thread at a time may use a sampler.
 
-public import Datasets
+public import DataRows
 internal import Kernels
 public import Platform
 

@@ -1,6 +1,6 @@
 // Chooses how long the runs of a pair train, so that all train on equally many rows. Runs on the coordinator's thread.
 
-internal import Datasets
+internal import DataRows
 internal import Measurement
 
 /// The length of all runs in the pairs of one finished run. A run that stopped at a lucky dip of its loss would bias a

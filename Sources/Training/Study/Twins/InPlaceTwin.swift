@@ -1,6 +1,6 @@
 // Trains the twin of a run in shared memory. One thread at a time uses it.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
 internal import Measurement
 internal import Platform

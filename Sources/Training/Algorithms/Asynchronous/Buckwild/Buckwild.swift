@@ -1,6 +1,6 @@
 // buckwild: hogwild on a model with 8-bit or 16-bit parameters (De Sa et al. 2015). Every worker runs the loop of hogwild.
 
-internal import Datasets
+internal import DataRows
 public import Measurement
 public import Platform
 

@@ -1,10 +1,10 @@
 // Trains models whose parameters have 8 or 16 bits: chooses the unit of the parameters, and takes the workers' steps.
 // The coordinator's thread chooses the unit between segments.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
+internal import Losses
 internal import Measurement
-internal import Objectives
 internal import Platform
 
 /// How to round updates to whole units of a parameter.

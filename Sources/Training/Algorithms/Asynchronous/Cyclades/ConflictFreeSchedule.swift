@@ -1,7 +1,7 @@
 // Assigns rows to workers so that no two workers change the same parameter at the same time. All workers create the
 // schedule together before the first epoch. After that, they only read it.
 
-internal import Datasets
+internal import DataRows
 internal import Platform
 
 /// The rows of an epoch, cut into batches. Within a batch, rows that share a feature belong to the same worker.

@@ -1,9 +1,9 @@
 // cyclades: parallel SGD with the result of serial SGD, in batches without conflicts between workers (Pan et al. 2016). Every worker runs its loop.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
+internal import Losses
 public import Measurement
-internal import Objectives
 public import Platform
 internal import Synchronization
 

@@ -1,6 +1,6 @@
 // Runs Hogwild with dense gradients. The coordinator calls the trainer, and each worker's thread runs its own loop.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
 internal import Measurement
 internal import Platform

@@ -2,7 +2,7 @@
 // uses this code.
 
 internal import Kernels
-internal import Objectives
+internal import Losses
 
 extension Hogwild: LoggedAlgorithm {
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, on step: ProblemStep) {

@@ -1,9 +1,9 @@
 // Holds the general form of Hogwild's loop, for minibatches, copies of the model, measurements and twins. Runs on
 // every worker's thread.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
-internal import Objectives
+internal import Losses
 internal import Platform
 
 /// Makes up to `limit` updates. Returns false when no row is left.

@@ -2,7 +2,7 @@
 // runs it, on the shared model or on a copy. Coordinates are relaxed atomics: updates may be lost, but values never
 // tear.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
 internal import Measurement
 public import Platform

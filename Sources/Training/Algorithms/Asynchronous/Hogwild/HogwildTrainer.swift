@@ -1,6 +1,6 @@
 // Trains with hogwild in the layout that the plan has chosen. Runs on the coordinator's thread.
 
-internal import Datasets
+internal import DataRows
 internal import Kernels
 internal import Measurement
 internal import Platform

@@ -1,7 +1,7 @@
 // delayed-sgd: SGD with prescribed delays, to study staleness alone (section 4.2 of the book). Runs on the thread of a
 // single rank.
 
-internal import Datasets
+internal import DataRows
 public import Measurement
 public import Messaging
 public import Platform

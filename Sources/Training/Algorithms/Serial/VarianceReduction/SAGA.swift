@@ -1,7 +1,7 @@
 // saga: SGD with a table of past gradients (section 6.6 of the book; Defazio et al. 2014). Runs either on workers that
 // share one model, or on the thread of each rank.
 
-internal import Datasets
+internal import DataRows
 public import Messaging
 public import Platform
 

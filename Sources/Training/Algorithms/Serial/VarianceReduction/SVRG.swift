@@ -1,7 +1,7 @@
 // svrg: stochastic variance-reduced gradient (section 6.6 of the book; Johnson and Zhang 2013). Runs either on workers
 // that share one model, or on the thread of each rank.
 
-internal import Datasets
+internal import DataRows
 public import Messaging
 public import Platform
 

@@ -1,7 +1,7 @@
 // Chooses between shared memory and messages for variance-reduced SGD. The coordinator and the ranks read these plain
 // values.
 
-internal import Datasets
+internal import DataRows
 internal import Messaging
 internal import Platform
 

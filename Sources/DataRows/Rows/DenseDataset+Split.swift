@@ -1,0 +1,98 @@
+// Holds out rows for testing if there is no test file. One thread calls it before a run, and all cores work.
+
+internal import Kernels
+public import Platform
+
+extension DenseDataset {
+    /// Holds out a share of the rows, drawn at random, for testing. The others are for training. Both keep the order of the file.
+    ///
+    /// Throws if the training set or the test set would be empty.
+    /// - Precondition: the share is above 0 and below 1.
+    public func split(holdingOut share: Double, seed: UInt64) throws(InputError) -> (
+        train: DenseDataset, test: DenseDataset
+    ) {
+        let isHeld = try heldOut(share, of: rowCount, name: name, seed: seed)
+        let rest = Blocks.indices(of: rowCount) { !isHeld[$0] }
+        let held = Blocks.indices(of: rowCount) { isHeld[$0] }
+        return (try copy(rest.count) { rest[$0] }, try copy(held.count) { held[$0] })
+    }
+
+    /// A warning for the user if the shares of the classes differ between the held-out rows `test` and these training
+    /// rows.
+    ///
+    /// Returns nil if the shares are similar, or if the two do not have the same list of classes.
+    public func classMismatch(with test: DenseDataset) -> String? {
+        guard let classNames, test.classNames == classNames else { return nil }
+        func shares(_ data: DenseDataset) -> [Double] {
+            let counts = Blocks.map(of: data.rowCount) { rows in
+                var counts = [Int](repeating: 0, count: classNames.count)
+                for row in rows { counts[Int(data.label(ofRow: row))] += 1 }
+                return counts
+            }
+            return classNames.indices.map { k in Double(counts.reduce(0) { $0 + $1[k] }) / Double(data.rowCount) }
+        }
+        let (own, others) = (shares(self), shares(test))
+        let differences = classNames.indices.map { others[$0] - own[$0] }
+        // This is five standard errors. Between two random samples of these sizes, chance alone hardly ever causes a
+        // larger difference.
+        let chance = 5 * (0.25 / Double(test.rowCount) + 0.25 / Double(rowCount)).squareRoot()
+        guard let most = classNames.indices.max(by: { abs(differences[$0]) < abs(differences[$1]) }),
+            abs(differences[most]) > max(0.1, chance)
+        else { return nil }
+        func percent(_ share: Double) -> String { "\(Int((100 * share).rounded()))%" }
+        return "class \(TextLines.shown(classNames[most])) is \(percent(others[most])) of the held-out rows and "
+            + "\(percent(own[most])) of the others: \(Setting.holdOut) 20% holds out rows at random"
+    }
+
+    /// Holds out rows k, 2k, 3k, … of the file, counted from 1, for testing. The others are for training. Both keep the order of the file.
+    ///
+    /// Throws if there are fewer than k rows.
+    /// - Precondition: k is at least 2.
+    public func split(holdingOutEvery k: Int) throws(InputError) -> (train: DenseDataset, test: DenseDataset) {
+        try requireRows(toHoldOutEvery: k, of: rowCount, name: name)
+        let held = rowCount / k
+        return (
+            try copy(rowCount - held) { $0 + $0 / (k - 1) },
+            try copy(held) { ($0 + 1) * k - 1 }
+        )
+    }
+
+    func copy(_ count: Int, row: (Int) -> Int) throws(InputError) -> DenseDataset {
+        return DenseDataset(
+            name: name, columns: columns, labelName: labelName, classNames: classNames,
+            values: try values.copy(count, width: storedWidth, row: row), packing: packing,
+            labels: try labels.copy(count, row: row), fileColumns: fileColumns, groups: groups?.copy(count, row: row))
+    }
+}
+
+/// Throws unless there is a k-th row among `count` rows.
+func requireRows(toHoldOutEvery k: Int, of count: Int, name: String) throws(InputError) {
+    precondition(k >= 2, "every \(k)th row held out")
+    guard count >= k else {
+        throw InputError(at: name, found: "\(count) rows", expected: "at least \(k), so that one can be held out")
+    }
+}
+
+/// Draws a share of `count` rows without replacement. The result tells for each row whether it is held out.
+package func heldOut(_ share: Double, of count: Int, name: String, seed: UInt64) throws(InputError) -> [Bool] {
+    precondition(share > 0 && share < 1, "a share of \(share) held out")
+    let wanted = Int((share * Double(count)).rounded())
+    guard wanted > 0 && wanted < count else {
+        throw InputError(
+            at: .holdOut, found: "\(100 * share)% of \(count) rows of \(name)",
+            expected: "a share that leaves rows for training and for testing")
+    }
+    let start = RandomStream(seed: seed, for: .holdOut)
+    let draws: [UInt32] = unsafe Blocks.array(of: count) { rows, draws in
+        var stream = start.skipping(words: rows.lowerBound)
+        for row in rows { unsafe draws[row] = UInt32(stream.next(upperBound: UInt64(count - row))) }
+    }
+    // Selection sampling. The draws above ran in parallel, but this step depends on how many earlier rows were held
+    // out.
+    var left = UInt32(wanted)
+    return draws.map { draw in
+        let isHeld = draw < left
+        left &-= isHeld ? 1 : 0
+        return isHeld
+    }
+}

@@ -1,0 +1,295 @@
+// Defines the dense data set in memory, which is a row-major matrix. All worker threads read it, and none writes to it
+// after loading.
+
+internal import Kernels
+public import Platform
+
+/// A pointer to the values of dense rows. The values do not change while they are in use.
+@_documentation(visibility: internal)
+@frozen @unsafe public enum DenseNumbers: @unchecked Sendable {
+    // Sendable: no thread writes to the memory.
+
+    case floats(UnsafePointer<Float>)
+    /// Each byte stands for the float that is nearest to byte / divisor.
+    case bytes(UnsafePointer<UInt8>, divisor: Float)
+}
+
+/// Plain pointers to the rows of a dense data set, for hot loops; valid while the data set is alive.
+///
+/// Row r has the values `r * columnCount ..< (r + 1) * columnCount`.
+@_documentation(visibility: internal)
+@frozen @unsafe public struct DenseRows: @unchecked Sendable {
+    // Sendable: the pages behind the pointers are never written once the data set is built.
+
+    /// `rowCount * columnCount` values, each finite, or NaN if it is missing.
+    public let values: DenseNumbers
+    /// One label per row: raw as in the file, or an index into the data set's `classNames`.
+    public let labels: UnsafePointer<Float>
+    public let rowCount: Int
+    public let columnCount: Int
+
+    @inlinable public init(
+        values: DenseNumbers, labels: UnsafePointer<Float>, rowCount: Int, columnCount: Int
+    ) {
+        unsafe self.values = unsafe values
+        unsafe self.labels = unsafe labels
+        unsafe self.rowCount = rowCount
+        unsafe self.columnCount = columnCount
+    }
+}
+
+extension DenseRows {
+    /// A single value, for code outside hot loops.
+    public func value(_ row: Int, _ column: Int) -> Float {
+        switch unsafe values {
+        case .floats(let floats): unsafe floats[row * columnCount + column]
+        case .bytes(let bytes, let divisor): unsafe Float(bytes[row * columnCount + column]) / divisor
+        }
+    }
+}
+
+/// Dense rows of equal length, with a label for each row if the data have labels.
+///
+/// Immutable; views with other labels share the pages of the values. A value or label takes 4 bytes, and a pixel takes
+/// 1. If the file's format is more precise than 32-bit floats, values and labels take 8 bytes until `Standardisation`
+/// or `narrowed` is applied. A column with many categories is stored as one number per row, not as its one-hot
+/// indicators.
+public final class DenseDataset: Sendable {
+    /// The source of the rows: a path or `standard input`, with the name of the array if the file has several.
+    public let name: String
+    /// The number of rows: at least 1, and below 2^32.
+    public let rowCount: Int
+    /// The columns of the matrix, without the label.
+    public let columns: [DenseColumn]
+    /// The column, array or file with the labels; nil if the data have none.
+    public let labelName: String?
+    /// The classes that the labels 0, 1, … stand for; nil if the labels are numbers as in the file.
+    public let classNames: [String]?
+
+    /// The names of all columns of the file, in order; nil unless the data are a table.
+    public let fileColumns: [String]?
+    /// The groups of the rows, if `DenseReader.Options.groups` has asked for them.
+    package let groups: RowGroups?
+
+    /// The stored numbers of each row: one for each column, or for each field of `packing`.
+    package let values: DenseValues
+    package let packing: PackedColumns?
+    package let labels: LabelPages
+    /// If the rows are packed (see `PackedColumns`), their expanded matrix. It is created when `rows` is first used.
+    private let matrix = Locked<DenseValues?>(nil)
+
+    package init(
+        name: String, columns: [DenseColumn], labelName: String?, classNames: [String]?, values: DenseValues,
+        packing: PackedColumns? = nil, labels: LabelPages, fileColumns: [String]? = nil, groups: RowGroups? = nil
+    ) {
+        self.name = name
+        self.columns = columns
+        self.labelName = labelName
+        self.classNames = classNames
+        self.values = values
+        self.packing = packing
+        self.labels = labels
+        self.fileColumns = fileColumns
+        self.groups = groups
+        rowCount = labels.count
+        precondition(
+            values.count == rowCount * (packing?.fields.count ?? columns.count)
+                && packing?.width ?? columns.count == columns.count,
+            "\(values.count) values for \(rowCount) rows of \(columns.count)")
+    }
+
+    /// Creates a data set from rows in code. NaN is a missing value.
+    ///
+    /// - Precondition: every row has as many values as there are columns.
+    public convenience init(
+        name: String = "memory", columns: [DenseColumn], classNames: [String]? = nil,
+        rows: [(label: Float, values: [Float])]
+    ) throws(InputError) {
+        let values = try PageBuffer<Float>(count: rows.count * columns.count)
+        let labels = try PageBuffer<Float>(count: rows.count)
+        for (r, row) in rows.enumerated() {
+            guard row.values.count == columns.count else {
+                throw InputError(
+                    at: "\(name), row \(r)", found: "\(row.values.count) values",
+                    expected: "\(columns.count), one for each column")
+            }
+            for (c, value) in row.values.enumerated() { unsafe values.pointer[r * columns.count + c] = value }
+            unsafe labels.pointer[r] = row.label
+        }
+        self.init(
+            name: name, columns: columns, labelName: "label", classNames: classNames,
+            values: .floats(ValuePages(values)),
+            labels: LabelPages(labels))
+    }
+
+    /// The same rows with new values. The number of values must not change.
+    package func with(values: DenseValues, packing: PackedColumns? = nil) -> DenseDataset {
+        DenseDataset(
+            name: name, columns: columns, labelName: labelName, classNames: classNames, values: values,
+            packing: packing,
+            labels: labels, fileColumns: fileColumns, groups: groups)
+    }
+
+    /// The same rows with other labels, one for each row. They index `classNames`, unless it is nil.
+    package func with(labels: LabelPages, classNames: [String]?) -> DenseDataset {
+        DenseDataset(
+            name: name, columns: columns, labelName: labelName, classNames: classNames, values: values,
+            packing: packing,
+            labels: labels, fileColumns: fileColumns, groups: groups)
+    }
+
+    /// The number of values that are stored for a row.
+    package var storedWidth: Int { packing?.fields.count ?? columnCount }
+
+    public var columnCount: Int { columns.count }
+
+    /// The categorical columns that were replaced by one-hot indicators, and the number of indicators of each.
+    public var categoryCounts: [(column: String, count: Int)] {
+        columns.reduce(into: []) { counts, column in
+            guard case .indicator(let source, _) = column.kind else { return }
+            if counts.last?.column == source {
+                counts[counts.count - 1].count += 1
+            } else {
+                counts.append((source, 1))
+            }
+        }
+    }
+
+    /// Whether the values are stored in at most 32 bits. For CSV and for arrays of 64-bit numbers, this is true only
+    /// after a `Standardisation` or `narrowed`.
+    public var isNarrow: Bool { if case .doubles = values { false } else { true } }
+
+    /// The same rows with each value rounded to the nearest 32-bit float. This loses precision in a column whose values
+    /// are large and close together. `Standardisation` avoids that loss by centring before it rounds.
+    public func narrowed() throws(InputError) -> DenseDataset {
+        isNarrow ? self : with(values: try values.narrowed(), packing: packing)
+    }
+
+    /// Plain pointers for hot loops; keep the data set alive while they are in use (`withExtendedLifetime`).
+    ///
+    /// If a table has many categories, this creates the full matrix, which takes 4 bytes for each row and column.
+    /// - Precondition: `isNarrow`.
+    public var rows: DenseRows {
+        let numbers: DenseNumbers
+        let values = packing == nil || !isNarrow ? values : wholeMatrix
+        switch values {
+        case .bytes(let pages, let divisor): unsafe numbers = .bytes(pages.buffer.pointer, divisor: divisor)
+        case .floats(let pages): unsafe numbers = .floats(pages.buffer.pointer)
+        case .doubles: preconditionFailure("\(name): the values must first be standardised or narrowed")
+        }
+        return unsafe DenseRows(
+            values: numbers, labels: labels.buffer.pointer, rowCount: rowCount, columnCount: columnCount)
+    }
+
+    private var wholeMatrix: DenseValues {
+        matrix.withLock { matrix in
+            if let matrix { return matrix }
+            do throws(InputError) {
+                let values = try unpacked()
+                matrix = values
+                return values
+            } catch {
+                preconditionFailure("\(error)")
+            }
+        }
+    }
+
+    /// The mean of norm(x)^2 over the rows x.
+    ///
+    /// - Precondition: `isNarrow`.
+    public var meanRowNormSquared: Double {
+        let count = rowCount * columnCount
+        defer { withExtendedLifetime(self) {} }
+        if let packed = unsafe packedRows {
+            let sum = Blocks.sum(of: rowCount, length: max(Blocks.shortLength, Self.squaresPerBlock / columnCount)) {
+                rows in
+                unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: columnCount) { buffer in
+                    let row = buffer.baseAddress!
+                    return rows.reduce(0.0) { sum, number in
+                        unsafe packed.expand(number, into: row)
+                        return unsafe sum + sumOfSquares(row, count: columnCount)
+                    }
+                }
+            }
+            return sum / Double(rowCount)
+        }
+        switch unsafe rows.values {
+        case .floats(let values):
+            let sum = Blocks.sum(of: count, length: Self.squaresPerBlock) {
+                unsafe sumOfSquares(values + $0.lowerBound, count: $0.count)
+            }
+            return sum / Double(rowCount)
+        case .bytes(let values, let divisor):
+            let sum = Blocks.sum(of: count, length: Self.squaresPerBlock) {
+                unsafe sumOfSquares(values + $0.lowerBound, count: $0.count)
+            }
+            return Double(sum) / (Double(divisor) * Double(divisor)) / Double(rowCount)
+        }
+    }
+
+    private static let squaresPerBlock = 1 << 18
+
+    /// Bytes of all arrays.
+    public var byteCount: Int { values.byteCount + labels.byteCount }
+
+    /// The label of a row. For tests and reports; hot loops use `rows`.
+    public func label(ofRow row: Int) -> Float {
+        precondition(row >= 0 && row < rowCount, "row \(row) of \(rowCount)")
+        return unsafe labels.buffer.pointer[row]
+    }
+
+    /// The label of a row exactly as in the file, or its index if labels are classes. For tests and reports.
+    public func exactLabel(ofRow row: Int) -> Label {
+        precondition(row >= 0 && row < rowCount, "row \(row) of \(rowCount)")
+        return labels[row]
+    }
+
+    /// The values of a row. For tests and reports; hot loops use `rows`.
+    public func values(ofRow row: Int) -> [Double] {
+        precondition(row >= 0 && row < rowCount, "row \(row) of \(rowCount)")
+        guard let packing else { return (0..<columnCount).map { values[row * columnCount + $0] } }
+        var all = [Double](repeating: 0, count: columnCount)
+        for (k, field) in packing.fields.enumerated() {
+            let value = values[row * packing.fields.count + k]
+            if field.categories == nil { all[field.first] = value }
+            for column in field.indicators { all[column] = packing.indicator(column, column - field.first, of: value) }
+        }
+        return all
+    }
+
+    /// Counts the labels in one pass; nil if the data have none.
+    public func labelSummary() -> LabelSummary? {
+        if labelName == nil { return nil }
+        return LabelSummary(of: labels)
+    }
+
+    /// Moves the pages of ranges of rows to memory nodes; does nothing without NUMA.
+    public func place(_ ranges: NodeRanges) {
+        values.bind(ranges.mapped { $0 * storedWidth })
+        labels.buffer.bind(ranges)
+    }
+
+    /// Frees the memory of the values of some rows, which must never be read again.
+    package func release(rows: Range<Int>) {
+        values.release(rows.lowerBound * storedWidth..<rows.upperBound * storedWidth)
+    }
+
+    /// Says how many values are missing, and how `Standardisation` will treat them; nil if none is.
+    package var missingNote: String? {
+        if case .bytes = values { return nil }
+        defer { withExtendedLifetime(self) {} }
+        let numbers = unsafe values.numbers
+        let count = Blocks.matches(of: values.count) { unsafe numbers[$0].isNaN }
+        if count == 0 { return nil }
+        let isCategory: [Bool] =
+            packing?.fields.map { $0.categories != nil }
+            ?? columns.map { if case .indicator = $0.kind { true } else { false } }
+        let categories = Blocks.matches(of: values.count) {
+            unsafe numbers[$0].isNaN && isCategory[$0 % isCategory.count]
+        }
+        var note = "\(name): \(count) missing value\(count == 1 ? "" : "s")"
+        if categories < count { note += "; a missing number becomes its column's mean in the training rows" }
+        if categories > 0 { note += "; a missing category is a category of its own if it occurs in the training rows" }
+        return note
+    }
+}

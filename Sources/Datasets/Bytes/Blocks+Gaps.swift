@@ -1,0 +1,51 @@
+// Compacts arrays on all cores.
+
+internal import Platform
+
+extension Blocks {
+    /// Removes the gaps between ascending `ranges`, by moving their elements down towards `start`. Returns the new
+    /// ranges.
+    ///
+    /// Threads move ranges in parallel, so one thread could overwrite the end of the previous range before it has been
+    /// moved. These ends are therefore saved first, in about `spareBytes` of memory.
+    @discardableResult static func closeGaps<Element: BitwiseCopyable>(
+        between ranges: [Range<Int>], in start: UnsafeMutablePointer<Element>, spareBytes: Int = 4 << 20
+    ) -> [Range<Int>] {
+        let places = consecutiveRanges(ranges.map(\.count))
+        var round: [(from: Range<Int>, shift: Int)] = []
+        var spare = 0
+        for (range, place) in zip(ranges, places) where range != place {
+            let shift = range.lowerBound - place.lowerBound
+            for first in stride(from: range.lowerBound, to: range.upperBound, by: usualLength) {
+                let piece = first..<min(range.upperBound, first + usualLength)
+                round.append((piece, shift))
+                spare += min(shift, piece.count) * MemoryLayout<Element>.stride
+                if spare < spareBytes { continue }
+                unsafe moveDown(round, in: start)
+                round = []
+                spare = 0
+            }
+        }
+        unsafe moveDown(round, in: start)
+        return places
+    }
+
+    private static func moveDown<Element: BitwiseCopyable>(
+        _ pieces: [(from: Range<Int>, shift: Int)], in start: UnsafeMutablePointer<Element>
+    ) {
+        let tails = pieces.map { $0.from.suffix($0.shift) }
+        let places = consecutiveRanges(tails.map(\.count))
+        let copies = UnsafeMutablePointer<Element>.allocate(capacity: places.last?.upperBound ?? 0)
+        defer { unsafe copies.deallocate() }
+        forEach(in: tails) { k in
+            unsafe (copies + places[k].lowerBound).initialize(from: start + tails[k].lowerBound, count: tails[k].count)
+        }
+        forEach(in: pieces.map(\.from)) { k in
+            let (piece, shift) = pieces[k]
+            let headCount = piece.count - tails[k].count
+            let target = unsafe start + (piece.lowerBound - shift)
+            unsafe target.update(from: start + piece.lowerBound, count: headCount)
+            unsafe (target + headCount).update(from: copies + places[k].lowerBound, count: tails[k].count)
+        }
+    }
+}

@@ -1,0 +1,152 @@
+public import DataRows
+public import Platform
+
+/// A loss over rows plus a penalty: f(x) = (1/M) sum_m F(x; row m) + penalty(x). This is equation 1.1 of the book, for
+/// dense models.
+///
+/// x is a flat vector of `parameterCount` floats, which collectives and codecs can exchange.
+@_documentation(visibility: internal)
+public protocol DenseObjective: Sendable {
+    /// d, the length of the parameter vector.
+    var parameterCount: Int { get }
+    /// Number of predictions for each row.
+    var predictionsPerRow: Int { get }
+
+    /// Returns the parameters at the start of training. The same seed gives the same bits on every machine.
+    func initialParameters(seed: UInt64) -> [Float]
+
+    /// Throws if `rows` cannot be used for training or evaluation, because the number of features is wrong or labels are invalid. `name` is for the
+    /// message.
+    func check(_ rows: LabelledRows, name: String) throws(InputError)
+
+    /// Returns the penalty at `parameters`.
+    func penalty(at parameters: Span<Float>) -> Double
+
+    /// Makes one worker's workspace for minibatches of up to `maximumRows` rows. Larger minibatches are divided into blocks of that size.
+    ///
+    /// Throws if memory or the matrix library is not available.
+    func makeWorkspace(maximumRows: Int) throws(InputError) -> any DenseWorkspace
+}
+
+/// One worker's memory for an objective, and the computations that use it. None of them allocates memory.
+///
+/// Only one thread at a time uses a workspace. The objective's `check` must have accepted the rows. `parameters` and
+/// `gradient` have `parameterCount` elements.
+@_documentation(visibility: internal)
+public protocol DenseWorkspace: AnyObject, Sendable {
+    /// Writes the gradient of the mean loss over consecutive rows, penalty included, to `gradient`, and returns that mean loss without the penalty.
+    /// If the returned loss is not finite, the gradient must not be used.
+    func gradient(
+        at parameters: Span<Float>, of rows: LabelledRows, in range: Range<Int>, into gradient: inout MutableSpan<Float>
+    ) -> Double
+
+    /// Like the function above, but for the rows with the indices `chosen`, which may repeat.
+    func gradient(
+        at parameters: Span<Float>, of rows: LabelledRows, chosen: Span<Int>, into gradient: inout MutableSpan<Float>
+    ) -> Double
+
+    /// Returns the sums over consecutive rows from which an evaluation is computed.
+    func sums(at parameters: Span<Float>, of rows: LabelledRows, in range: Range<Int>) -> DenseSums
+
+    /// Writes the predictions for consecutive rows, row after row: scores before the softmax, or values. Labels are not read.
+    func predict(
+        at parameters: Span<Float>, for rows: LabelledRows, in range: Range<Int>,
+        into predictions: inout MutableSpan<Float>)
+}
+
+/// Sums over rows, from which an evaluation is computed.
+@_documentation(visibility: internal)
+public struct DenseSums: Sendable, Equatable {
+    public var loss = 0.0
+    /// Number of rows with the right predicted class; nil for regression.
+    public var right: Int?
+
+    public init(loss: Double = 0, right: Int? = nil) {
+        self.loss = loss
+        self.right = right
+    }
+
+    static func += (sums: inout DenseSums, more: DenseSums) {
+        sums.loss += more.loss
+        if let right = more.right { sums.right = (sums.right ?? 0) + right }
+    }
+}
+
+extension DenseObjective {
+    /// Returns f at `parameters` over consecutive rows: their mean loss plus the penalty.
+    public func value(
+        at parameters: Span<Float>, of rows: LabelledRows, in range: Range<Int>, workspace: any DenseWorkspace
+    ) -> Double {
+        unsafe workspace.sums(at: parameters, of: rows, in: range).loss / Double(max(1, range.count))
+            + penalty(at: parameters)
+    }
+}
+
+/// A view of dense rows and their labels. The values are float32, or bytes that encode floats. Rows are `stride`
+/// numbers apart.
+///
+/// Labels are contiguous: one class per row, as a whole number in 0..<classes, or `labelsPerRow` real targets per row.
+@_documentation(visibility: internal)
+@frozen @unsafe public struct LabelledRows: @unchecked Sendable {
+    // Sendable: the memory is never written while a view exists.
+
+    public let values: DenseNumbers
+    /// The rows if they are packed; `values` is then unused.
+    @usableFromInline var packed: PackedRows?
+    public let rowCount: Int
+    /// Number of features in a row.
+    public let width: Int
+    /// Distance between the starts of two rows, in numbers; at least `width`.
+    public let stride: Int
+    /// nil for rows without labels, which can only be predicted.
+    public let labels: UnsafePointer<Float>?
+    public let labelsPerRow: Int
+
+    /// Makes a view of floats, which is valid while their memory is. Default stride: `width`.
+    @inlinable public init(
+        values: UnsafePointer<Float>, rowCount: Int, width: Int, stride: Int? = nil, labels: UnsafePointer<Float>?,
+        labelsPerRow: Int = 1
+    ) {
+        unsafe self.init(
+            values: .floats(values), rowCount: rowCount, width: width, stride: stride, labels: labels,
+            labelsPerRow: labelsPerRow)
+    }
+
+    /// Makes a view of numbers of either type.
+    @inlinable public init(
+        values: DenseNumbers, rowCount: Int, width: Int, stride: Int? = nil, labels: UnsafePointer<Float>?,
+        labelsPerRow: Int = 1
+    ) {
+        precondition(rowCount >= 0 && width > 0, "\(rowCount) rows of \(width)")
+        precondition((stride ?? width) >= width && labelsPerRow > 0, "stride \(stride ?? width) for rows of \(width)")
+        unsafe self.values = unsafe values
+        unsafe packed = nil
+        unsafe self.rowCount = rowCount
+        unsafe self.width = width
+        unsafe self.stride = stride ?? width
+        unsafe self.labels = unsafe labels
+        unsafe self.labelsPerRow = labelsPerRow
+    }
+
+    /// Makes a view of the rows as `dataset` stores them, valid while the data set exists. Only perceptrons can use
+    /// this view, because they unpack blocks of rows.
+    package init(packed dataset: DenseDataset) {
+        guard let rows = unsafe dataset.packedRows else {
+            unsafe self.init(dataset)
+            return
+        }
+        // Packed rows have no array of values, so this pointer is never read.
+        unsafe self.init(
+            values: .floats(dataset.labelPointer), rowCount: dataset.rowCount, width: dataset.columnCount,
+            labels: dataset.labelName == nil ? nil : dataset.labelPointer)
+        unsafe packed = unsafe rows
+    }
+
+    /// Makes a view of the rows of `dataset`, valid while the data set exists. Its labels are classes, or one target per row.
+    public init(_ dataset: DenseDataset) {
+        let rows = unsafe dataset.rows
+        unsafe self.init(
+            values: rows.values, rowCount: rows.rowCount, width: rows.columnCount,
+            labels: dataset.labelName == nil ? nil : rows.labels)
+    }
+}

@@ -1,0 +1,154 @@
+internal import Kernels
+public import Platform
+
+/// The nonlinearity between layers, with its name on the command line.
+public enum Activation: String, CaseIterable, Codable, Sendable {
+    case relu
+    case tanh
+    /// x (1 + tanh(sqrt(2/pi) (x + 0.044715 x^3))) / 2, the tanh approximation.
+    case gelu
+}
+
+/// The loss after the last layer, with its name on the command line.
+public enum OutputLoss: String, CaseIterable, Codable, Sendable {
+    /// log(sum_k exp(z_k)) - z_label over K classes.
+    case softmax
+    /// The sum of (z_k - y_k)^2 / 2 over the outputs.
+    case squared
+}
+
+/// A multi-layer perceptron; without hidden layers, softmax regression or linear least squares.
+///
+/// f(x) = (1/M) sum_m F(z(x; row m), label m) + (l2 / 2) norm(weights)^2, where z_0 = row and z_(k+1) = W_k a(z_k) + b_k. The activation a applies
+/// only to hidden layers, and biases are not penalised. The flat parameter vector has W_k (outputs x inputs, row-major) and b_k for each layer in
+/// order.
+public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
+    public let inputs: Int
+    /// The widths of the hidden layers, starting after the input.
+    public let hidden: [Int]
+    /// Number of classes, or of real outputs.
+    public let outputs: Int
+    public let activation: Activation
+    public let loss: OutputLoss
+    /// The strength of the L2 penalty, at least 0.
+    public var l2: Double
+    public let parameterCount: Int
+
+    /// The upper limit for the width of a layer and for the rows of a block. The product of two such numbers cannot
+    /// overflow.
+    static let maximumExtent = Int(Int32.max)
+
+    public var predictionsPerRow: Int { outputs }
+
+    /// Throws if a width is below 1 or above 2^31 - 1, if a softmax has fewer than 2 classes, or if there are too many parameters to count.
+    public init(
+        inputs: Int, hidden: [Int] = [], outputs: Int, activation: Activation = .relu, loss: OutputLoss, l2: Double = 0
+    ) throws(InputError) {
+        let widths = [inputs] + hidden + [outputs]
+        for width in widths where width < 1 || width > Self.maximumExtent {
+            throw InputError(
+                at: "the model", found: "a layer of width \(width)", expected: "1 to \(Self.maximumExtent)")
+        }
+        if loss == .softmax && outputs < 2 {
+            throw InputError(at: "the model", found: "a softmax over \(outputs) class", expected: "at least 2 classes")
+        }
+        if !(l2 >= 0 && l2.isFinite) {
+            throw InputError(at: "the model", found: "the penalty \(l2)", expected: "a finite penalty of at least 0")
+        }
+        var count = 0
+        for (from, to) in zip(widths, widths.dropFirst()) {
+            let (weights, overflow) = to.multipliedReportingOverflow(by: from + 1)
+            let (sum, overflowOfSum) = count.addingReportingOverflow(weights)
+            // The size in bytes must not overflow either.
+            if overflow || overflowOfSum || sum > Int.max / 8 {
+                throw InputError(
+                    at: "the model", found: "widths \(widths.map { "\($0)" }.joined(separator: "-"))",
+                    expected: "a model that fits into memory")
+            }
+            count = sum
+        }
+        self.inputs = inputs
+        self.hidden = hidden
+        self.outputs = outputs
+        self.activation = activation
+        self.loss = loss
+        self.l2 = l2
+        parameterCount = count
+    }
+
+    /// The position of one layer in the flat parameter vector.
+    package struct Layer {
+        package let inputs: Int
+        package let outputs: Int
+        /// Where W begins; it has outputs x inputs elements.
+        package let weights: Int
+        /// Where b begins.
+        package var biases: Int { weights + inputs * outputs }
+    }
+
+    /// The layers, starting after the input.
+    package var layers: [Layer] {
+        let widths = [inputs] + hidden + [outputs]
+        var start = 0
+        return zip(widths, widths.dropFirst()).map { from, to in
+            defer { start += (from + 1) * to }
+            return Layer(inputs: from, outputs: to, weights: start)
+        }
+    }
+
+    /// Returns zeros if there are no hidden layers, because the objective is then convex. Otherwise biases are 0 and weights are uniform in +-limit.
+    ///
+    /// The limit is He's sqrt(6 / inputs) before a ReLU or GELU, and Glorot's sqrt(6 / (inputs + outputs)) before a tanh and in the last layer.
+    public func initialParameters(seed: UInt64) -> [Float] {
+        var parameters = [Float](repeating: 0, count: parameterCount)
+        guard !hidden.isEmpty else { return parameters }
+        for (k, layer) in layers.enumerated() {
+            let isGlorot = k == hidden.count || activation == .tanh
+            let limit = (6 / Float(layer.inputs + (isGlorot ? layer.outputs : 0))).squareRoot()
+            var stream = RandomStream(seed: seed, for: .modelStart, rank: UInt32(truncatingIfNeeded: k))
+            for j in layer.weights..<layer.biases { parameters[j] = limit * (2 * stream.nextUnitFloat() - 1) }
+        }
+        return parameters
+    }
+
+    public func check(_ rows: LabelledRows, name: String) throws(InputError) {
+        guard unsafe rows.width == inputs else {
+            throw unsafe InputError(at: name, found: "\(rows.width) features", expected: "\(inputs), as the model has")
+        }
+        let labelsPerRow = loss == .softmax ? 1 : outputs
+        guard let labels = unsafe rows.labels, unsafe rows.labelsPerRow == labelsPerRow else {
+            throw unsafe InputError(
+                at: name, found: rows.labels == nil ? "no labels" : "\(rows.labelsPerRow) labels a row",
+                expected: "\(labelsPerRow) for each row")
+        }
+        let wrong = Blocks.map(of: unsafe rows.rowCount * labelsPerRow) { block in
+            block.first { i in
+                let label = unsafe labels[i]
+                return switch loss {
+                case .softmax: !(label >= 0 && label < Float(outputs) && label == label.rounded())
+                case .squared: !label.isFinite
+                }
+            }
+        }
+        if let i = wrong.compactMap(\.self).first {
+            throw InputError(
+                at: "\(name), row \(i / labelsPerRow + 1)", found: "the label \(unsafe labels[i])",
+                expected: loss == .softmax ? "a class, 0 to \(outputs - 1)" : "a finite number")
+        }
+    }
+
+    public func penalty(at parameters: Span<Float>) -> Double {
+        precondition(parameters.count == parameterCount, "\(parameters.count) parameters of \(parameterCount)")
+        guard l2 > 0 else { return 0 }
+        let sum = unsafe parameters.withUnsafeBufferPointer { x in
+            layers.reduce(0.0) { sum, layer in
+                unsafe sum + sumOfSquares(x.baseAddress! + layer.weights, count: layer.inputs * layer.outputs)
+            }
+        }
+        return l2 / 2 * sum
+    }
+
+    public func makeWorkspace(maximumRows: Int) throws(InputError) -> any DenseWorkspace {
+        try PerceptronWorkspace(self, maximumRows: maximumRows)
+    }
+}

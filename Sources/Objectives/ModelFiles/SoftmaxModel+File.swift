@@ -1,0 +1,46 @@
+// Writes and reads softmax models in LIBLINEAR's format.
+
+internal import Datasets
+public import Platform
+
+extension SoftmaxModel {
+    /// The lines after the weights in the model's file.
+    package private(set) var trailer: ModelTrailer {
+        get { ModelTrailer(attachment) }
+        set { attachment = newValue.attachment }
+    }
+
+    /// The LIBLINEAR solver that trains all classes together.
+    static let solver = "MCSVM_CS"
+
+    /// Returns the text of the file, in which each line after `w` has the K weights of a feature. For K = 2, these
+    /// are (w_0 - w_1) / 2 and its negative.
+    ///
+    /// Throws if a label is not a whole number, as LIBLINEAR requires. LIBLINEAR's own programs read only labels that
+    /// fit into 32 bits.
+    public func libLinearText() throws(InputError) -> String {
+        try ModelFile(self).text.string()
+    }
+}
+
+extension SoftmaxModel {
+    /// Reads a model of several classes that this project or LIBLINEAR wrote. All numbers must be finite, and labels different whole numbers of at
+    /// most 64 bits.
+    init(_ source: consuming ModelText) throws(InputError) {
+        var text = source
+        let words = try text.words("label")
+        let labels = words.compactMap { Label(parsing: $0) }.filter(LinearModel.isLabel)
+        guard labels.count == words.count, labels.count >= 2, Set(labels).count == labels.count else {
+            throw text.refusal("label", expected: "label and different whole numbers of at most 64 bits")
+        }
+        guard try text.number("nr_class") == Float(labels.count) else {
+            throw text.refusal("nr_class", expected: "nr_class \(labels.count), the number of labels")
+        }
+        let (weights, hasIntercept) = try text.readWeights(columns: labels.count)
+        self.init(
+            labels: labels, features: weights.count / labels.count - (hasIntercept ? 1 : 0), intercept: hasIntercept,
+            parameters: weights)
+        oneVersusRest = LinearModel.losses[try text.words("solver_type", 1)[0]]
+        trailer = text.trailer
+    }
+}
