@@ -157,7 +157,6 @@ let package = Package(
         .target(
             name: "Training",
             dependencies: [
-                "CommandOptions",
                 "Losses", "Collectives", "Compression", "Messaging", "Graphs", "SwitchModel", "Measurement",
                 "DataRows", "Kernels", "Platform",
             ],
@@ -212,7 +211,7 @@ let package = Package(
             name: "Planning",
             dependencies: [
                 "Experiments", "Preparation", "Theory", "Training", "Messaging", "SwitchModel", "Measurement",
-                "Datasets", "Reporting", "Platform",
+                "Datasets", "Reporting", "CommandOptions", "Platform",
             ],
             swiftSettings: cold),
         .target(

@@ -1,9 +1,10 @@
 // Keeps `TrainingOptions.given`, through which earlier versions took a run's settings as a command line. Programs
-// written against those versions still use it.
+// written against those versions still use it. It is here so that Training need not wait for CommandOptions.
 
 public import CommandOptions
-public import DataRows
+public import Datasets
 public import Platform
+public import Training
 
 extension TrainingOptions {
     /// Setting this overwrites the settings that had no property of their own: `exchange.aggregate`, `exchange.attack`,
@@ -11,9 +12,9 @@ extension TrainingOptions {
     /// throws if one of their texts is invalid.
     @available(*, deprecated, message: "Set the properties, such as exchange.aggregate.")
     public var given: GivenOptions {
-        get { former.commandLine.given }
+        get { formerCommandLine.given as? GivenOptions ?? GivenOptions() }
         set {
-            former.commandLine = FormerCommandLine(given: newValue)
+            formerCommandLine = FormerCommandLine(given: newValue)
             exchange.layerwise = newValue.overlap != nil ? .overlapping : newValue.layerwise.map { _ in .afterGradient }
             searchesLine = newValue.lineSearch != nil
             (clock.fetchSeconds, clock.updateSeconds) = (newValue.fetchTime ?? 0, newValue.updateTime ?? 0)
@@ -21,16 +22,9 @@ extension TrainingOptions {
                 exchange.attack = try newValue.byzantine.map(ByzantineAttack.init(parsing:))
                 exchange.aggregate = try newValue.aggregate.map(AggregationRule.init(parsing:))
                 startSpread = try newValue.start.flatMap(TrainingOptions.startSpread(parsing:))
-            } catch { former.commandLine.refusal = error }
+            } catch { formerCommandLine.refusal = error }
         }
     }
-}
-
-/// The value of `TrainingOptions.given`.
-struct FormerCommandLine: Sendable {
-    var given = GivenOptions()
-    /// The error to throw if one of the given options is invalid.
-    var refusal: InputError?
 }
 
 extension AlgorithmFacts {
