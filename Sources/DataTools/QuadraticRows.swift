@@ -45,7 +45,11 @@ package struct QuadraticRows {
             throw InputError(at: Setting("varsigma"), "needs \(Setting.workers) 2 or more")
         }
         let d = Double(parameters)
-        eigenvalues = (0..<parameters).map { lipschitz * (1 - 0.75 * Double($0) / max(1, d - 1)) }
+        let intervals: Double = max(1, d - 1)
+        eigenvalues = (0..<parameters).map { k -> Double in
+            let decline: Double = 0.75 * Double(k) / intervals
+            return lipschitz * (1 - decline)
+        }
         let mean = eigenvalues.reduce(0, +) / d
         let shiftSquared = varsigma * varsigma / mean
         let noiseSquared = (sigma * sigma / mean + 2 * gap) / d - 2 * gap - shiftSquared
