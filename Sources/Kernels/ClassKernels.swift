@@ -54,10 +54,12 @@ public func addDecayingClassSteps(
 ) {
     for i in 0..<count {
         let j = unsafe Int(indices[i])
-        let (place, share) = unsafe (model + j &* classes, scale * values[i])
+        let place = unsafe model + j &* classes
+        let share = unsafe scale * values[i]
         let ownDecay = unsafe decay * weights[j]
         for k in 0..<classes {
-            let (x, step) = unsafe (place[k].load(ordering: .relaxed), share * derivatives[k])
+            let x = unsafe place[k].load(ordering: .relaxed)
+            let step = unsafe share * derivatives[k]
             let increment = decayingIncrement(x, moving: step, decay: ownDecay)
             unsafe place[k].store(ditheredSum(x, increment, step: step, dither), ordering: .relaxed)
         }
@@ -114,8 +116,10 @@ private struct Outputs {
     while first < classes {
         let outputs = Outputs(from: first, of: classes)
         let (a, b, c, d) = outputs.places
-        var (sumA, sumB) = unsafe (eight(sums, a), eight(sums, b))
-        var (sumC, sumD) = unsafe (eight(sums, c), eight(sums, d))
+        var sumA = unsafe eight(sums, a)
+        var sumB = unsafe eight(sums, b)
+        var sumC = unsafe eight(sums, c)
+        var sumD = unsafe eight(sums, d)
         for i in 0..<count {
             if first == 0 { prefetch(i) }
             let weights = unsafe model + Int(indices[i]) &* classes
@@ -152,8 +156,10 @@ private struct Outputs {
     while first < classes {
         let outputs = Outputs(from: first, of: classes)
         let (a, b, c, d) = outputs.places
-        let (stepA, stepB) = unsafe (eight(derivatives, a), eight(derivatives, b))
-        let (stepC, stepD) = unsafe (eight(derivatives, c), eight(derivatives, d))
+        let stepA = unsafe eight(derivatives, a)
+        let stepB = unsafe eight(derivatives, b)
+        let stepC = unsafe eight(derivatives, c)
+        let stepD = unsafe eight(derivatives, d)
         for i in 0..<count {
             let weights = unsafe model + Int(indices[i]) &* classes
             let share = unsafe SIMD8<Float>(repeating: scale * values[i])

@@ -14,7 +14,8 @@ public func descendCompensated(
     lambda: Float, limit: Float = .infinity, stepSize: Float, count: Int
 ) {
     for i in 0..<count {
-        let (now, g) = unsafe (x[i], gradient[i])
+        let now = unsafe x[i]
+        let g = unsafe gradient[i]
         let moved = unsafe g.addingProduct(min(lambda * g * g, limit), now - read[i])
         unsafe x[i] = now.addingProduct(-stepSize, moved)
     }
@@ -29,7 +30,8 @@ public func descendCompensated(
     count: Int
 ) {
     for i in 0..<count {
-        let (now, g) = unsafe (x[i], gradient[i])
+        let now = unsafe x[i]
+        let g = unsafe gradient[i]
         let square = g * g
         let mean = unsafe flushed((decay * meanSquare[i]).addingProduct(1 - decay, square))
         unsafe meanSquare[i] = mean

@@ -52,7 +52,8 @@ public func addRowSteps(
         var d1 = a0
         var j = 0
         while j &+ 16 <= width {
-            let (x0, x1) = unsafe (eight(x, j), eight(x, j &+ 8))
+            let x0 = unsafe eight(x, j)
+            let x1 = unsafe eight(x, j &+ 8)
             unsafe a0.addProduct(Access.loadEight(a + j), x0)
             unsafe b0.addProduct(Access.loadEight(b + j), x0)
             unsafe c0.addProduct(Access.loadEight(c + j), x0)

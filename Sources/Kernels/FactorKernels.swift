@@ -13,7 +13,8 @@ public import Synchronization
 @inlinable @inline(__always)
 public func factorProduct(_ p: ParameterPointer, _ q: ParameterPointer, _ count: Int) -> Float {
     // Two accumulators are enough: for longer rows, memory is the bottleneck.
-    var (even, odd) = (SIMD8<Float>(), SIMD8<Float>())
+    var even = SIMD8<Float>()
+    var odd = SIMD8<Float>()
     var k = 0
     while k &+ 16 <= count {
         unsafe even = relaxed_fma8(relaxed_load8(p + k), relaxed_load8(q + k), even)
@@ -40,17 +41,20 @@ public func factorProduct(_ p: ParameterPointer, _ q: ParameterPointer, _ count:
 @_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func factorStep(_ p: ParameterPointer, _ q: ParameterPointer, _ count: Int, scale: Float, decay: Float) {
-    let (scales, decays) = (SIMD8(repeating: scale), SIMD8(repeating: decay))
+    let scales = SIMD8(repeating: scale)
+    let decays = SIMD8(repeating: decay)
     var k = 0
     while k &+ 8 <= count {
-        let (a, b) = unsafe (relaxed_load8(p + k), relaxed_load8(q + k))
+        let a = unsafe relaxed_load8(p + k)
+        let b = unsafe relaxed_load8(q + k)
         // Adds the decay to the step first: adding a small decay directly to the coordinate would round it away.
         unsafe relaxed_store8(p + k, a + relaxed_fma8(scales, b, decays * a))
         unsafe relaxed_store8(q + k, b + relaxed_fma8(scales, a, decays * b))
         k &+= 8
     }
     while k < count {
-        let (a, b) = unsafe (p[k].load(ordering: .relaxed), q[k].load(ordering: .relaxed))
+        let a = unsafe p[k].load(ordering: .relaxed)
+        let b = unsafe q[k].load(ordering: .relaxed)
         unsafe p[k].store(a + (decay * a).addingProduct(scale, b), ordering: .relaxed)
         unsafe q[k].store(b + (decay * b).addingProduct(scale, a), ordering: .relaxed)
         k &+= 1

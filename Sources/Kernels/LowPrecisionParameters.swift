@@ -57,7 +57,8 @@ public import Synchronization
     /// same as in `take`.
     @specialized(where Code == Int8) @specialized(where Code == Int16)
     public func fit(room: Float) {
-        var (largest, atEnd): (Int32, Int) = (0, 0)
+        var largest: Int32 = 0
+        var atEnd = 0
         for j in 0..<count {
             let size = unsafe abs(Code.load(codes + j))
             largest = max(largest, size)

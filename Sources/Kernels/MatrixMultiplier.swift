@@ -10,9 +10,10 @@ package import Platform
 ///
 /// The order of each sum depends only on n and k. So a row of C depends neither on the other rows of A nor on the processor.
 @safe package struct MatrixMultiplier: ~Copyable {
-    /// The size limits for a block of B: its number of rows, and its number of floats. They keep the block in the
-    /// second-level cache.
-    private static let (blockDepth, blockFloats) = (256, 65_536)
+    /// The most rows in a block of B.
+    private static let blockDepth = 256
+    /// The most floats in a block of B. The two limits keep the block in the second-level cache.
+    private static let blockFloats = 65_536
 
     private let scratch: PageBuffer<Float>
     private let most: (n: Int, k: Int)

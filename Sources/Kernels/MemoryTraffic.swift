@@ -42,7 +42,8 @@ public func sum(_ values: UnsafePointer<Float>, count: Int) -> Float {
 /// The least and the greatest magnitude among `count` floats that are not 0; infinity and 0 if there are none.
 @_documentation(visibility: internal)
 public func magnitudeRange(_ values: UnsafePointer<Float>, count: Int) -> (least: Float, greatest: Float) {
-    var (least, greatest) = (SIMD8<Float>(repeating: .infinity), SIMD8<Float>())
+    var least = SIMD8<Float>(repeating: .infinity)
+    var greatest = SIMD8<Float>()
     let bytes = unsafe UnsafeRawPointer(values)
     var k = 0
     while k &+ 8 <= count {

@@ -55,7 +55,8 @@ public func descendNesterov(
         return
     }
     for i in 0..<count {
-        let (old, increment) = unsafe (x[i], lost[i].addingProduct(-stepSize, direction(i)))
+        let old = unsafe x[i]
+        let increment = unsafe lost[i].addingProduct(-stepSize, direction(i))
         // Knuth's two-sum: `new` is the rounded sum, and `lost` becomes its exact error.
         let new = old + increment
         let added = new - old

@@ -64,7 +64,8 @@ internal import Synchronization
     /// Skipping saves memory, because a page takes no memory until it is written to. This matters for a large model in
     /// which the rows use only a few features.
     package func copy(_ range: Range<Int>, sparingZerosOf target: UnsafeMutablePointer<Float>) {
-        let (from, to) = unsafe (floats + range.lowerBound, target + range.lowerBound)
+        let from = unsafe floats + range.lowerBound
+        let to = unsafe target + range.lowerBound
         if unsafe Self.hasNoBits(from, range.count) && Self.hasNoBits(to, range.count) { return }
         unsafe to.update(from: from, count: range.count)
     }

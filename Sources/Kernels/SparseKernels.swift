@@ -145,7 +145,8 @@ public func sparseAddDecaying(
     if abs(scale) < 0x1p-20 {
         for k in 0..<count {
             let coordinate = unsafe model + Int(indices[k])
-            let (x, step) = unsafe (coordinate.pointee.load(ordering: .relaxed), scale * values[k])
+            let x = unsafe coordinate.pointee.load(ordering: .relaxed)
+            let step = unsafe scale * values[k]
             let increment = unsafe decayingIncrement(x, moving: step, decay: decay * weights[Int(indices[k])])
             unsafe coordinate.pointee.store(ditheredSum(x, increment, step: step, dither), ordering: .relaxed)
         }

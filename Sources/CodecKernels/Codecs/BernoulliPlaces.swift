@@ -33,7 +33,8 @@ public struct BernoulliPlaces: Sendable {
         // The series below converges fast only for small p, so a larger p is reduced first: log(1 - p) = 2 log(1 - q)
         // with q = 1 - sqrt(1 - p). The loop computes q as p / (1 + sqrt(1 - p)), because the subtraction would lose
         // digits.
-        var (rest, doublings) = (p, 1.0)
+        var rest = p
+        var doublings = 1.0
         while rest > 0.25 {
             rest = rest / (1 + (1 - rest).squareRoot())
             doublings *= 2
@@ -50,7 +51,8 @@ public struct BernoulliPlaces: Sendable {
     /// positions from 0. Returns the number of calls.
     @inline(__always) func forEach(_ body: (_ index: Int, _ place: Int) -> Bool) -> Int {
         unsafe withUnsafeTemporaryAllocation(of: UInt64.self, capacity: Self.batch + 4) { space in
-            let (skips, state) = unsafe (space.baseAddress!, space.baseAddress! + Self.batch)
+            let skips = space.baseAddress!
+            let state = unsafe space.baseAddress! + Self.batch
             unsafe bits.store(to: state)
             let end = UInt64(count)
             var place: UInt64 = .max

@@ -81,7 +81,8 @@ package import Platform
 
     /// Encodes `count` floats into `encodedBytes` bytes. `seed` determines the signs D.
     package func encode(_ x: UnsafePointer<Float>, seed: UInt64, into out: UnsafeMutableRawPointer) -> Outcome {
-        var (start, out) = unsafe (0, out)
+        var start = 0
+        var out = unsafe out
         while start < count {
             let size = blockSize(at: start)
             let signs = signState(seed: seed, start: start)
@@ -156,7 +157,8 @@ package import Platform
     ) -> Int? {
         let streaming = !adding && count >= StreamingStore.leastCount && UInt(bitPattern: y) % 16 == 0
         defer { if streaming { relaxed_store_fence() } }
-        var (start, offset) = (0, 0)
+        var start = 0
+        var offset = 0
         while start < count {
             let size = blockSize(at: start)
             let factor = unsafe bytes.loadUnaligned(fromByteOffset: offset, as: Float.self)

@@ -33,7 +33,8 @@ public enum EliasLevels {
                 let magnitude = UInt64(UInt32(abs(level)))
                 let sign: UInt64 = level < 0 ? 1 : 0
                 if ahead | magnitude < 256 {
-                    let (a, b) = unsafe (UInt64(tables.codes[Int(ahead)]), UInt64(tables.codes[Int(magnitude)]))
+                    let a = unsafe UInt64(tables.codes[Int(ahead)])
+                    let b = unsafe UInt64(tables.codes[Int(magnitude)])
                     let bits = ((a & 0xFFFF) << 1 | sign) &<< (b >> 16) | b & 0xFFFF
                     unsafe writer.append(bits, Int(a >> 16 &+ b >> 16 &+ 1))
                 } else {
@@ -96,7 +97,8 @@ public enum EliasLevels {
                 guard let next = unsafe reader.bit(), let number = unsafe reader.elias(upTo: UInt64(limit)) else {
                     return false
                 }
-                (sign, level) = (next, number)
+                sign = next
+                level = number
             }
             let magnitude = Float(UInt32(truncatingIfNeeded: level)) * step
             let value = sign == 1 ? -magnitude : magnitude
@@ -122,7 +124,8 @@ public enum EliasLevels {
         let norm = Double(levels) * (1 + Double(count).squareRoot() * 0x1p-22)
         var budget = norm * norm
         var bits = 3.0 * Double(count) + 1
-        var (cost, length) = (0.0, EliasCode.length(of: 1))
+        var cost = 0.0
+        var length = EliasCode.length(of: 1)
         var power = 1
         while power <= levels {
             // Find the larger power of two that adds the most bits per unit of extra cost.

@@ -133,7 +133,8 @@ package enum Float8Format: String, Sendable, CaseIterable {
         _ x: UnsafePointer<Float>, _ pairs: Int, _ factor: Float, _ draw: UnsafePointer<UInt64>?, start: Int,
         into out: UnsafeMutableRawPointer
     ) {
-        let (e5m2, block) = (format == .e5m2, UInt64(start / 8))
+        let e5m2 = format == .e5m2
+        let block = UInt64(start / 8)
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideFloat8s(

@@ -43,11 +43,14 @@ internal import Kernels
 public func multiply(
     _ matrix: PaddedMatrix, by vectors: UnsafePointer<Float>, rank: Int, into products: UnsafeMutablePointer<Float>
 ) {
-    let (rows, columns) = unsafe (matrix.rows, matrix.columns)
+    let rows = unsafe matrix.rows
+    let columns = unsafe matrix.columns
     var i = 0
     while i < rows {
-        let (row0, row1) = unsafe (matrix.row(i), matrix.row(i + 1))
-        let (row2, row3) = unsafe (matrix.row(i + 2), matrix.row(i + 3))
+        let row0 = unsafe matrix.row(i)
+        let row1 = unsafe matrix.row(i + 1)
+        let row2 = unsafe matrix.row(i + 2)
+        let row3 = unsafe matrix.row(i + 3)
         var k = 0
         while k < rank {
             let second = min(k + 1, rank - 1)
@@ -63,13 +66,16 @@ public func multiply(
             var b3 = SIMD8<Float>()
             var j = 0
             while j &+ 8 <= columns {
-                let (u, v) = unsafe (load8(a, j), load8(b, j))
-                let (m0, m1) = unsafe (load8(row0, j), load8(row1, j))
+                let u = unsafe load8(a, j)
+                let v = unsafe load8(b, j)
+                let m0 = unsafe load8(row0, j)
+                let m1 = unsafe load8(row1, j)
                 a0.addProduct(m0, u)
                 b0.addProduct(m0, v)
                 a1.addProduct(m1, u)
                 b1.addProduct(m1, v)
-                let (m2, m3) = unsafe (load8(row2, j), load8(row3, j))
+                let m2 = unsafe load8(row2, j)
+                let m3 = unsafe load8(row3, j)
                 a2.addProduct(m2, u)
                 b2.addProduct(m2, v)
                 a3.addProduct(m3, u)
@@ -104,12 +110,15 @@ public func multiply(
 public func multiplyTransposed(
     _ matrix: PaddedMatrix, by vectors: UnsafePointer<Float>, rank: Int, into products: UnsafeMutablePointer<Float>
 ) {
-    let (rows, columns) = unsafe (matrix.rows, matrix.columns)
+    let rows = unsafe matrix.rows
+    let columns = unsafe matrix.columns
     unsafe products.update(repeating: 0, count: rank * columns)
     var i = 0
     while i < rows {
-        let (row0, row1) = unsafe (matrix.row(i), matrix.row(i + 1))
-        let (row2, row3) = unsafe (matrix.row(i + 2), matrix.row(i + 3))
+        let row0 = unsafe matrix.row(i)
+        let row1 = unsafe matrix.row(i + 1)
+        let row2 = unsafe matrix.row(i + 2)
+        let row3 = unsafe matrix.row(i + 3)
         let present = min(4, rows - i)
         var k = 0
         while k < rank {
@@ -124,15 +133,22 @@ public func multiplyTransposed(
             }
             let a = unsafe UnsafeMutableRawPointer(products + k * columns)
             let b = unsafe UnsafeMutableRawPointer(products + second * columns)
-            let (u0, u1) = (SIMD8(repeating: u.x), SIMD8(repeating: u.y))
-            let (u2, u3) = (SIMD8(repeating: u.z), SIMD8(repeating: u.w))
-            let (v0, v1) = (SIMD8(repeating: v.x), SIMD8(repeating: v.y))
-            let (v2, v3) = (SIMD8(repeating: v.z), SIMD8(repeating: v.w))
+            let u0 = SIMD8(repeating: u.x)
+            let u1 = SIMD8(repeating: u.y)
+            let u2 = SIMD8(repeating: u.z)
+            let u3 = SIMD8(repeating: u.w)
+            let v0 = SIMD8(repeating: v.x)
+            let v1 = SIMD8(repeating: v.y)
+            let v2 = SIMD8(repeating: v.z)
+            let v3 = SIMD8(repeating: v.w)
             var j = 0
             while j &+ 8 <= columns {
-                let (m0, m1) = unsafe (load8(row0, j), load8(row1, j))
-                let (m2, m3) = unsafe (load8(row2, j), load8(row3, j))
-                let (oldA, oldB) = unsafe (load8(a, j), load8(b, j))
+                let m0 = unsafe load8(row0, j)
+                let m1 = unsafe load8(row1, j)
+                let m2 = unsafe load8(row2, j)
+                let m3 = unsafe load8(row3, j)
+                let oldA = unsafe load8(a, j)
+                let oldB = unsafe load8(b, j)
                 let first = oldA.addingProduct(m0, u0).addingProduct(m1, u1)
                 let other = oldB.addingProduct(m0, v0).addingProduct(m1, v1)
                 unsafe store8(first.addingProduct(m2, u2).addingProduct(m3, u3), a, j)
@@ -211,7 +227,8 @@ public func expandLargeFactors(
 ) {
     let limit = Double(Float.greatestFiniteMagnitude)
     for at in 0..<count {
-        let (i, j) = (at / columns, at % columns)
+        let i = at / columns
+        let j = at % columns
         var sum = 0.0
         for k in 0..<rank { unsafe sum += Double(left[k * rows + i]) * Double(right[k * columns + j]) }
         let value = Float(max(-limit, min(limit, sum)))
@@ -265,8 +282,10 @@ private func add(_ factor: Float, _ source: UnsafePointer<Float>, to target: Uns
 }
 
 private func dot(_ x: UnsafePointer<Float>, _ y: UnsafePointer<Float>, _ length: Int) -> Float {
-    let (a, b) = unsafe (UnsafeRawPointer(x), UnsafeRawPointer(y))
-    var (even, odd) = (SIMD8<Float>(), SIMD8<Float>())
+    let a = unsafe UnsafeRawPointer(x)
+    let b = unsafe UnsafeRawPointer(y)
+    var even = SIMD8<Float>()
+    var odd = SIMD8<Float>()
     var i = 0
     while i &+ 16 <= length {
         unsafe even.addProduct(load8(a, i), load8(b, i))

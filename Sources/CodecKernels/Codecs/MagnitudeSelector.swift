@@ -137,7 +137,8 @@ public import Platform
         private static let largest = UInt32.max >> 1
 
         init(u: UnsafeMutablePointer<Float>, count: Int, factor: Float) {
-            unsafe (self.u, self.factor) = (u, factor)
+            unsafe self.u = u
+            unsafe self.factor = factor
             unsafe tail = UnsafeMutableRawPointer(u + count)
             unsafe magnitude = Self.largest - tail.load(as: UInt32.self)
             unsafe boundary = Int(tail.loadUnaligned(fromByteOffset: 4, as: Int64.self))
@@ -228,15 +229,20 @@ public import Platform
     /// The k-th largest magnitude.
     private func cut(at k: Int, of x: UnsafePointer<Float>, count: Int) -> Cut {
         @inline(__always) func magnitude(_ i: Int) -> UInt32 { unsafe x[i].bitPattern & (UInt32.max >> 1) }
-        var (least, most) = (UInt32.max >> 1, UInt32(0))
-        for i in 0..<count { (least, most) = (min(least, magnitude(i)), max(most, magnitude(i))) }
+        var least = UInt32.max >> 1
+        var most = UInt32(0)
+        for i in 0..<count {
+            least = min(least, magnitude(i))
+            most = max(most, magnitude(i))
+        }
         var search = Search(low: min(least, most), high: most + 1, reachingLow: count)
         while search.reachingLow != k {
             if search.high - search.low == 1 { return Cut(magnitude: search.low, ties: k - search.reachingHigh) }
             unsafe narrow(&search, around: k, x, count)
         }
         // Exactly k magnitudes reach `low`, so the smallest of them is the threshold. Those below `low` wrap around.
-        var (distance, ties) = (UInt32.max, UInt32(0))
+        var distance = UInt32.max
+        var ties = UInt32(0)
         for i in 0..<count { distance = min(distance, magnitude(i) &- search.low) }
         let threshold = search.low &+ distance
         for i in 0..<count { ties &+= magnitude(i) == threshold ? 1 : 0 }
@@ -253,10 +259,12 @@ public import Platform
         unsafe countMagnitudes(x, count)
         for j in 0..<7 {
             guard unsafe counts[j] >= k else {
-                (search.high, search.reachingHigh) = unsafe (thresholds[j], counts[j])
+                search.high = unsafe thresholds[j]
+                search.reachingHigh = unsafe counts[j]
                 return
             }
-            (search.low, search.reachingLow) = unsafe (thresholds[j], counts[j])
+            search.low = unsafe thresholds[j]
+            search.reachingLow = unsafe counts[j]
         }
     }
 
@@ -296,7 +304,8 @@ public import Platform
         for block in 0..<selection.keptOfBlock.count {
             let before = selection.kept
             let range = selection.range(ofBlock: block)
-            let (start, end) = (range.lowerBound, range.upperBound)
+            let start = range.lowerBound
+            let end = range.upperBound
             // Elements that equal the cut are chosen only if they are before `middle`.
             var middle = start
             if ties > 0 {
@@ -324,9 +333,11 @@ public import Platform
 
     /// Removes the chosen elements that are not among the k largest.
     private mutating func filter(_ cut: Cut) -> Cut {
-        let (places, values) = unsafe (selection.places.pointer, selection.values)
+        let places = unsafe selection.places.pointer
+        let values = unsafe selection.values
         var ties = cut.ties
-        var (from, to) = (0, 0)
+        var from = 0
+        var to = 0
         for block in 0..<selection.keptOfBlock.count {
             let before = to
             let end = unsafe from + Int(selection.keptOfBlock.pointer[block])
@@ -352,7 +363,8 @@ public import Platform
     private mutating func append(_ x: UnsafePointer<Float>, _ range: Range<Int>, atLeast threshold: UInt32) -> Bool {
         let first = UInt16(truncatingIfNeeded: range.lowerBound)
         let room = selection.capacity + 64 - selection.kept
-        let (places, values) = unsafe (selection.places.pointer + selection.kept, selection.values + selection.kept)
+        let places = unsafe selection.places.pointer + selection.kept
+        let values = unsafe selection.values + selection.kept
         var found = 0
         #if arch(x86_64)
             if instructions == .avx512 {
@@ -384,9 +396,11 @@ public import Platform
     private mutating func appendSums(
         _ x: UnsafePointer<Float>, _ feedback: Feedback, _ run: Range<Int>, atLeast threshold: UInt32
     ) {
-        let (start, count) = (run.lowerBound, run.count)
+        let start = run.lowerBound
+        let count = run.count
         let first = UInt16(truncatingIfNeeded: start)
-        let (places, values) = unsafe (selection.places.pointer + selection.kept, selection.values + selection.kept)
+        let places = unsafe selection.places.pointer + selection.kept
+        let values = unsafe selection.values + selection.kept
         #if arch(x86_64)
             if instructions == .avx512 {
                 selection.kept += unsafe KernelsAVX512.wideCollectSums(
@@ -402,7 +416,8 @@ public import Platform
     }
 
     private func addFeedback(_ x: UnsafePointer<Float>, _ feedback: Feedback, _ run: Range<Int>) {
-        let (start, count) = (run.lowerBound, run.count)
+        let start = run.lowerBound
+        let count = run.count
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideAddFeedback(

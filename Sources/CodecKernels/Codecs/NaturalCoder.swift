@@ -65,7 +65,8 @@ public import Platform
         unsafe extremes[1] = .max
         unsafe encodeBlocks(x, blocks, first: 0, out)
         unsafe encodeRest(x, draws, factor: 1, out)
-        let (largest, smallest) = unsafe (extremes[0], extremes[1])
+        let largest = unsafe extremes[0]
+        let smallest = unsafe extremes[1]
         guard largest < Float.infinity.bitPattern else { return .notFinite }
         guard smallest < Float.leastNormalMagnitude.bitPattern - 1 && largest <= Float(0x1p104).bitPattern else {
             return .plain

@@ -84,7 +84,8 @@ public import Platform
     }
 
     private func append(_ x: UnsafePointer<Float>, _ size: Int, _ scale: Float, _ block: UInt64) -> Int {
-        let (places, values) = unsafe (selection.places.pointer + selection.kept, selection.values + selection.kept)
+        let places = unsafe selection.places.pointer + selection.kept
+        let values = unsafe selection.values + selection.kept
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideSampleMagnitudes(

@@ -187,7 +187,8 @@ public import Platform
         }
         if scaling.isNorm { return unsafe (0, 0, sumOfSquares(values, count: size).squareRoot()) }
         // Adding 0 turns -0.0 into 0.0. Otherwise the sign of a zero would depend on the order of the comparisons.
-        let (low, high) = (found.low + 0, found.high + 0)
+        let low = found.low + 0
+        let high = found.high + 0
         return (low, high, scaling == .range ? 0 : Double(max(abs(low), abs(high))))
     }
 
@@ -204,7 +205,9 @@ public import Platform
         let levels = Float(lastCode)
         let fixedPointLimit = levels * Float(1 << fractionBits)
         var range = high - low
-        var (scale, step, factor): (Float, Float, Float)
+        var scale: Float
+        var step: Float
+        var factor: Float
         if let ordinary = ordinaryStepAndFactor(range: range, levels: levels, fixedPointLimit: fixedPointLimit) {
             scale = 1
             step = ordinary.step
@@ -243,7 +246,8 @@ public import Platform
     ) -> UnsafeMutableRawPointer? {
         var bitString = unsafe BitStringWriter(out)
         for i in from..<size {
-            let (row, lane) = (i / 16, i % 16)
+            let row = i / 16
+            let lane = i % 16
             var randomBits: UInt32 = 0x8000_0000 | 1 << UInt32(fractionBits - 1)
             if let draws { randomBits = draws.block(block + UInt64(4 * (row / 2) + lane / 4))[lane % 4] }
             let dither =
@@ -260,7 +264,8 @@ public import Platform
     }
 
     private func decoded(_ code: UInt32) -> Float {
-        let (low, step) = unsafe (constants[BucketConstant.low], constants[BucketConstant.step])
+        let low = unsafe constants[BucketConstant.low]
+        let step = unsafe constants[BucketConstant.step]
         if bits == 1 { return code == 0 ? low : step }
         return low.addingProduct(Float(code), step)
     }
@@ -299,7 +304,8 @@ public import Platform
             }
             let last = decoded(UInt32(lastCode))
             // These comparisons also fail for a NaN.
-            let (low, step) = unsafe (constants[BucketConstant.low], constants[BucketConstant.step])
+            let low = unsafe constants[BucketConstant.low]
+            let step = unsafe constants[BucketConstant.step]
             guard abs(low) <= .greatestFiniteMagnitude, abs(last) <= .greatestFiniteMagnitude, last >= low,
                 bits == 1 || step >= 0
             else { return unsafe from - bytes }

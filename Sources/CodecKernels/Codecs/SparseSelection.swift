@@ -78,7 +78,8 @@ public import Platform
             let places = unsafe bytes + at
             var isBad = false
             for i in 1..<max(1, size) {
-                let (before, this) = unsafe (place(places, i &- 1), place(places, i))
+                let before = unsafe place(places, i &- 1)
+                let this = unsafe place(places, i)
                 isBad = isBad || before >= this
             }
             let last = unsafe place(places, size - 1)

@@ -23,7 +23,8 @@ public struct StratifiedPlaces: Sendable {
     /// Calls `body` for each chosen position, with its running number in 0 ..< kept.
     @inline(__always) func forEach(_ body: (_ index: Int, _ place: Int) -> Void) {
         guard kept > 0 else { return }
-        let (length, longer) = (UInt64(count / kept), count % kept)
+        let length = UInt64(count / kept)
+        let longer = count % kept
         var words = bits.cursor(at: 0)
         var start = words.next4().x.multipliedFullWidth(by: UInt64(count)).high
         let end = UInt64(count)

@@ -50,7 +50,8 @@ package func wideRoundToLevels(
 
     @inline(__always) private func write(_ bits: UInt32, inMemory: Bool) -> Float {
         let few = unsafe FewLevels(levels)
-        var (first, second) = (Floats(), Floats())
+        var first = Floats()
+        var second = Floats()
         var i = 0
         while unsafe i < count {
             let a = unsafe round(load(y + i), bits, inMemory ? nil : few, sum: &first)
@@ -67,14 +68,16 @@ package func wideRoundToLevels(
     @inline(__always) private func round(_ row: Floats, _ width: UInt32, _ few: FewLevels?, sum: inout Floats) -> Words
     {
         let magnitude = floats(of: bits(of: row) & 0x7FFF_FFFF)
-        let (index, level): (Words, Words)
+        let index: Words
+        let level: Words
         if let few {
             index = unsafe few.nearest(to: magnitude * factor, bits: width)
             level = width == 1 ? Words(repeating: few.levels[0]) : relaxed_look_up16(few.levels, index)
         } else {
             let cell = unsafe relaxed_truncate16(magnitude * (factor / Float(edenCellWidth)))
             let entry = unsafe relaxed_gather16(cells, relaxed_min_words16(cell, Words(repeating: lastCell)))
-            (index, level) = (entry & 0xFF, entry & 0xFFFF_FF00)
+            index = entry & 0xFF
+            level = entry & 0xFFFF_FF00
         }
         sum = relaxed_fma16(magnitude, floats(of: level), sum)
         return index | relaxed_shift_left16(relaxed_shift_right16(bits(of: row), 31), width &- 1)

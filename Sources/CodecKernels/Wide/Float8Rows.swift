@@ -5,7 +5,8 @@ internal import CPlatformShims
 
 /// Returns the largest magnitude of 32 * `pairs` floats, as a bit pattern. A NaN counts as larger than any number.
 @inline(never) package func wideLargestPattern(_ x: UnsafePointer<Float>, pairs: Int) -> UInt32 {
-    var (first, second) = (Words(), Words())
+    var first = Words()
+    var second = Words()
     var i = 0
     while i < 32 &* pairs {
         first = unsafe relaxed_max_words16(first, bits(of: load(x + i)) & 0x7FFF_FFFF)
@@ -134,7 +135,8 @@ package func wideFloatsOfFloat8s(
     /// becomes a float16 if a zero bit is inserted before its exponent, but the result is 256 times too small and must
     /// be scaled.
     @inline(__always) private func run(e5m2: Bool, _ sink: Sink) -> Bool {
-        let (scales, units) = unsafe (Floats(repeating: scale), Floats(repeating: e5m2 ? unit : 256 * unit))
+        let scales = unsafe Floats(repeating: scale)
+        let units = unsafe Floats(repeating: e5m2 ? unit : 256 * unit)
         var largest = SIMD16<UInt16>()
         var i = 0
         while unsafe i < count {

@@ -95,8 +95,10 @@ private struct FourRows {
     /// Applies the first six stages of the Hadamard transform, which combine floats within this group.
     var transformed: FourRows {
         @inline(__always) get {
-            let (a, b) = (relaxed_hadamard16(all.0), relaxed_hadamard16(all.1))
-            let (c, d) = (relaxed_hadamard16(all.2), relaxed_hadamard16(all.3))
+            let a = relaxed_hadamard16(all.0)
+            let b = relaxed_hadamard16(all.1)
+            let c = relaxed_hadamard16(all.2)
+            let d = relaxed_hadamard16(all.3)
             return FourRows((a + b) + (c + d), (a - b) + (c - d), (a + b) - (c + d), (a - b) - (c - d))
         }
     }
@@ -110,7 +112,8 @@ private struct FourRows {
         while start < count {
             var i = start
             while i < start &+ distance {
-                let (first, third) = unsafe (y + i, y + (i &+ 2 &* distance))
+                let first = unsafe y + i
+                let third = unsafe y + (i &+ 2 &* distance)
                 let a = unsafe load(first)
                 let b = unsafe load(first + distance)
                 let c = unsafe load(third)
@@ -128,7 +131,8 @@ private struct FourRows {
     guard distance < count else { return }
     var i = 0
     while i < distance {
-        let (a, b) = unsafe (load(y + i), load(y + (i &+ distance)))
+        let a = unsafe load(y + i)
+        let b = unsafe load(y + (i &+ distance))
         unsafe storeFloats(a + b, to: y + i)
         unsafe storeFloats(a - b, to: y + (i &+ distance))
         i &+= 16

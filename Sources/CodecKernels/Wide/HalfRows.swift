@@ -48,7 +48,8 @@ public func wideHalves(
             largest = relaxed_max_words16(largest, bits(of: a) & 0x7FFF_FFFF)
             largest = relaxed_max_words16(largest, bits(of: b) & 0x7FFF_FFFF)
             let drawn = stochastic ? words.next() : Words()
-            let (first, second): (SIMD16<UInt16>, SIMD16<UInt16>)
+            let first: SIMD16<UInt16>
+            let second: SIMD16<UInt16>
             if bf16 {
                 first = halves(bf16: bits(of: a), stochastic ? drawn &>> 16 : toNearest(bits(of: a)))
                 second = halves(bf16: bits(of: b), stochastic ? drawn & 0xFFFF : toNearest(bits(of: b)))
@@ -122,7 +123,8 @@ public func wideFloats(
     }
 
     @inline(__always) private func run(bf16: Bool, _ sink: Sink) -> Bool {
-        let (factors, units) = unsafe (Floats(repeating: scale), Floats(repeating: unit))
+        let factors = unsafe Floats(repeating: scale)
+        let units = unsafe Floats(repeating: unit)
         var largest = SIMD16<UInt16>()
         var row = 0
         while unsafe row < rows {

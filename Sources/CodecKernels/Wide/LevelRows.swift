@@ -23,7 +23,8 @@ public func wideIsWithin(bits: Int, _ codes: UnsafeRawPointer, units: Int, last:
     case 4:
         while n < units {
             let word = unsafe from.loadUnaligned(as: Words.self)
-            let (low, high) = (word & 0x0F0F_0F0F, relaxed_shift_right16(word, 4) & 0x0F0F_0F0F)
+            let low = word & 0x0F0F_0F0F
+            let high = relaxed_shift_right16(word, 4) & 0x0F0F_0F0F
             largest = relaxed_max_word_bytes16(largest, relaxed_max_word_bytes16(low, high))
             unsafe from += 64
             n &+= 1

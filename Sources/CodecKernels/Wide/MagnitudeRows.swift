@@ -189,7 +189,8 @@ public func wideSumSmaller(
 ) -> Int {
     let limit = Floats(repeating: threshold)
     var large = Words()
-    var (a, b) = (SIMD8<Double>(), SIMD8<Double>())
+    var a = SIMD8<Double>()
+    var b = SIMD8<Double>()
     var i = 0
     while i &+ 16 <= count {
         let m = unsafe magnitudes(x + i)

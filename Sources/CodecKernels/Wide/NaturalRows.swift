@@ -18,7 +18,8 @@ public func wideNaturalEncode(
     _ x: UnsafePointer<Float>, blocks: Int, draw: UnsafePointer<UInt64>, block: UInt64,
     extremes: UnsafeMutablePointer<UInt32>, into out: UnsafeMutableRawPointer
 ) {
-    var (largest, smallest) = unsafe (LaneWords(repeating: extremes[0]), LaneWords(repeating: extremes[1]))
+    var largest = unsafe LaneWords(repeating: extremes[0])
+    var smallest = unsafe LaneWords(repeating: extremes[1])
     var part = 0
     while part < partCount {
         var drawn = unsafe RandomRows(draw, block: block, part: part)
@@ -85,7 +86,8 @@ public func wideNaturalDecode(
     let y: UnsafeMutablePointer<Float>
 
     @inline(__always) func read(_ sink: Sink) {
-        let (factors, scales) = unsafe (Floats(repeating: factor), Floats(repeating: scale))
+        let factors = unsafe Floats(repeating: factor)
+        let scales = unsafe Floats(repeating: scale)
         // Exponent 255, which a finite float cannot have, means the largest float.
         let top = Words(repeating: 0x7F7F_FFFF)
         var from = unsafe from

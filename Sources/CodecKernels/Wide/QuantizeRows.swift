@@ -17,7 +17,8 @@ internal import CPlatformShims
 @_documentation(visibility: internal)
 @inline(never) public func wideRange(_ x: UnsafePointer<Float>, count: Int) -> (low: Float, high: Float) {
     guard count >= 16 else {
-        var (low, high) = unsafe (x[0], x[0])
+        var low = unsafe x[0]
+        var high = unsafe x[0]
         var i = 1
         while i < count {
             let value = unsafe x[i]
@@ -32,8 +33,10 @@ internal import CPlatformShims
     // later floats. So all lanes start from x[0]: if it is a NaN, the whole result is a NaN.
     let first = unsafe Floats(repeating: x[0])
     let last = unsafe load(x + (count &- 16))
-    var (low0, high0) = (relaxed_min16(last, first), relaxed_max16(last, first))
-    var (low1, high1) = (low0, high0)
+    var low0 = relaxed_min16(last, first)
+    var high0 = relaxed_max16(last, first)
+    var low1 = low0
+    var high1 = high0
     var i = 0
     while i &+ 32 <= count {
         let a = unsafe load(x + i)
@@ -420,9 +423,8 @@ private struct PackedCoder<Width: CodeWidth, Feedback: StaticFlag> {
 ) {
     let decoded: Lanes
     if bits == 1 {
-        let (first, second) = unsafe (
-            unsafeBitCast(low, to: LaneWords.self), unsafeBitCast(step, to: LaneWords.self)
-        )
+        let first = unsafe unsafeBitCast(low, to: LaneWords.self)
+        let second = unsafe unsafeBitCast(step, to: LaneWords.self)
         decoded = unsafe unsafeBitCast(first ^ (first ^ second) & (0 &- codes), to: Lanes.self)
     } else {
         decoded = multiplyAdd(toFloats(codes), step, low)
@@ -512,7 +514,8 @@ private struct Knobs {
 
     @inline(__always) func decoded(_ codes: Words) -> Floats {
         guard bits == 1 else { return relaxed_fma16(relaxed_float_of16(codes), step, low) }
-        let (first, second) = unsafe (unsafeBitCast(low, to: Words.self), unsafeBitCast(step, to: Words.self))
+        let first = unsafe unsafeBitCast(low, to: Words.self)
+        let second = unsafe unsafeBitCast(step, to: Words.self)
         return floats(of: first ^ (first ^ second) & (0 &- codes))
     }
 }
@@ -548,14 +551,17 @@ private struct Knobs {
     }
 
     @inline(__always) private func readBuckets(_ bits: UInt32, _ sink: Sink, isPacked: Bool) -> Int {
-        var (from, y) = unsafe (from, y)
+        var from = unsafe from
+        var y = unsafe y
         let codeBytes = unsafe 64 &* units &* Int(bits &>> bits.trailingZeroBitCount)
         let floats = unsafe units &* (512 &>> bits.trailingZeroBitCount)
         var bucket = 0
         while unsafe bucket < buckets {
-            let (low, step): (Float, Float)
+            let low: Float
+            let step: Float
             if let constants = unsafe constants {
-                (low, step) = unsafe (constants[BucketConstant.low], constants[BucketConstant.step])
+                low = unsafe constants[BucketConstant.low]
+                step = unsafe constants[BucketConstant.step]
             } else {
                 low = unsafe from.loadUnaligned(as: Float.self)
                 step = unsafe from.loadUnaligned(fromByteOffset: 4, as: Float.self)

@@ -176,11 +176,13 @@ private func packSigns(
 
 /// The sum of the squares of `count` floats in double precision, which does not overflow for finite floats.
 @inline(never) private func squares(_ x: UnsafePointer<Float>, count: Int) -> Double {
-    var (a, b) = (SIMD8<Double>(), SIMD8<Double>())
+    var a = SIMD8<Double>()
+    var b = SIMD8<Double>()
     var i = 0
     while i &+ 16 <= count {
         let v = unsafe load(x + i)
-        let (low, high) = (relaxed_low_doubles(v), relaxed_high_doubles(v))
+        let low = relaxed_low_doubles(v)
+        let high = relaxed_high_doubles(v)
         a = a + low * low
         b = b + high * high
         i &+= 16

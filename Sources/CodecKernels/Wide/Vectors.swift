@@ -74,16 +74,21 @@ struct RandomRows {
     @inline(__always) init(_ state: UnsafePointer<UInt64>?, block: UInt64, part: Int) {
         guard let state = unsafe state else {
             #if KERNELS_AVX512
-                (counter, key) = (SIMD8(), SIMD8())
+                counter = SIMD8()
+                key = SIMD8()
             #else
-                (counter, key) = (SIMD4(), SIMD4())
+                counter = SIMD4()
+                key = SIMD4()
             #endif
             return
         }
         let index = block &+ UInt64(truncatingIfNeeded: 2 &* part)
-        let (low, high) = (Self.low, Self.high)
-        let (a, b) = unsafe (state[0] &+ index &* low, state[1] &+ index &* high)
-        let (k, l) = unsafe (state[2], state[3])
+        let low = Self.low
+        let high = Self.high
+        let a = unsafe state[0] &+ index &* low
+        let b = unsafe state[1] &+ index &* high
+        let k = unsafe state[2]
+        let l = unsafe state[3]
         #if KERNELS_AVX512
             counter = SIMD8(
                 a, b, a &+ low, b &+ high, a &+ 2 &* low, b &+ 2 &* high, a &+ 3 &* low, b &+ 3 &* high)
@@ -99,7 +104,8 @@ struct RandomRows {
 
     @inline(__always) mutating func next<R: Rounds>(_: R.Type) -> LaneWords {
         if R.drawsNothing { return LaneWords(repeating: 0x8000_8000) }
-        let (low, high) = (4 &* Self.low, 4 &* Self.high)
+        let low = 4 &* Self.low
+        let high = 4 &* Self.high
         #if KERNELS_AVX512
             let words = relaxed_aes_round4(relaxed_aes_round4(relaxed_aes_round4(counter, key), key), key)
             counter = counter &+ SIMD8(low, high, low, high, low, high, low, high)

@@ -23,7 +23,8 @@ internal import CPlatformShims
     private let base: UnsafeMutablePointer<Float>
     private let direction: UnsafePointer<Float>
     private let curvature: Float
-    private let (count, width): (Int, Int)
+    private let count: Int
+    private let width: Int
     /// The number of floats in a stripe. A stripe is the parameters of eight features, so it fills whole SIMD vectors.
     /// Float i of a stripe belongs to output i % `width`.
     private let stripe: Int
@@ -51,7 +52,8 @@ internal import CPlatformShims
         self.width = width
         self.curvature = curvature
         stripe = min(count, 8 * width)
-        unsafe (along, leaked) = (scratch, scratch + 8 * width)
+        unsafe along = scratch
+        unsafe leaked = scratch + 8 * width
     }
 
     /// Adds the damped changes to `total`, and then sets the worker's copy and its base to the new values of `total`.
@@ -60,7 +62,8 @@ internal import CPlatformShims
         let base = unsafe base
         let direction = unsafe direction
         let along = unsafe along
-        let (count, stripe) = (count, stripe)
+        let count = count
+        let stripe = stripe
         unsafe project(into: along) { i, _ in unsafe eight(own, i) - eight(base, i) }
         // Compute the damping as a correction to the change, so that an undamped change is added without rounding
         // errors.
@@ -82,7 +85,8 @@ internal import CPlatformShims
         let ahead = 8 * lineFloats
         let chunk = turns == nil ? count : MergeTurns.chunkFloats
         for first in stride(from: 0, to: count, by: chunk) {
-            let (end, hasTurn) = (min(count, first + chunk), turns?.enter(first) == true)
+            let end = min(count, first + chunk)
+            let hasTurn = turns?.enter(first) == true
             for i in stride(from: first, to: min(first + ahead, end), by: lineFloats) {
                 unsafe prefetchForWriting(total + i)
             }
@@ -91,7 +95,8 @@ internal import CPlatformShims
                 // store.
                 if i &+ ahead < end { unsafe prefetchForWriting(total + i + ahead) }
                 let j = i &+ 8
-                var (low, high) = (change(i), change(j))
+                var low = change(i)
+                var high = change(j)
                 unsafe low += relaxed_load8(total + i)
                 unsafe high += relaxed_load8(total + j)
                 unsafe relaxed_store8(total + i, low)
@@ -112,7 +117,8 @@ internal import CPlatformShims
         let count = count
         let stripe = stripe
         for lane in stride(from: 0, to: stripe, by: 8) {
-            var (sum, i) = (SIMD8<Float>(), lane)
+            var sum = SIMD8<Float>()
+            var i = lane
             while i < count {
                 sum = unsafe relaxed_fma8(vector(i, lane), eight(direction, i), sum)
                 i &+= stripe

@@ -48,7 +48,8 @@ public let lineFloats = 16
         rest = 1 - least
         let assumed = steps * Float(replicas) / 2
         pace = measured.ratio * assumed
-        (penalty, penaltyPace) = (measured.penalty, (1 - measured.ratio) * assumed)
+        penalty = measured.penalty
+        penaltyPace = (1 - measured.ratio) * assumed
     }
 
     /// Converts a curvature to the 16-bit format of `curvatures`.
@@ -71,7 +72,8 @@ public let lineFloats = 16
     @inline(__always) func eight(_ index: Int, slack: Float = smallest) -> SIMD8<Float> {
         let curvature = unsafe relaxed_float_of_halves8(curvatures + index)
         // Uses only vectors: if scalars are mixed in, the compiler rearranges the lanes at every step.
-        let (one, most) = (SIMD8<Float>(repeating: 1), SIMD8(repeating: penalty))
+        let one = SIMD8<Float>(repeating: 1)
+        let most = SIMD8(repeating: penalty)
         let fixed = relaxed_fma8(
             relaxed_where_above8(curvature, most, most, curvature), SIMD8(repeating: penaltyPace),
             SIMD8(repeating: -slack))
@@ -105,7 +107,10 @@ package struct MeasuredCurvature: Sendable {
     /// The curvature of the penalty, which never changes.
     package let penalty: Float
 
-    package init(ratio: Float = 1, penalty: Float = 0) { (self.ratio, self.penalty) = (ratio, penalty) }
+    package init(ratio: Float = 1, penalty: Float = 0) {
+        self.ratio = ratio
+        self.penalty = penalty
+    }
 }
 
 /// Merges `count` floats of a replica that no other thread uses meanwhile.
@@ -167,7 +172,8 @@ public func mergeSharedChanges(
         let w = unsafe own[i].load(ordering: .relaxed)
         let x = unsafe shares.merged(total[i], w, base[i], i)
         if x.bitPattern != w.bitPattern { unsafe own[i].store(x, ordering: .relaxed) }
-        unsafe (total[i], base[i]) = (x, x)
+        unsafe total[i] = x
+        unsafe base[i] = x
     }
 }
 

@@ -69,7 +69,8 @@
         if unsafe width > 1 {
             for entry in unsafe 0..<count {
                 if entry < prefetched { unsafe prefetchWeights(x + Int(index(entry &+ 4)), of: 0, classes: width) }
-                let (elements, values) = unsafe (x + Int(index(entry)), values(entry))
+                let elements = unsafe x + Int(index(entry))
+                let values = unsafe values(entry)
                 for k in unsafe 0..<width { unsafe body(elements + k, values[k]) }
             }
             return

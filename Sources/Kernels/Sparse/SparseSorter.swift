@@ -19,7 +19,8 @@
 
     /// Replaces `sum` by the sorted form of `list`. Entries with equal indices are added in their order in `list`.
     package func sort(_ list: SparseEntries, into sum: SparseVector) {
-        let (count, width) = unsafe (list.count, list.width)
+        let count = unsafe list.count
+        let width = unsafe list.width
         sum.removeAll()
         keys.0.removeAll()
         keys.1.removeAll()
@@ -54,10 +55,12 @@
         let mostBits = min(Self.mostDigitBits, max(4, Int.bitWidth - count.leadingZeroBitCount))
         let passes = (indexBits + mostBits - 1) / mostBits
         let bits = (indexBits + passes - 1) / passes
-        let (starts, mask) = unsafe (starts, UInt32(1 << bits - 1))
+        let starts = unsafe starts
+        let mask = UInt32(1 << bits - 1)
         var from = unsafe source
         for pass in 0..<passes {
-            let (to, shift) = unsafe (pass.isMultiple(of: 2) ? buffers.0 : buffers.1, UInt32(pass * bits))
+            let to = unsafe pass.isMultiple(of: 2) ? buffers.0 : buffers.1
+            let shift = UInt32(pass * bits)
             unsafe starts.update(repeating: 0, count: 1 << bits)
             for i in 0..<count { unsafe starts[Int(from[i].index &>> shift & mask)] &+= 1 }
             var total: UInt32 = 0
@@ -95,7 +98,8 @@ extension SparseVector {
     /// indices below `ends[c]`, and the chunks must be nearly equally long. `places` is scratch, as long as `ends`.
     package func group(_ list: SparseEntries, byChunksEndingAt ends: [Int], places: inout [Int]) {
         removeAll()
-        let (source, target) = unsafe (pairs(UnsafeMutablePointer(mutating: list.words)), pairs(extend(by: list.count)))
+        let source = unsafe pairs(UnsafeMutablePointer(mutating: list.words))
+        let target = unsafe pairs(extend(by: list.count))
         let chunksPerIndex = (ends.count << 32) / ends[ends.count - 1]
         unsafe ends.withUnsafeBufferPointer { ends in
             unsafe places.withUnsafeMutableBufferPointer { places in
@@ -122,15 +126,18 @@ extension SparseVector {
     /// Replaces this list by the sorted sum of two other sorted lists. Exchanging the two changes no bit.
     package func merge(_ a: SparseEntries, _ b: SparseEntries) {
         removeAll()
-        var (i, j) = (0, 0)
+        var i = 0
+        var j = 0
         if width == 1 {
             let sum = unsafe pairs(extend(by: a.count &+ b.count))
             let left = unsafe pairs(UnsafeMutablePointer(mutating: a.words))
             let right = unsafe pairs(UnsafeMutablePointer(mutating: b.words))
             var found = 0
             while unsafe i < a.count && j < b.count {
-                let (u, v) = unsafe (left[i], right[j])
-                let (takesLeft, takesRight) = (u.index <= v.index, v.index <= u.index)
+                let u = unsafe left[i]
+                let v = unsafe right[j]
+                let takesLeft = u.index <= v.index
+                let takesRight = v.index <= u.index
                 unsafe sum[found] = Pair(
                     index: min(u.index, v.index), value: u.value.kept(if: takesLeft) + v.value.kept(if: takesRight))
                 found &+= 1
@@ -140,7 +147,8 @@ extension SparseVector {
             count = found
         }
         while unsafe i < a.count && j < b.count {
-            let (u, v) = unsafe (a.index(i), b.index(j))
+            let u = unsafe a.index(i)
+            let v = unsafe b.index(j)
             unsafe append(u <= v ? a[i..<i &+ 1] : b[j..<j &+ 1])
             if u == v { unsafe addToLast(b.values(j)) }
             i &+= u <= v ? 1 : 0

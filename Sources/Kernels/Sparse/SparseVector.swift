@@ -72,7 +72,8 @@ internal import Glibc
         let width = width
         var entry = unsafe extend(by: count)
         if width == 1 {
-            let (factor, pairs) = unsafe (factors[0], UnsafeMutableRawPointer(entry).assumingMemoryBound(to: Pair.self))
+            let factor = unsafe factors[0]
+            let pairs = unsafe UnsafeMutableRawPointer(entry).assumingMemoryBound(to: Pair.self)
             for i in 0..<count { unsafe pairs[i] = Pair(index: indices[i], value: factor * values[i]) }
             return
         }
@@ -102,9 +103,13 @@ internal import Glibc
         var left = 0
         unsafe step.forEachElement(in: x) { element, value in
             // Skip the index at the start of an entry.
-            if width == 1 || left == 0 { unsafe (old, left) = unsafe (old + 1, width) }
+            if width == 1 || left == 0 {
+                unsafe old = unsafe old + 1
+                left = width
+            }
             unsafe old.pointee = element.pointee.bitPattern
-            unsafe (old, left) = unsafe (old + 1, left &- 1)
+            unsafe old = unsafe old + 1
+            left = left &- 1
             unsafe element.pointee.addProduct(factor, value)
         }
     }

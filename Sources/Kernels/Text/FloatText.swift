@@ -48,7 +48,8 @@ package enum FloatText {
         _ values: UnsafeBufferPointer<Float>, columns: Int, hasLastBlank: Bool,
         to text: inout UnsafeMutablePointer<UInt8>
     ) {
-        let (powers, back) = unsafe (powers, hasLastBlank ? 0 : 1)
+        let powers = unsafe powers
+        let back = hasLastBlank ? 0 : 1
         var p = unsafe text
         var left = columns
         @inline(__always) func separate() {
@@ -70,7 +71,8 @@ package enum FloatText {
             unsafe found.deallocate()
         }
         for start in stride(from: 0, to: values.count, by: batchLength) {
-            let (batch, count) = unsafe (values.baseAddress! + start, min(batchLength, values.count - start))
+            let batch = unsafe values.baseAddress! + start
+            let count = min(batchLength, values.count - start)
             if (0..<count).reduce(0, { unsafe $0 | batch[$1].bitPattern }) == 0 {
                 for _ in 0..<count {
                     unsafe store(zeroPoint, at: p)
@@ -125,9 +127,11 @@ package enum FloatText {
     }
 
     @inline(__always) private static func digits(of number: UInt32) -> Digits {
-        let (lacksOne, lacksTwo) = ((number &- 100_000_000) &>> 31, (number &- 10_000_000) &>> 31)
+        let lacksOne = (number &- 100_000_000) &>> 31
+        let lacksTwo = (number &- 10_000_000) &>> 31
         let nine = number &* (1 &+ 9 &* lacksOne &+ 90 &* lacksTwo)
-        let (one, five) = (nine / 100_000_000, nine / 10_000)
+        let one = nine / 100_000_000
+        let five = nine / 10_000
         return Digits(
             middle: fourDigits(five &- 10_000 &* one), last: fourDigits(nine &- 10_000 &* five), first: one,
             padding: lacksOne &+ lacksTwo)
@@ -158,7 +162,8 @@ package enum FloatText {
         let exponent = (8 &- Int(digits.padding) &- decimals(field: field)) | (field &- 1) &>> 63
         let rest = UInt64(digits.middle) | UInt64(digits.last) &<< 32
         let restCount = 8 &- rest.leadingZeroBitCount &>> 3
-        let (head, tail) = (UInt8(truncatingIfNeeded: digits.first &+ 48), rest | 0x3030_3030_3030_3030)
+        let head = UInt8(truncatingIfNeeded: digits.first &+ 48)
+        let tail = rest | 0x3030_3030_3030_3030
         if exponent >= 0 {
             unsafe p[0] = head
             unsafe store(tail, at: p + 1)

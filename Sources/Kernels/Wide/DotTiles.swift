@@ -62,14 +62,16 @@ private struct DotSums {
         }
         let x = unsafe values(a)
         let (y, z) = unsafe rows > 1 ? (values(a + aStride), values(a + 2 &* aStride)) : (x, x)
-        let (c0, c1) = unsafe (values(b), values(b1))
+        let c0 = unsafe values(b)
+        let c1 = unsafe values(b1)
         u.s0 = relaxed_fma8(x, c0, u.s0)
         v.s0 = relaxed_fma8(y, c0, v.s0)
         w.s0 = relaxed_fma8(z, c0, w.s0)
         u.s1 = relaxed_fma8(x, c1, u.s1)
         v.s1 = relaxed_fma8(y, c1, v.s1)
         w.s1 = relaxed_fma8(z, c1, w.s1)
-        let (c2, c3) = unsafe (values(b2), values(b3))
+        let c2 = unsafe values(b2)
+        let c3 = unsafe values(b3)
         u.s2 = relaxed_fma8(x, c2, u.s2)
         v.s2 = relaxed_fma8(y, c2, v.s2)
         w.s2 = relaxed_fma8(z, c2, w.s2)
@@ -92,11 +94,13 @@ private struct DotSums {
 
 /// `DotSums` with two columns in each register.
 private struct PairedSums {
-    var (first, second) = (Floats(), Floats())
+    var first = Floats()
+    var second = Floats()
 
     @inline(__always) mutating func add(_ row: Eight, times b: (Floats, Floats)) {
         let twice = relaxed_join8(row, row)
-        (first, second) = (relaxed_fma16(twice, b.0, first), relaxed_fma16(twice, b.1, second))
+        first = relaxed_fma16(twice, b.0, first)
+        second = relaxed_fma16(twice, b.1, second)
     }
 
     @inline(__always) func add(to c: UnsafeMutablePointer<Float>, count: Int) {

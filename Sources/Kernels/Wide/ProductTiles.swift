@@ -22,11 +22,13 @@ private var panel: Int { @inline(__always) get { 2 &* Lanes.scalarCount } }
 
 /// One row of a tile: the sums of `panel` adjacent elements of C.
 private struct PanelSums {
-    var (low, high) = (Lanes(), Lanes())
+    var low = Lanes()
+    var high = Lanes()
 
     @inline(__always) mutating func add(_ factor: Float, times b: (low: Lanes, high: Lanes)) {
         let factors = Lanes(repeating: factor)
-        (low, high) = (multiplyAdd(factors, b.low, low), multiplyAdd(factors, b.high, high))
+        low = multiplyAdd(factors, b.low, low)
+        high = multiplyAdd(factors, b.high, high)
     }
 
     @inline(__always) func write(to c: UnsafeMutablePointer<Float>, adding: Bool) {
@@ -84,7 +86,8 @@ private struct PanelSums {
     if j == columns { return }
     unsafe tile(rows: rows, a, steps, packed + j &* depth, depth: depth, into: edge, stride: panel, adding: false)
     for i in 0..<rows {
-        let (from, to) = unsafe (edge + i &* panel, c + (i &* stride &+ j))
+        let from = unsafe edge + i &* panel
+        let to = unsafe c + (i &* stride &+ j)
         for q in 0..<columns &- j { unsafe to[q] = adding ? to[q] + from[q] : from[q] }
     }
 }
@@ -97,17 +100,20 @@ private struct PanelSums {
     let whole = columns / panel &* panel
     if steps.column == 1 {
         for p in 0..<depth {
-            var (from, to) = unsafe (b + p &* steps.row, packed + p &* panel)
+            var from = unsafe b + p &* steps.row
+            var to = unsafe packed + p &* panel
             for _ in 0..<whole / panel {
                 unsafe put(register(from), to)
                 unsafe put(register(from + lanes), to + lanes)
-                unsafe (from, to) = unsafe (from + panel, to + depth &* panel)
+                unsafe from = unsafe from + panel
+                unsafe to = unsafe to + depth &* panel
             }
         }
     }
     var j = steps.column == 1 ? whole : 0
     while j < columns {
-        let (from, to) = unsafe (b + j &* steps.column, packed + j &* depth)
+        let from = unsafe b + j &* steps.column
+        let to = unsafe packed + j &* depth
         var p = 0
         while j < whole && steps.row == 1 && p &+ 4 <= depth {
             for q in 0..<panel / 4 {
@@ -139,10 +145,12 @@ public func wideProduct(
     _ bSteps: (row: Int, column: Int), into c: UnsafeMutablePointer<Float>, m: Int, n: Int, k: Int, adding: Bool,
     block: (depth: Int, columns: Int), scratch: UnsafeMutablePointer<Float>
 ) {
-    let (sliver, packed) = unsafe (scratch + 6 &* 32, scratch + (6 &* 32 &+ 16 &* block.depth))
+    let sliver = unsafe scratch + 6 &* 32
+    let packed = unsafe scratch + (6 &* 32 &+ 16 &* block.depth)
     var p = 0
     while p < k {
-        let (depth, adding) = (lesser(block.depth, k &- p), adding || p > 0)
+        let depth = lesser(block.depth, k &- p)
+        let adding = adding || p > 0
         var j = 0
         while j < n {
             let columns = lesser(block.columns, n &- j)
@@ -150,7 +158,8 @@ public func wideProduct(
                 b + (p &* bSteps.row &+ j &* bSteps.column), bSteps, depth: depth, columns: columns, into: packed)
             var i = 0
             @inline(__always) func advance(by rows: Int) {
-                var (part, steps) = unsafe (a + (i &* aSteps.row &+ p &* aSteps.column), aSteps)
+                var part = unsafe a + (i &* aSteps.row &+ p &* aSteps.column)
+                var steps = aSteps
                 // Copy this part of A into a contiguous buffer. Its columns are far apart in memory, and would evict
                 // each other from the first-level cache.
                 if steps.row == 1 && depth > 32 {
@@ -158,7 +167,8 @@ public func wideProduct(
                         unsafe UnsafeMutableRawPointer(sliver + q &* rows).copyMemory(
                             from: part + q &* steps.column, byteCount: 4 &* rows)
                     }
-                    unsafe (part, steps) = unsafe (UnsafePointer(sliver), (1, rows))
+                    unsafe part = unsafe UnsafePointer(sliver)
+                    steps = (1, rows)
                 }
                 unsafe tiles(
                     rows: rows, part, steps, packed, depth: depth,

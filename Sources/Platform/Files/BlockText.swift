@@ -60,7 +60,8 @@
         let slotBytes = min(lineCount, blockLines) * mostBytesPerLine + Self.spareBytes
         let memory = try PageBuffer<UInt8>(count: slots * slotBytes)
         let lengths = try PageBuffer<Int>(count: slots)
-        var (formatted, goesOn) = (0..<0, true)
+        var formatted = 0..<0
+        var goesOn = true
         while goesOn && formatted.lowerBound < blocks {
             let round = formatted.upperBound..<min(blocks, formatted.upperBound + Self.roundBlocks)
             let takers = formatted.isEmpty ? 0 : 1

@@ -6,7 +6,8 @@ import Glibc
 struct ByteLocks {
     /// The commands `F_OFD_GETLK` and `F_OFD_SETLK`. Unlike ordinary POSIX locks, these survive when other code in the
     /// process opens and closes the same path.
-    private static let (getLock, setLock): (Int32, Int32) = (36, 37)
+    private static let getLock: Int32 = 36
+    private static let setLock: Int32 = 37
 
     let descriptor: Int32
 

@@ -12,7 +12,10 @@ final class ClaimMarker: Sendable {
     private let path: String
     private let descriptor: Int32
 
-    private init(path: String, descriptor: Int32) { (self.path, self.descriptor) = (path, descriptor) }
+    private init(path: String, descriptor: Int32) {
+        self.path = path
+        self.descriptor = descriptor
+    }
 
     /// Takes the marker file at `path`. With `creates`, it creates the file if necessary. Returns nil if the file does
     /// not exist or cannot be opened.
@@ -28,7 +31,8 @@ final class ClaimMarker: Sendable {
         let hasLocks = isLocked || errno == EWOULDBLOCK
         // Checks that the path still names the opened file. The previous holder may have removed the file since this
         // process opened it.
-        var (opened, named) = (stat(), stat())
+        var opened = stat()
+        var named = stat()
         let exists = unsafe fstat(descriptor, &opened) == 0 && stat(path, &named) == 0
         guard exists, opened.st_ino == named.st_ino, hasLocks ? isLocked : isNew else {
             close(descriptor)

@@ -40,7 +40,8 @@ package final class FileClaim: Sendable {
             Self.release(descriptor)
             throw error
         }
-        (self.descriptor, self.marker) = (descriptor, marker)
+        self.descriptor = descriptor
+        self.marker = marker
     }
 
     deinit { Self.release(descriptor) }

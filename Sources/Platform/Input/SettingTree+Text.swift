@@ -194,7 +194,8 @@ extension ArraySlice<Unicode.Scalar> {
             {
                 // After an unclosed bracket or quote, all further ones count as plain text. This keeps the time linear.
                 let end = end(ofGroupAt: index)
-                (index, hasGroups) = (end ?? index + 1, end != nil)
+                index = end ?? index + 1
+                hasGroups = end != nil
                 continue
             }
             index += 1
@@ -209,7 +210,8 @@ extension ArraySlice<Unicode.Scalar> {
     /// The text without its enclosing quotes and with escapes resolved; nil if it is not quoted.
     fileprivate var unquoted: String? {
         guard first == "\"", isGroup else { return nil }
-        var (rest, text) = (dropFirst().dropLast(), Letters())
+        var rest = dropFirst().dropLast()
+        var text = Letters()
         while let letter = rest.popFirst() {
             let escaped = letter == "\\" ? rest.popFirst() : nil
             text.append(escaped == "n" ? "\n" : escaped ?? letter)

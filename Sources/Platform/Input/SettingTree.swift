@@ -10,7 +10,10 @@ package struct SettingTree: Sendable, Equatable {
         /// refuses it.
         package var value: SettingValue?
 
-        package init(_ key: String, _ value: SettingValue?) { (self.key, self.value) = (key, value) }
+        package init(_ key: String, _ value: SettingValue?) {
+            self.key = key
+            self.value = value
+        }
     }
 
     package var name: String

@@ -113,7 +113,8 @@ public struct TextLines: Sendable {
 
     /// The number of lines, whichever kind of line break the text uses. The count may be too high by one.
     package static func lineCount(of bytes: ArraySlice<UInt8>) -> Int {
-        var (feeds, returns) = (0, 0)
+        var feeds = 0
+        var returns = 0
         for byte in bytes {
             feeds &+= byte == 10 ? 1 : 0
             returns &+= byte == 13 ? 1 : 0

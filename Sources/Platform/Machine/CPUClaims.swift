@@ -18,7 +18,10 @@ final class CPUClaims: Sendable, Equatable {
         private let claims: CPUClaims
         private let process = getpid()
 
-        fileprivate init(_ cpus: Set<Int>, in claims: CPUClaims) { (self.cpus, self.claims) = (cpus, claims) }
+        fileprivate init(_ cpus: Set<Int>, in claims: CPUClaims) {
+            self.cpus = cpus
+            self.claims = claims
+        }
 
         deinit { if process == getpid() { claims.state.withLock { $0.change(cpus, by: -1) } } }
     }

@@ -54,7 +54,8 @@ struct ControlGroupMount {
         let prefix = point == "/" ? "" : point
         // Linux allows no path of more than 4096 bytes.
         guard let path, path.utf8.count <= 4_096 else { return [prefix] }
-        let (whole, shown) = (path.split(separator: "/"), root.split(separator: "/"))
+        let whole = path.split(separator: "/")
+        let shown = root.split(separator: "/")
         // With `..`, the group or the mount lies outside this process's namespace, and the names between them are unknown.
         if whole.contains("..") || shown.contains("..") { return [prefix] }
         guard whole.starts(with: shown) else { return [] }

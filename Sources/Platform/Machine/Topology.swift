@@ -173,7 +173,8 @@ public struct Topology: Sendable, Equatable, Codable {
         let processors =
             isThisMachine
             ? Processors.ofThisMachine(online: online, nodes: nodes) : Processors(reader, online: online, nodes: nodes)
-        (cores, caches) = (processors.cores, processors.caches)
+        cores = processors.cores
+        caches = processors.caches
         onlineCPUs = online.sorted()
         offlineCPUs = cpus.present.subtracting(online).sorted()
         cpusBySpeed = reader.cpusBySpeed(online: online)

@@ -29,17 +29,22 @@ package enum MemoryCount {
     ) throws(InputError) -> (made: Made, bytes: Int) {
         let count = unsafe relaxed_thread_memory()!
         let before = unsafe count.pointee
-        unsafe (count.pointee.most, count.pointee.start) = (before.bytes + smallBytes, before.bytes)
-        unsafe (count.pointee.refused, count.pointee.reserved) = (.min, 0)
+        unsafe count.pointee.most = before.bytes + smallBytes
+        unsafe count.pointee.start = before.bytes
+        unsafe count.pointee.refused = .min
+        unsafe count.pointee.reserved = 0
         defer {
-            unsafe (count.pointee.most, count.pointee.start) = (before.most, before.start)
-            unsafe (count.pointee.refused, count.pointee.reserved) = (before.refused, before.reserved)
+            unsafe count.pointee.most = before.most
+            unsafe count.pointee.start = before.start
+            unsafe count.pointee.refused = before.refused
+            unsafe count.pointee.reserved = before.reserved
         }
         do throws(InputError) {
             let made = try body()
             return unsafe (made, Int(count.pointee.bytes - before.bytes))
         } catch {
-            let (refused, reserved) = unsafe (count.pointee.refused, Int(count.pointee.reserved))
+            let refused = unsafe count.pointee.refused
+            let reserved = unsafe Int(count.pointee.reserved)
             guard refused != .min && error.place == Self.place else { throw error }
             let needed = Int(refused - before.bytes)
             if reserved > 0, let addresses = availableAddressBytes() {
@@ -80,7 +85,8 @@ package enum MemoryCount {
         unsafe readFreeMemory(count)
         let most = unsafe count.pointee.bytes + Int64(addresses - bytes)
         if unsafe most >= count.pointee.most { return }
-        unsafe (count.pointee.most, count.pointee.reserved) = (most, Int64(bytes))
+        unsafe count.pointee.most = most
+        unsafe count.pointee.reserved = Int64(bytes)
         try add(0)
     }
 

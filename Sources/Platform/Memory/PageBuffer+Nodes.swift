@@ -82,7 +82,8 @@ extension PageBuffer {
             let run = residency[page...].prefix { ($0 & 1 != 0) == (residency[page] & 1 != 0) }
             defer { page = run.endIndex }
             if run[page] & 1 == 0 { continue }
-            let (from, bytes) = unsafe (memory + page * Page.bytes, run.count * Page.bytes)
+            let from = unsafe memory + page * Page.bytes
+            let bytes = run.count * Page.bytes
             unsafe memcpy(copy, from, bytes)
             unsafe madvise(from, bytes, MADV_DONTNEED)
             unsafe memcpy(from, copy, bytes)

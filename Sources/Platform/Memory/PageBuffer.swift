@@ -54,7 +54,8 @@ internal import Glibc
         if hugePages { unsafe Self.adviseHugePages(memory, bytes) }
         self.hugePages = hugePages
         self.count = count
-        (mappedBytes, countedBytes) = (bytes, counted)
+        mappedBytes = bytes
+        countedBytes = counted
         unsafe base = memory.bindMemory(to: Element.self, capacity: bytes / max(1, MemoryLayout<Element>.stride))
     }
 

@@ -106,7 +106,8 @@ extension WorkerTeam {
     ///
     /// The team's workers get consecutive blocks. Has the same restrictions as `run`.
     package func forEachBlock(of count: Int, length: Int, _ body: @Sendable (Range<Int>) -> Void) {
-        let (blocks, workers) = ((count + length - 1) / length, self.count)
+        let blocks = (count + length - 1) / length
+        let workers = self.count
         if min(blocks, Affinity.processCPUCount) > workers, Blocks.threadCount > workers {
             return Blocks.forEach(of: count, length: length, body)
         }
