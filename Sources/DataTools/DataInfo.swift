@@ -27,7 +27,8 @@ package struct DataInfo {
     package init(
         _ loaded: DatasetFile.Loaded, name: String, positive rule: PositiveRule?, workers: Int, top: Int
     ) throws(InputError) {
-        let (dataset, profile) = (loaded.dataset, try DatasetProfile(loaded.dataset))
+        let dataset = loaded.dataset
+        let profile = try DatasetProfile(loaded.dataset)
         let rows = profile.rowCount
         let nonzeros = profile.nonzeroCount
         let used = profile.features.count
@@ -128,10 +129,12 @@ package struct DataInfo {
         }
         let reading = Reading(bytes: loaded.textBytes, seconds: loaded.seconds, workers: workers)
         func range(_ values: [Double]) -> (record: JSONObject, text: String) {
-            let (min, max) = (values.min() ?? 0, values.max() ?? 0)
+            let min = values.min() ?? 0
+            let max = values.max() ?? 0
             return (["min": min, "max": max], "from \(Quantity.number(min)) to \(Quantity.number(max))")
         }
-        let (means, deviations) = (range(columns.map(\.1.mean)), range(columns.map(\.1.deviation)))
+        let means = range(columns.map(\.1.mean))
+        let deviations = range(columns.map(\.1.deviation))
 
         var lines = [
             ("data", "\(name) (\(format.rawValue))"), ("rows", Quantity.grouped(dataset.rowCount)),
@@ -206,7 +209,8 @@ package struct DataInfo {
                     + "max \(Quantity.grouped(max))"
             )
         }
-        let (perUser, perItem) = (spread(counts.users), spread(counts.items))
+        let perUser = spread(counts.users)
+        let perItem = spread(counts.items)
         let reading = Reading(bytes: loaded.textBytes, seconds: loaded.seconds, workers: workers, unit: " of text")
 
         let sparsity = HogwildSparsity(dataset)

@@ -25,8 +25,10 @@ package struct FactoredRatings {
             (0..<count).map { _ in deviation * stream.nextNormal() }
         }
         let spread = pow(Double(factors), -0.25)
-        let (p, q) = (normals(users * factors, spread), normals(items * factors, spread))
-        let (b, c) = (normals(users, 0.3), normals(items, 0.3))
+        let p = normals(users * factors, spread)
+        let q = normals(items * factors, spread)
+        let b = normals(users, 0.3)
+        let c = normals(items, 0.3)
         try file.add("user,item,rating\n")
         for row in 0..<ratings {
             let user = row * users / ratings

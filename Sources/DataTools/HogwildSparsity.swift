@@ -44,7 +44,8 @@ struct HogwildSparsity: Encodable {
 
     /// The features of a rating are its user and its item. All ratings are counted, and a pair that is rated twice counts twice.
     init(_ dataset: RatingsDataset) {
-        let (counts, rows) = (dataset.counts, dataset.rowCount)
+        let counts = dataset.counts
+        let rows = dataset.rowCount
         let most = (0..<rows).reduce(0) { most, row in
             max(most, counts.users[Int(dataset[row].user)] + counts.items[Int(dataset[row].item)] - 1)
         }

@@ -72,7 +72,8 @@ package struct QuadraticRows {
     /// Writes at least `rows` rows, worker after worker. In the rows of each worker, every coordinate and both signs of
     /// s occur equally often.
     package func write(rows: Int, to file: inout RowWriter) throws {
-        let (d, n) = (eigenvalues.count, Double(workers))
+        let d = eigenvalues.count
+        let n = Double(workers)
         let rounds = max(1, (rows + 2 * d * workers - 1) / (2 * d * workers))
         for worker in 0..<workers {
             let place = workers == 1 ? 0 : (2 * Double(worker) - n + 1) * (3 / (n * n - 1)).squareRoot()

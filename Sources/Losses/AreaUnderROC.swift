@@ -8,7 +8,8 @@ internal import Platform
 /// `scores` and `labels` (+1 or -1) must have the same length. nil if a class is missing.
 @_documentation(visibility: internal)
 public func areaUnderROC(scores: some Sequence<Float>, labels: some Sequence<Float>) -> Double? {
-    let (scores, labels) = (Array(scores), Array(labels))
+    let scores = Array(scores)
+    let labels = Array(labels)
     return areaUnderROC(rows: min(scores.count, labels.count)) { RankKey(score: scores[$0], label: labels[$0]) }
 }
 
@@ -67,7 +68,8 @@ private struct PairCounts {
         sortByKey(&words)
         var start = 0
         while start < words.count {
-            var (end, tied) = (start, 0)
+            var end = start
+            var tied = 0
             while end < words.count && words[end] >> 1 == words[start] >> 1 {
                 tied += Int(words[end] & 1)
                 end += 1
@@ -163,7 +165,8 @@ private struct ScoreBuckets {
             for row in part {
                 let key = key(row)
                 // The number of bounds below the score, by a binary search without branches. Scores have 32 bits.
-                var (bound, step) = (0, bounds.count / 2)
+                var bound = 0
+                var step = bounds.count / 2
                 while step > 0 {
                     bound &+= step & (Int(truncatingIfNeeded: bounds[bound &+ step &- 1] &- key.score) &>> 63)
                     step &>>= 1

@@ -72,7 +72,8 @@ public import Platform
         let pairs = unsafe [Float](unsafeUninitializedCapacity: 2 * count) { buffer, initialised in
             let target = unsafe SendablePointer(buffer.baseAddress!)
             unsafe forEachSlice(slices, parameters) { slice, x, workspace, rows in
-                let (own, length) = unsafe (target.pointer + 2 * starts[slice], 2 * slices[slice].count)
+                let own = unsafe target.pointer + 2 * starts[slice]
+                let length = 2 * slices[slice].count
                 unsafe own.initialize(repeating: 0, count: length)
                 var span = unsafe MutableSpan(_unsafeStart: own, count: length)
                 unsafe workspace.predict(at: x, for: rows, in: slices[slice], into: &span)
@@ -94,7 +95,8 @@ public import Platform
     /// Allocates the buffers for `gradient` in advance, without touching their pages. Calling this is optional:
     /// `gradient` allocates them on demand.
     public func layOutGradient() throws(InputError) {
-        let (count, blocks) = unsafe (objective.parameterCount, (rows.rowCount + Self.blockRows - 1) / Self.blockRows)
+        let count = objective.parameterCount
+        let blocks = unsafe (rows.rowCount + Self.blockRows - 1) / Self.blockRows
         try gradients.resize(to: min(Self.gradientCount(parameters: count), blocks) * count)
     }
 

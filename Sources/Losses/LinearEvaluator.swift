@@ -193,7 +193,8 @@ public final class LinearEvaluator {
         if objective.loss.isClassification {
             result.accuracy = Double(total.right) / Double(max(1, count))
             if withAUC {
-                let (scores, labels) = unsafe (scores.pointer, data.rows.labels)
+                let scores = unsafe scores.pointer
+                let labels = unsafe data.rows.labels
                 result.auc = areaUnderROC(parts: ranges) { unsafe RankKey(score: scores[$0], label: labels[$0]) }
             }
         } else {
@@ -205,7 +206,8 @@ public final class LinearEvaluator {
 
     /// The sum of squared differences between the targets of these rows and their mean.
     private func targetSquares(_ ranges: [Range<Int>]) -> Double {
-        let (targets, count) = unsafe (data.rows.labels, max(1, ranges.reduce(0) { $0 + $1.count }))
+        let targets = unsafe data.rows.labels
+        let count = max(1, ranges.reduce(0) { $0 + $1.count })
         @inline(__always) func sum(_ term: (Double) -> Double) -> Double {
             Blocks.sum(of: ranges.count, length: max(1, Blocks.usualLength * ranges.count / count)) { parts in
                 ranges[parts].reduce(0.0) { sum, rows in rows.reduce(sum) { unsafe $0 + term(Double(targets[$1])) } }
@@ -228,7 +230,8 @@ private func score(
     into scores: UnsafeMutablePointer<Float>
 ) {
     let intercept = hasIntercept ? Double(model[features]) : 0
-    let (weights, prefetches) = unsafe (model.pointer, CoreCache.isExceeded(byParameters: model.count))
+    let weights = unsafe model.pointer
+    let prefetches = CoreCache.isExceeded(byParameters: model.count)
     for row in range {
         if prefetches, row + weightPrefetchRows < range.upperBound {
             let later = unsafe rows.rowOffsets + row + weightPrefetchRows
@@ -319,7 +322,8 @@ extension LinearEvaluator {
     ) {
         let rows = unsafe data.rows
         let rowCount = data.rowCount
-        let (features, hasIntercept) = (features, objective.intercept)
+        let features = features
+        let hasIntercept = objective.intercept
         team.forEachBlock(of: rowCount, length: max(1, data.blockRows / 4)) { block in
             let intercept = hasIntercept ? Double(model[features]) : 0
             for row in block {

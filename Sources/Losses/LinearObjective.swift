@@ -52,7 +52,8 @@ public final class SparsePenalty: Sendable {
     /// floats would stop at 2^24.
     static func weights(counts: borrowing PageBuffer<UInt32>, rowCount: Int) throws(InputError) -> PageBuffer<Float> {
         let buffer = try PageBuffer<Float>(count: counts.count)
-        let (rows, weights) = unsafe (counts.pointer, buffer.pointer)
+        let rows = unsafe counts.pointer
+        let weights = unsafe buffer.pointer
         Blocks.forEach(of: buffer.count) { features in
             for j in features where unsafe rows[j] > 0 { unsafe weights[j] = Float(Double(rowCount) / Double(rows[j])) }
         }
@@ -104,10 +105,12 @@ public final class SparsePenalty: Sendable {
     @inlinable @inline(__always) public func prediction(_ row: Int) -> Float {
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row &+ 1] &- start
-        let (indices, values) = unsafe (rows.indices + start, rows.values + start)
+        let indices = unsafe rows.indices + start
+        let values = unsafe rows.values + start
         let dot: Float
         if unsafe start &+ count < weightPrefetch.end {
-            let (model, later) = unsafe (model, indices + weightPrefetch.distance)
+            let model = unsafe model
+            let later = unsafe indices + weightPrefetch.distance
             dot = unsafe sparseDot(model, indices, values, count) { unsafe prefetchWeight(model, later[$0]) }
         } else {
             dot = unsafe sparseDot(model, indices, values, count)
@@ -251,7 +254,8 @@ public final class SparsePenalty: Sendable {
                 model, rows.indices + start, rows.values + start, count, scale: scale, decay: stepSize * l2,
                 weights: weights, dither: dither)
         } else if prefetches {
-            let (model, later) = unsafe (model, rows.indices + start + weightPrefetch.distance)
+            let model = unsafe model
+            let later = unsafe rows.indices + start + weightPrefetch.distance
             unsafe sparseAdd(model, rows.indices + start, rows.values + start, count, scale: scale) {
                 unsafe prefetchWeight(model, later[$0])
             }

@@ -143,9 +143,8 @@ public struct MatrixFactorisation: Sendable, Equatable {
     @inlinable @inline(__always) public func prediction(_ row: Int) -> Float {
         let rating = unsafe ratings[row]
         let product = unsafe factorProduct(userFactors(rating), itemFactors(rating), shape.factors)
-        let (b, c) = unsafe (
-            model + (shape.userBiases &+ Int(rating.user)), model + (shape.itemBiases &+ Int(rating.item))
-        )
+        let b = unsafe model + (shape.userBiases &+ Int(rating.user))
+        let c = unsafe model + (shape.itemBiases &+ Int(rating.item))
         let biases = unsafe b.pointee.load(ordering: .relaxed) + c.pointee.load(ordering: .relaxed)
         return unsafe product + (shape.biasUnit * biases + shape.mean)
     }
@@ -155,15 +154,20 @@ public struct MatrixFactorisation: Sendable, Equatable {
         _ row: Int, derivative: Float, share: Sum, into sums: UnsafeMutablePointer<Sum>
     ) {
         let rating = unsafe ratings[row]
-        let (p, q) = unsafe (userFactors(rating), itemFactors(rating))
-        let (user, item) = unsafe (p - model, q - model)
-        let (e, decay) = unsafe (share * Sum(derivative), share * Sum(l2))
+        let p = unsafe userFactors(rating)
+        let q = unsafe itemFactors(rating)
+        let user = unsafe p - model
+        let item = unsafe q - model
+        let e = share * Sum(derivative)
+        let decay = unsafe share * Sum(l2)
         for k in unsafe 0..<shape.factors {
-            let (a, b) = unsafe (Sum(p[k].load(ordering: .relaxed)), Sum(q[k].load(ordering: .relaxed)))
+            let a = unsafe Sum(p[k].load(ordering: .relaxed))
+            let b = unsafe Sum(q[k].load(ordering: .relaxed))
             unsafe sums[user + k] += e * b + decay * a
             unsafe sums[item + k] += e * a + decay * b
         }
-        let (b, c) = unsafe (shape.userBiases + Int(rating.user), shape.itemBiases + Int(rating.item))
+        let b = unsafe shape.userBiases + Int(rating.user)
+        let c = unsafe shape.itemBiases + Int(rating.item)
         let ofBias = unsafe e * Sum(shape.biasUnit)
         unsafe sums[b] += ofBias + decay * Sum(model[b].load(ordering: .relaxed))
         unsafe sums[c] += ofBias + decay * Sum(model[c].load(ordering: .relaxed))
@@ -173,7 +177,8 @@ public struct MatrixFactorisation: Sendable, Equatable {
 extension MatrixFactorisation {
     /// Returns y_ui at x, without the terms that belong to an unknown user or item.
     @inlinable public func prediction(user: UInt32, item: UInt32, at x: ParameterPointer) -> Float {
-        let (hasUser, hasItem) = (user != Rating.unknown, item != Rating.unknown)
+        let hasUser = user != Rating.unknown
+        let hasItem = item != Rating.unknown
         var y = mean
         if hasUser { unsafe y += biasUnit * x[userBiases + Int(user)].load(ordering: .relaxed) }
         if hasItem { unsafe y += biasUnit * x[itemBiases + Int(item)].load(ordering: .relaxed) }

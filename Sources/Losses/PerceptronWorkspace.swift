@@ -250,7 +250,8 @@ internal import Platform
             let sums = unsafe self.sums[k]
             unsafe fillRows(sums, with: x + layer.biases, width: layer.outputs, count: count)
             // Skip the product if all weights are zero, as they are initially in a model without hidden layers.
-            let (weights, weightCount) = unsafe (x + layer.weights, layer.inputs * layer.outputs)
+            let weights = unsafe x + layer.weights
+            let weightCount = layer.inputs * layer.outputs
             if !(0..<weightCount).allSatisfy({ unsafe weights[$0] == 0 }) {
                 unsafe multiplier.addTimesTransposed(
                     input, stride, weights, to: sums, m: count, n: layer.outputs, k: layer.inputs)

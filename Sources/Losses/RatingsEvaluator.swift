@@ -36,7 +36,8 @@ public final class RatingsEvaluator {
         let parts = sums.count
         let all = (0..<parts).map { data.rowCount * $0 / parts..<data.rowCount * ($0 + 1) / parts }
         let ranges = onSample ? all.map(SampledRows.head) : all
-        let (shape, mean) = (shape, Double(shape.mean))
+        let shape = shape
+        let mean = Double(shape.mean)
         let sums = unsafe SendablePointer(sums.pointer)
         unsafe x.withUnsafeBufferPointer { x in
             let view = unsafe RatingStep(shape, ratings: data.rows, model: parameterPointer(x.baseAddress!))

@@ -37,7 +37,8 @@ public final class SoftmaxEvaluator {
         let count = (data.rowCount + Self.blockRows - 1) / Self.blockRows
         let all = (0..<count).map { $0 * Self.blockRows..<min(data.rowCount, ($0 + 1) * Self.blockRows) }
         let ranges = onSample ? all.map(SampledRows.head) : all
-        let (rows, classes) = unsafe (data.rows, objective.classes)
+        let rows = unsafe data.rows
+        let classes = objective.classes
         var partial = [DenseSums](repeating: DenseSums(), count: ranges.count)
         unsafe partial.withUnsafeMutableBufferPointer { buffer in
             // Each block writes its own element.
@@ -92,8 +93,10 @@ public final class SoftmaxEvaluator {
         unsafe fill(derivatives.pointer, at: parameters) { row, scores in
             _ = unsafe softmaxDerivatives(scores, label: Int(rows.labels[row]), classes: classes)
         }
-        let (mean, l2) = (1 / Double(max(1, data.rowCount)), objective.l2)
-        let (features, shares) = (features, max(Self.shares, team.count))
+        let mean = 1 / Double(max(1, data.rowCount))
+        let l2 = objective.l2
+        let features = features
+        let shares = max(Self.shares, team.count)
         let source = unsafe SendablePointer(derivatives.pointer)
         unsafe parameters.withUnsafeBufferPointer { parameters in
             let x = unsafe SendablePointer(UnsafeMutablePointer(mutating: parameters.baseAddress!))
@@ -127,7 +130,8 @@ public final class SoftmaxEvaluator {
     ) {
         let count = (data.rowCount + Self.blockRows - 1) / Self.blockRows
         let ranges = (0..<count).map { $0 * Self.blockRows..<min(data.rowCount, ($0 + 1) * Self.blockRows) }
-        let (all, classes) = unsafe (SendablePointer(target), objective.classes)
+        let all = unsafe SendablePointer(target)
+        let classes = objective.classes
         unsafe forEachBlock(ranges, parameters) { _, range, scores in
             for row in range {
                 let own = unsafe all.pointer + row * classes
@@ -145,7 +149,8 @@ public final class SoftmaxEvaluator {
         let rows = unsafe data.rows
         let objective = objective
         let features = features
-        let (classes, prefetches) = (objective.classes, CoreCache.isExceeded(byParameters: parameters.count))
+        let classes = objective.classes
+        let prefetches = CoreCache.isExceeded(byParameters: parameters.count)
         let length = max(1, data.blockRows / classes / max(1, ranges.first?.count ?? 1))
         let mayExceed = data.featureCount > features
         unsafe parameters.withUnsafeBufferPointer { parameters in

@@ -290,7 +290,8 @@ extension DenseModel {
     /// - Precondition: there are as many columns as inputs.
     public func predictions(for rows: DenseDataset, team: WorkerTeam) throws(InputError) -> [Double] {
         precondition(rows.columnCount == network.inputs, "\(rows.columnCount) columns for \(network.inputs) inputs")
-        let (rowCount, outputs) = (rows.rowCount, network.outputs)
+        let rowCount = rows.rowCount
+        let outputs = network.outputs
         let blockRows = 256
         var made: [any DenseWorkspace] = []
         for _ in 0..<team.count { made.append(try network.makeWorkspace(maximumRows: blockRows)) }

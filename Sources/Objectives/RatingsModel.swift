@@ -57,7 +57,8 @@ public struct RatingsModel: Sendable {
     ///
     /// - Precondition: both models have the same number of factors.
     public func parameters(for other: RatingsModel) -> [Float] {
-        let (own, new) = (shape, other.shape)
+        let own = shape
+        let new = other.shape
         precondition(own.factors == new.factors, "\(own.factors) factors for \(new.factors)")
         var x = other.parameters
         func take(_ row: Int, _ number: Int?, factors: (own: Int, new: Int), biases: (own: Int, new: Int), shift: Float)
@@ -146,7 +147,10 @@ extension RatingsModel {
             "format": Self.format, "version": Self.version, "kind": Self.kind, "mean": "\(shape.mean)",
             "users": users.lines, "items": items.lines,
         ]
-        if let range { (metadata["least"], metadata["greatest"]) = ("\(range.lowerBound)", "\(range.upperBound)") }
+        if let range {
+            metadata["least"] = "\(range.lowerBound)"
+            metadata["greatest"] = "\(range.upperBound)"
+        }
         metadata[ReadingRules.key] = reading?.json
         if let history {
             metadata[TrainingHistory.key] = history.json
@@ -176,7 +180,8 @@ extension RatingsModel {
             }
             return table
         }
-        let (users, items) = (try names("users"), try names("items"))
+        let users = try names("users")
+        let items = try names("items")
         guard let mean = Float(try file.text("mean", "the mean of the ratings", name)), mean.isFinite else {
             throw InputError(at: name, found: "a mean that is not a finite number", expected: "the mean of the ratings")
         }

@@ -129,7 +129,8 @@ public struct DataPlan: Sendable {
     /// name.
     func check(_ format: DataFormat, of name: String, except allowed: [Setting] = []) throws(InputError) {
         let dense = DataFormat.allCases.filter(\.isDense)
-        let (rows, tables): ([DataFormat], [DataFormat]) = ([.libsvm] + dense, [.csv, .ratings])
+        let rows: [DataFormat] = [.libsvm] + dense
+        let tables: [DataFormat] = [.csv, .ratings]
         func limit(_ setting: Setting, _ isSet: Bool, to formats: [DataFormat]) throws(InputError) {
             if !isSet || formats.contains(format) || allowed.contains(setting) { return }
             throw InputError(

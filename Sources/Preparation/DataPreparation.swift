@@ -55,8 +55,10 @@ extension DataPreparation {
 extension DataPreparation {
     /// The keys of a dense model's notes.
     private enum Key {
-        static let (scaling, firstFeature) = ("standardise", "first-feature")
-        static let (positive, joinsLabels) = ("positive", "joins-labels")
+        static let scaling = "standardise"
+        static let firstFeature = "first-feature"
+        static let positive = "positive"
+        static let joinsLabels = "joins-labels"
     }
 
     /// The preparation that a model was saved with; nil for ratings.
@@ -75,7 +77,8 @@ extension DataPreparation {
             self.init(
                 model.trailer, features: model.features, LabelMap(loss: .softmax, classes: model.labels.map(\.text)))
         case .dense(let model):
-            let (notes, network) = (model.notes, model.network)
+            let notes = model.notes
+            let network = model.network
             let positive = notes[Key.positive]?.split(separator: ",").map(String.init)
             self.init(
                 columns: notes[Key.firstFeature].map { .denseFeatures(fromZero: $0 == "0", count: network.inputs) }
@@ -103,8 +106,10 @@ extension DataPreparation {
     /// The lines that follow the weights in the file of a sparse model.
     var trailer: ModelTrailer {
         var trailer = ModelTrailer()
-        (trailer.countsFromZero, trailer.table) = (columns.countsFromZero ?? false, columns.encoding)
-        (trailer.details.positive, trailer.details.scales) = (labels.positive, scales.features)
+        trailer.countsFromZero = columns.countsFromZero ?? false
+        trailer.table = columns.encoding
+        trailer.details.positive = labels.positive
+        trailer.details.scales = scales.features
         trailer.details.history = history
         trailer.details.reading = reading == ReadingRules() ? nil : reading
         if case .sparseArray = columns { trailer.details.isArray = true }
@@ -118,7 +123,10 @@ extension DataPreparation {
             targetStandardisation: scales.targets, classNames: labels.classes,
             notes: ["data": data, Key.scaling: scales.scaling.rawValue])
         // Save the column names, so that the model can read tables whose columns are in another order.
-        if case .dense(let columns, .some, let label) = columns { (model.columns, model.labelName) = (columns, label) }
+        if case .dense(let columns, .some, let label) = columns {
+            model.columns = columns
+            model.labelName = label
+        }
         model.notes[Key.firstFeature] = columns.countsFromZero.map { $0 ? "0" : "1" }
         model.notes[Key.positive] = labels.positive?.joined(separator: ",")
         model.notes[Key.joinsLabels] = labels.positive == nil ? nil : "\(labels.joinsLabels)"

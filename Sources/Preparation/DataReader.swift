@@ -160,8 +160,10 @@ package final class DataReader {
         options.header = plan.header ?? .automatic
         options.separator = plan.separator
         options.decimal = plan.decimal
-        (options.ignored, options.categories) = (plan.ignored ?? [], plan.categories ?? [])
-        (options.missing, options.needsEveryRow) = (plan.missing ?? [], purpose == .predicting)
+        options.ignored = plan.ignored ?? []
+        options.categories = plan.categories ?? []
+        options.missing = plan.missing ?? []
+        options.needsEveryRow = purpose == .predicting
         options.notesUnusedColumns = purpose == .training
         options.groups = purpose == .training ? plan.partition?.groupColumn : nil
         if case .dense(let columns, let inFile, let label) = known {
@@ -174,12 +176,12 @@ package final class DataReader {
         reader.hasIntercept = start?.hasIntercept ?? true
         if let encoding = known?.encoding { return try reader.read(input, as: .like(encoding)) }
         if known != nil { return .dense(try DenseReader(team: team, options: options).read(input)) }
-        (reader.scaling, reader.positive) = (
-            plan.scaling ?? (plan.hasVersion03Defaults ? .logarithmic : nil), plan.positive
-        )
+        reader.scaling = plan.scaling ?? (plan.hasVersion03Defaults ? .logarithmic : nil)
+        reader.positive = plan.positive
         reader.joinsSpellings = !plan.hasVersion03Defaults
         reader.hasClasses = plan.positive != nil ? true : plan.loss.map { $0 != .squared }
-        (reader.needsSparseRows, reader.needsLabels) = (plan.loss == .hinge, purpose == .training)
+        reader.needsSparseRows = plan.loss == .hinge
+        reader.needsLabels = purpose == .training
         let isSparse = plan.isSparse || plan.hashedFeatures != nil
         return try reader.read(input, as: isSparse ? .sparse(hashing: plan.hashedFeatures) : .automatic)
     }
@@ -207,7 +209,8 @@ package final class DataReader {
                 throw InputError(
                     at: rows.name, found: "\(rows.columnCount) columns", expected: "\(count), as in the training data")
             }
-            (file.rows, file.columns) = (.sparse(try rows.asSparse()), .sparseArray(count: count))
+            file.rows = .sparse(try rows.asSparse())
+            file.columns = .sparseArray(count: count)
             return file
         }
     }

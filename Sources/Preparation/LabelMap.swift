@@ -54,7 +54,8 @@ extension LabelMap {
         case .dense(let rows):
             classes = try rows.distinctClasses()
             if let positive {
-                (self.positive, joinsLabels) = (positive, classes.count > 2 || positive.count > 1)
+                self.positive = positive
+                joinsLabels = classes.count > 2 || positive.count > 1
                 classes = try classes.twoClasses(positive: positive)
             }
             try requireTwo(classes, in: rows.name)
@@ -65,7 +66,10 @@ extension LabelMap {
             let rule = try Self.rule(positive, file.columns.encoding) ?? Self.usualRule(for: rows)
             let labels = try rows.binaryClasses(rule).modelLabels
             classes = [labels.negative.text, labels.positive.text]
-            if case .labels(let own) = rule { (self.positive, joinsLabels) = (own.map(\.text), true) }
+            if case .labels(let own) = rule {
+                self.positive = own.map(\.text)
+                joinsLabels = true
+            }
         }
     }
 

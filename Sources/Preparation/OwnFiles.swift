@@ -13,7 +13,10 @@ struct OwnFiles {
     private let reader: DataReader
     private let group: ProcessGroup?
 
-    init(_ reader: DataReader) { (self.reader, group) = (reader, reader.plan.hasOwnFile ? reader.plan.processes : nil) }
+    init(_ reader: DataReader) {
+        self.reader = reader
+        group = reader.plan.hasOwnFile ? reader.plan.processes : nil
+    }
 
     /// Calls `fit` on process 0, and returns its result on all processes.
     func agreed<Part: Codable>(_ fit: () throws -> Part) throws -> Part {

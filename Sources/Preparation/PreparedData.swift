@@ -88,7 +88,8 @@ public struct PreparedData {
         self.preparation = preparation
         scaleChanges = known.map(preparation.scaleChanges) ?? []
         if let note = preparation.note(on: scaleChanges, of: train) { reader.notes.append(note) }
-        (self.train, self.test) = try (scales.applied(to: train), test.map(scales.applied))
+        self.train = try scales.applied(to: train)
+        self.test = try test.map(scales.applied)
         problem = try Self.problem(self.train, self.test, preparation, plan, like: start)
         notes = try files.notes()
         format = input.format

@@ -28,7 +28,8 @@ struct RatingsTrainingData: TrainingRows {
     /// Reads the training ratings from `input`. The test ratings come from a file of their own or are held out of
     /// `input`. Without `--factors`, the number of factors comes from `model`, or is 16 if there is no model.
     init(_ input: DataInput, _ reader: DataReader, like model: RatingsModel?) throws(InputError) {
-        let (start, plan) = (monotonicNanoseconds(), reader.plan)
+        let start = monotonicNanoseconds()
+        let plan = reader.plan
         if let loss = plan.loss, loss != .squared {
             throw InputError(at: .objective, found: loss.rawValue, expected: "squared, the only loss for ratings")
         }

@@ -28,7 +28,8 @@ extension Scales {
         switch rows {
         case .dense(let rows):
             let own = try Standardisation(fitting: rows, scaling: scaling)
-            (inputs, targets) = (own, loss == .squared ? Standardisation(fittingLabelsOf: rows) : nil)
+            inputs = own
+            targets = loss == .squared ? Standardisation(fittingLabelsOf: rows) : nil
             let heavy = own.logarithmicColumns.map { rows.columns[$0].name }
             reader.add(ColumnScaling.note(onLogarithmsOf: heavy), on: rows.name)
         case .sparse(let rows):

@@ -135,7 +135,8 @@ package struct StartingModel {
     /// when the data were read.
     package func check(_ rows: any TrainingRows) throws(InputError) {
         guard let network else { return }
-        let (inputs, outputs) = (rows.problem.summary.train.features, rows.networkRecord?.outputs ?? 0)
+        let inputs = rows.problem.summary.train.features
+        let outputs = rows.networkRecord?.outputs ?? 0
         if inputs == network.inputs && outputs == network.outputs { return }
         throw InputError(
             at: place, found: "a model with \(network.inputs) inputs and \(network.outputs) outputs",
@@ -187,7 +188,8 @@ package struct StartingModel {
                 var memory = MemoryEstimate()
                 memory.add(rows.featureCount * outputs, times: 3 * MemoryLayout<Float>.size)
                 try memory.requireFit(at: rows.name, "a model of \(rows.featureCount) features")
-                let (first, last) = (count + (fromZero ? 0 : 1), rows.featureCount - (fromZero ? 1 : 0))
+                let first = count + (fromZero ? 0 : 1)
+                let last = rows.featureCount - (fromZero ? 1 : 0)
                 let new = first == last ? "feature \(first)" : "features \(first) to \(last)"
                 reader.add(["new, and added to the model: \(new)"], on: rows.name)
             }

@@ -32,7 +32,8 @@ package enum Checksum {
         let seed = UInt64(truncatingIfNeeded: number) &* factor
         let factors = SIMD4(repeating: factor)
         // Each product depends on the one before it in its lane, so two vectors keep the processor busier than one.
-        var (a, b) = (SIMD4(1, 2, 3, 4) &+ seed, SIMD4(5, 6, 7, 8) &+ seed)
+        var a = SIMD4(1, 2, 3, 4) &+ seed
+        var b = SIMD4(5, 6, 7, 8) &+ seed
         var position = 0
         while position &+ 64 <= bytes.count {
             let words = unsafe base + position

@@ -31,7 +31,8 @@ extension DenseDataset {
             }
             return classNames.indices.map { k in Double(counts.reduce(0) { $0 + $1[k] }) / Double(data.rowCount) }
         }
-        let (own, others) = (shares(self), shares(test))
+        let own = shares(self)
+        let others = shares(test)
         let differences = classNames.indices.map { others[$0] - own[$0] }
         // This is five standard errors. Between two random samples of these sizes, chance alone hardly ever causes a
         // larger difference.

@@ -126,7 +126,8 @@ extension Double: DenseElement {
 
     fileprivate func copy(_ count: Int, width: Int, row: (Int) -> Int) throws(InputError) -> ValuePages {
         let copied = try PageBuffer<Value>(count: count * width, hugePages: true)
-        let (source, target) = unsafe (buffer.pointer, copied.pointer)
+        let source = unsafe buffer.pointer
+        let target = unsafe copied.pointer
         Blocks.forEach(of: count, length: Blocks.length(forRowsOf: width)) { block in
             for k in block { unsafe (target + k * width).update(from: source + row(k) * width, count: width) }
         }

@@ -19,7 +19,8 @@ public import Platform
         _ values: consuming PageBuffer<Double>, remainders: [LabelRemainder] = []
     ) throws(InputError) {
         let buffer = try PageBuffer<Float>(count: values.count)
-        let (doubles, floats) = unsafe (values.pointer, buffer.pointer)
+        let doubles = unsafe values.pointer
+        let floats = unsafe buffer.pointer
         let rounded = Blocks.sum(of: values.count) { rows in
             var rounded = 0
             for row in rows {
@@ -59,7 +60,8 @@ public import Platform
     /// Returns new labels, with `change` applied to each. `change` is called on several threads at once.
     @inlinable @inline(__always) package func mapped(_ change: (Label) -> Float) throws(InputError) -> LabelPages {
         let changed = try PageBuffer<Float>(count: count)
-        let (old, new) = unsafe (view, changed.pointer)
+        let old = unsafe view
+        let new = unsafe changed.pointer
         Blocks.forEach(of: count, length: Blocks.usualLength / 4) { rows in
             for row in rows { unsafe new[row] = change(old[row]) }
         }

@@ -47,7 +47,8 @@ extension LabelSummary {
 
     /// How many of these rows have each label. Stops early once there are more than `limit` labels.
     private static func counts(_ labels: LabelView, _ rows: Range<Int>) -> [Label: Int] {
-        let (first, end) = (tabulated.lowerBound, tabulated.upperBound)
+        let first = tabulated.lowerBound
+        let end = tabulated.upperBound
         var table = [Int](repeating: 0, count: tabulated.count)
         var counts: [Label: Int] = [:]
         for row in rows {

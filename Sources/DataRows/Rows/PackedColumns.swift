@@ -157,7 +157,8 @@ extension DenseDataset {
         let narrow = try values.narrowed()
         guard case .floats(let pages) = narrow else { preconditionFailure("\(name): packed rows of bytes") }
         let packed = unsafe packing.rows(of: pages.buffer.pointer)
-        let (target, width) = unsafe (matrix.pointer, packing.width)
+        let target = unsafe matrix.pointer
+        let width = packing.width
         Blocks.forEach(of: rowCount, length: Blocks.length(forRowsOf: width)) { rows in
             for row in rows { unsafe packed.expand(row, into: target + row * width) }
         }

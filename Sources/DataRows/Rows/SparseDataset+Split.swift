@@ -15,7 +15,8 @@ extension SparseDataset {
     package func split(_ holdOut: HoldOut, seed: UInt64, groups: inout RowGroups?) throws(InputError) -> (
         train: SparseDataset, test: SparseDataset
     ) {
-        let (rest, held): ([Int], [Int])
+        let rest: [Int]
+        let held: [Int]
         switch holdOut {
         case .share(let share):
             let isHeld = try heldOut(share, of: rowCount, name: name, seed: seed)
@@ -31,7 +32,8 @@ extension SparseDataset {
     }
 
     package func copy(_ chosen: [Int]) throws(InputError) -> SparseDataset {
-        let (from, length) = unsafe (rows, blockRows)
+        let from = unsafe rows
+        let length = blockRows
         let starts = Blocks.starts(of: chosen.count, length: length) { places in
             places.reduce(0) { unsafe $0 + from.rowOffsets[chosen[$1] + 1] - from.rowOffsets[chosen[$1]] }
         }
@@ -41,7 +43,8 @@ extension SparseDataset {
         Blocks.forEach(of: chosen.count, length: length) { places in
             var next = starts[places.lowerBound / length]
             for place in places {
-                let (start, end) = unsafe (from.rowOffsets[chosen[place]], from.rowOffsets[chosen[place] + 1])
+                let start = unsafe from.rowOffsets[chosen[place]]
+                let end = unsafe from.rowOffsets[chosen[place] + 1]
                 unsafe (indices.pointer + next).update(from: from.indices + start, count: end - start)
                 unsafe (values.pointer + next).update(from: from.values + start, count: end - start)
                 next += end - start

@@ -24,7 +24,8 @@ package final class AliasTable: Sendable {
         let mean = sizes.reduce(0, +) / Double(sizes.count)
         precondition(mean > 0 && mean.isFinite, "sizes with the mean \(mean)")
         var left = sizes.map { $0 / mean }
-        var (small, large) = (left.indices.filter { left[$0] < 1 }, left.indices.filter { left[$0] >= 1 })
+        var small = left.indices.filter { left[$0] < 1 }
+        var large = left.indices.filter { left[$0] >= 1 }
         // Every cell starts with probability 1. That is right for cells that the loop below never reaches, because
         // their weight is 1 up to rounding.
         for i in left.indices { unsafe cells[i] = Cell(keeps: 1, alias: i) }

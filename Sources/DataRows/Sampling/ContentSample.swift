@@ -56,7 +56,8 @@ extension HashedRows {
         let limit = UInt64(min(1, share) * 0x1p32)
         let blocks = Blocks.map(of: rowCount, length: 2_048) { rows in
             let own = keys(rows)
-            var (train, held) = ([Int](), [Int]())
+            var train = [Int]()
+            var held = [Int]()
             for (offset, group) in (groups?(rows) ?? own).enumerated() where hash(group) >> 32 < limit {
                 let row = rows.lowerBound + offset
                 if hash(own[offset]) & 3 == 0 { held.append(row) } else { train.append(row) }

@@ -92,7 +92,8 @@ public final class RowPartitions: Sendable {
         var counts = [Int](repeating: 0, count: groups.count)
         for group in groups.ofRow { counts[Int(group)] += 1 }
         starts = counts.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1) }
-        var (rows, next) = ([UInt32](repeating: 0, count: groups.ofRow.count), starts)
+        var rows = [UInt32](repeating: 0, count: groups.ofRow.count)
+        var next = starts
         for (row, group) in groups.ofRow.enumerated() {
             rows[next[Int(group)]] = UInt32(row)
             next[Int(group)] += 1
@@ -110,7 +111,8 @@ public final class RowPartitions: Sendable {
         weighsByRows: Bool = true
     ) throws(InputError) {
         precondition(rule.groupColumn == nil, "\(rule) needs groups")
-        (self.weighsByRows, self.values) = (weighsByRows, nil)
+        self.weighsByRows = weighsByRows
+        self.values = nil
         let partitioning = rule.base
         let looksAtValues = partitioning.looksAtValues
         precondition(!looksAtValues || values.count == rowCount, "\(values.count) values of \(rowCount) rows")
@@ -176,7 +178,8 @@ public final class RowPartitions: Sendable {
         let even = worker * order.count / workers
         if even == 0 || even == order.count { return even }
         let value = order[even] >> 32
-        let (first, end) = (place(of: value << 32, in: order), place(of: (value + 1) << 32, in: order))
+        let first = place(of: value << 32, in: order)
+        let end = place(of: (value + 1) << 32, in: order)
         let nearest = even - first <= end - even ? first : end
         return 4 * abs(nearest - even) < order.count / workers ? nearest : even
     }

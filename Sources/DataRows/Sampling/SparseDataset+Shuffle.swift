@@ -24,10 +24,13 @@ extension SparseDataset {
         let floats = try PageBuffer<Float>(count: count)
         let from = unsafe rows
         // Each worker writes to its own positions.
-        nonisolated(unsafe) let (firstRows, newOffsets) = unsafe (sources.pointer, offsets.pointer)
-        nonisolated(unsafe) let (newIndices, newValues) = unsafe (indices.pointer, values.pointer)
+        nonisolated(unsafe) let firstRows = unsafe sources.pointer
+        nonisolated(unsafe) let newOffsets = unsafe offsets.pointer
+        nonisolated(unsafe) let newIndices = unsafe indices.pointer
+        nonisolated(unsafe) let newValues = unsafe values.pointer
         nonisolated(unsafe) let newLabels = unsafe floats.pointer
-        let (groups, blockGroups) = (sources.count, max(1, blockRows / length))
+        let groups = sources.count
+        let blockGroups = max(1, blockRows / length)
         @Sendable func members(of group: Int) -> Int { min(length, count - group * length) }
 
         let lengths = try PageBuffer<Int>(count: (groups + blockGroups - 1) / blockGroups)
@@ -99,10 +102,12 @@ extension RatingsDataset {
     }
 
     private func moved(to order: RowPermutation, team: WorkerTeam) throws(InputError) -> RatingsDataset {
-        let (count, current) = (rowCount, permutation)
+        let count = rowCount
+        let current = permutation
         let moved = try PageBuffer<Rating>(count: count, hugePages: true)
         // Each worker writes to its own positions.
-        nonisolated(unsafe) let (from, to) = unsafe (rows, moved.pointer)
+        nonisolated(unsafe) let from = unsafe rows
+        nonisolated(unsafe) let to = unsafe moved.pointer
         team.forEachBlock(of: count, length: Blocks.usualLength / 16) { places in
             for place in places {
                 let row = order[place]

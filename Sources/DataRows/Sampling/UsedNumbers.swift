@@ -10,7 +10,8 @@ struct UsedNumbers: ~Copyable {
         fileprivate let words: UnsafeMutablePointer<Atomic<UInt64>>
 
         @inline(__always) func mark(_ number: UInt32) {
-            let (word, bit) = (Int(number >> 6), UInt64(1) &<< (number & 63))
+            let word = Int(number >> 6)
+            let bit = UInt64(1) &<< (number & 63)
             // Relaxed ordering suffices: the bits are read only after the loop has ended. Loading first avoids repeated
             // writes to the cache line of a frequent number.
             if unsafe words[word].load(ordering: .relaxed) & bit == 0 {
@@ -29,10 +30,12 @@ struct UsedNumbers: ~Copyable {
 
     /// `markAll` marks the used numbers, which are below `limit`.
     init(below limit: Int, _ markAll: (Marker) -> Void) throws(InputError) {
-        let (wordCount, length) = (limit / 64 + 1, Self.wordsPerBlock)
+        let wordCount = limit / 64 + 1
+        let length = Self.wordsPerBlock
         let words = try PageBuffer<UInt64>(count: wordCount)
         let earlier = try PageBuffer<UInt32>(count: wordCount)
-        let (bits, sums) = unsafe (words.pointer, earlier.pointer)
+        let bits = unsafe words.pointer
+        let sums = unsafe earlier.pointer
         markAll(unsafe Marker(words: UnsafeMutableRawPointer(bits).assumingMemoryBound(to: Atomic<UInt64>.self)))
         let counts = Blocks.map(of: wordCount, length: length) { block in
             block.reduce(0) { unsafe $0 + bits[$1].nonzeroBitCount }

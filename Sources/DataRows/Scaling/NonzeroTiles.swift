@@ -71,7 +71,8 @@ extension SparseDataset {
     @inline(__always) func sums<Sum: BitwiseCopyable>(
         add: (inout Sum, Float) -> Void, join: (inout Sum, Sum) -> Void
     ) throws(InputError) -> PageBuffer<Sum> {
-        let (tiles, features) = (NonzeroTiles(self), featureCount)
+        let tiles = NonzeroTiles(self)
+        let features = featureCount
         // Pad the sums of each band, so that bands share no cache line.
         let width = tiles.bands == 1 ? features : features + 32
         var sums = try PageBuffer<Sum>(count: tiles.bands * width)

@@ -79,7 +79,8 @@ private struct FeatureSizes: ~Copyable {
     /// Positive floats are ordered like their bit patterns, so counting finds the median byte by byte, without a sort.
     var medianMaximum: Float {
         let all = unsafe UnsafeBufferPointer(start: sizes.pointer, count: sizes.count)
-        var (known, rank): (UInt64, Int?) = (0, nil)
+        var known: UInt64 = 0
+        var rank: Int?
         for shift in [24, 16, 8, 0] {
             let blocks = Blocks.map(of: all.count) { features in
                 var counts = [Int](repeating: 0, count: 256)
@@ -90,7 +91,8 @@ private struct FeatureSizes: ~Copyable {
                 return counts
             }
             let counts = (0..<256).map { byte in blocks.reduce(0) { $0 + $1[byte] } }
-            var (rest, byte) = (rank ?? (counts.reduce(0, +) - 1) / 2, 0)
+            var rest = rank ?? (counts.reduce(0, +) - 1) / 2
+            var byte = 0
             while rest >= counts[byte] {
                 rest -= counts[byte]
                 byte += 1

@@ -158,7 +158,8 @@ package enum Decimal {
             square &*= square
             rest &>>= 1
         }
-        let (a, b) = (mantissa.leadingZeroBitCount, five.leadingZeroBitCount)
+        let a = mantissa.leadingZeroBitCount
+        let b = five.leadingZeroBitCount
         let numerator = UInt64(mantissa) &<< UInt64(a)
         let (quotient, left) = (five &<< UInt64(b)).dividingFullWidth((numerator &>> 1, numerator &<< 63))
         return Double(sign: .plus, exponent: exponent - 63 - a + b, significand: 1)
@@ -197,7 +198,8 @@ package enum Decimal {
             zeros += 1
             if digit == 0 { continue }
             guard let longer = raised(whole, zeros, limit: limit) else { return hasOnlyDigits ? nil : 0 }
-            (whole, zeros) = (longer + Int128(digit), 0)
+            whole = longer + Int128(digit)
+            zeros = 0
         }
         let scale = zeros + exponent - places
         // Returns here if the number is not an integer, or is too large for a label.

@@ -34,7 +34,8 @@ internal import Platform
         if !isPrepared { prepareNext() }
         if let failure { throw failure }
         swap(&current, &next)
-        (currentLines, currentBytes) = (nextLines, nextBytes)
+        currentLines = nextLines
+        currentBytes = nextBytes
         isPrepared = false
         return currentLines == 0 ? nil : unsafe UnsafeBufferPointer(start: current.pointer, count: currentLines)
     }

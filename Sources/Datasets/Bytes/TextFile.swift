@@ -88,7 +88,8 @@ package struct TextFile: ~Copyable {
         guard size > length else { return nil }
         let hasFailed = Locked(false)
         let bytes: [UInt8] = unsafe Blocks.array(of: size + 1, length: length) { block, bytes in
-            let (begin, end) = (block.lowerBound, min(size, block.upperBound))
+            let begin = block.lowerBound
+            let end = min(size, block.upperBound)
             if unsafe pread(descriptor, bytes + begin, end - begin, begin) != end - begin {
                 hasFailed.withLock { $0 = true }
             }

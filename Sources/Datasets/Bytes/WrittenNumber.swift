@@ -46,7 +46,10 @@ struct WrittenNumber {
         var unit = Unit.none
         // A sign may stand before or after a currency.
         for _ in 0..<2 {
-            if !isSigned, let minus = unsafe rest.takeSign() { (isNegative, isSigned) = (minus, true) }
+            if !isSigned, let minus = unsafe rest.takeSign() {
+                isNegative = minus
+                isSigned = true
+            }
             if unit == .none, let currency = unsafe rest.takeCurrency() { unit = currency }
             unsafe rest.skipBlanks()
         }
@@ -70,7 +73,8 @@ struct WrittenNumber {
         // Accounting programs put the minus last.
         if unsafe !isSigned && !isInBrackets && rest.take("-") {
             for k in (0..<count).reversed() { plain[k + 1] = plain[k] }
-            (plain[0], count) = (UInt8(ascii: "-"), count + 1)
+            plain[0] = UInt8(ascii: "-")
+            count = count + 1
             unsafe rest.skipBlanks()
         }
         if unsafe unit == .none && rest.take("%") { unit = .percent }
@@ -172,7 +176,8 @@ struct WrittenNumber {
         var length = 0
         var digits = 0
         // Whether the inner groups of digits have two digits, as in the Indian `1,23,456`, or the usual three.
-        var (hasPairs, hasTriples) = (false, false)
+        var hasPairs = false
+        var hasTriples = false
         while true {
             length = 0
             while let digit = unsafe takeDigit() {

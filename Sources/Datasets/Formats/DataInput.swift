@@ -51,7 +51,8 @@ public final class DataInput {
                 : try ZipFile(name: file.name, reading: head)
             if let table = try file.onlyFile() {
                 head = try HeadDecoder(table.content, byteCount: Self.headBytes)
-                (name, isConverted) = (table.name, true)
+                name = table.name
+                isConverted = true
             } else {
                 zip = file
                 isSparseMatrix = SparseArchive.isMatrix(try file.arrayNames())

@@ -240,7 +240,8 @@ public struct DenseReader: Sendable {
     private func dataset(_ rows: NumberArray, labels: NumberArray?, groups: NumberArray?) throws(InputError)
         -> DenseDataset
     {
-        let (name, rowCount) = (rows.name, rows.rowCount)
+        let name = rows.name
+        let rowCount = rows.rowCount
         let columns = DenseColumn.numbered(rows.columnCount, kind: rows.type.columnKind)
         guard let labels else {
             return DenseDataset(
@@ -258,7 +259,8 @@ public struct DenseReader: Sendable {
     private static func groups(of rows: NumberArray, by wanted: String, _ array: NumberArray?) throws(InputError)
         -> RowGroups
     {
-        let (rowCount, width) = (rows.rowCount, rows.columnCount)
+        let rowCount = rows.rowCount
+        let width = rows.columnCount
         if let array {
             guard array.rowCount == rowCount, array.columnCount == 1 else {
                 throw InputError(

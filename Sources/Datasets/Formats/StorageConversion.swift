@@ -18,12 +18,14 @@ extension SparseDataset {
         memory.add(8 * width, times: rowCount)
         try memory.requireFit(at: name, "\(rowCount) dense rows")
         let values = try PageBuffer<Float>(count: rowCount * width, hugePages: true)
-        let (source, target) = unsafe (rows, values.pointer)
+        let source = unsafe rows
+        let target = unsafe values.pointer
         let areBinary = Blocks.map(of: rowCount, length: max(256, Blocks.length(forRowsOf: width))) { block in
             var isBinary = Array(repeating: true, count: width)
             for row in block {
                 for k in unsafe source.rowOffsets[row]..<source.rowOffsets[row + 1] {
-                    let (column, value) = unsafe (Int(source.indices[k]), source.values[k])
+                    let column = unsafe Int(source.indices[k])
+                    let value = unsafe source.values[k]
                     guard column < width else { continue }
                     unsafe target[row * width + column] += value
                     if value != 0 && value != 1 { isBinary[column] = false }
@@ -47,7 +49,8 @@ extension DenseDataset {
     /// - Precondition: the rows are from an array, so they have no categories.
     package func asSparse() throws(InputError) -> SparseDataset {
         defer { withExtendedLifetime(self) {} }
-        let (source, width) = unsafe (values.numbers, columnCount)
+        let source = unsafe values.numbers
+        let width = columnCount
         if let place = Blocks.firstIndex(of: values.count, where: { unsafe source[$0].isNaN }) {
             throw InputError(at: name, found: "NaN in row \(place / width + 1)", expected: "numbers for the hinge loss")
         }

@@ -39,7 +39,8 @@ package struct TableReader {
     private let team: WorkerTeam
 
     package init(team: WorkerTeam, options: DenseReader.Options) {
-        (self.team, dense) = (team, DenseReader(team: team, options: options))
+        self.team = team
+        dense = DenseReader(team: team, options: options)
     }
 
     /// Throws as `DenseReader.read` does. Formats other than CSV are always dense.
@@ -57,7 +58,8 @@ package struct TableReader {
                         name: $0.name, hasDates: $0.hasDates == true, isDayFirst: $0.isDayFirst, firstYear: $0.firstYear
                     )
             }
-            (options.likeColumns, options.usualLabel) = (encoding.fileColumns, encoding.label)
+            options.likeColumns = encoding.fileColumns
+            options.usualLabel = encoding.label
         }
         let reader = CSVReader(name: input.name, options: options, team: team, chunkBytes: dense.chunkBytes)
         return try input.unchanged { () throws(InputError) -> Rows in
@@ -69,7 +71,8 @@ package struct TableReader {
                 }
                 return .sparse(try fields.sparseRows(encoding, needsEveryRow: options.needsEveryRow))
             }
-            let (bytes, seconds) = unsafe (text.text.count, Double(monotonicNanoseconds() - start) / 1e9)
+            let bytes = unsafe text.text.count
+            let seconds = Double(monotonicNanoseconds() - start) / 1e9
             withExtendedLifetime(text) {}
             return switch rows {
             case .dense(let rows, let spelling):

@@ -29,9 +29,11 @@ public struct DatasetProfile: Sendable {
     /// Throws if there is no memory for the counters.
     public init(_ dataset: SparseDataset) throws(InputError) {
         let rows = unsafe dataset.rows
-        var (least, most) = (Int.max, 0)
+        var least = Int.max
+        var most = 0
         for row in 0..<dataset.rowCount {
-            let (begin, end) = unsafe (rows.rowOffsets[row], rows.rowOffsets[row + 1])
+            let begin = unsafe rows.rowOffsets[row]
+            let end = unsafe rows.rowOffsets[row + 1]
             least = min(least, end - begin)
             most = max(most, end - begin)
         }

@@ -54,14 +54,16 @@ extension NonzeroPages {
         let starts = stride(from: 0, to: rows, by: length).map { unsafe offsets[$0] }
         let kept = Blocks.map(of: rows, length: length) { block in
             let first = starts[block.lowerBound / length]
-            var (next, start) = (first, first)
+            var next = first
+            var start = first
             for row in block {
                 let end = unsafe offsets[row + 1]
                 for k in start..<end {
                     if unsafe k > start && features[k] == features[next - 1] {
                         unsafe numbers[next - 1] = min(max(numbers[next - 1] + numbers[k], -most), most)
                     } else {
-                        unsafe (features[next], numbers[next]) = (features[k], numbers[k])
+                        unsafe features[next] = features[k]
+                        unsafe numbers[next] = numbers[k]
                         next += 1
                     }
                 }

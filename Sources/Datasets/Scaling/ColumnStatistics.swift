@@ -58,7 +58,8 @@ extension DenseDataset {
     private func statistics(of packing: PackedColumns) -> [ColumnStatistics] {
         let stored = storedStatistics()
         // The number of rows of each category.
-        let (values, fields) = unsafe (values.numbers, packing.fields)
+        let values = unsafe values.numbers
+        let fields = packing.fields
         let texts = fields.indices.filter { fields[$0].categories != nil }
         let blocks = Blocks.map(of: rowCount, length: Blocks.usualLength / 2) { rows in
             var counts = [Int](repeating: 0, count: packing.width)
@@ -103,7 +104,8 @@ extension DenseDataset {
             if counts[c] == 0 {
                 return ColumnStatistics(missing: rowCount, mean: 0, deviation: 0, minimum: 0, maximum: 0)
             }
-            let (least, greatest) = (totals[c].map(\.least).min()!, totals[c].map(\.greatest).max()!)
+            let least = totals[c].map(\.least).min()!
+            let greatest = totals[c].map(\.greatest).max()!
             // Detect a constant column from its range, because its rounded mean may differ from its value.
             let isConstant = least == greatest
             return ColumnStatistics(
@@ -119,11 +121,14 @@ extension DenseDataset {
     private static func tiles<Result>(
         _ rowCount: Int, _ width: Int, _ body: (_ rows: Range<Int>, _ columns: Range<Int>) -> [Result]
     ) -> [[Result]] {
-        let (height, span) = (Blocks.usualLength, 64)
-        let (down, across) = ((rowCount + height - 1) / height, (width + span - 1) / span)
+        let height = Blocks.usualLength
+        let span = 64
+        let down = (rowCount + height - 1) / height
+        let across = (width + span - 1) / span
         let length = Blocks.length(forRowsOf: min(rowCount, height) * min(width, span))
         let results = Blocks.elements(of: down * across, length: length) { tile in
-            let (row, column) = (tile / across * height, tile % across * span)
+            let row = tile / across * height
+            let column = tile % across * span
             return body(row..<min(rowCount, row + height), column..<min(width, column + span))
         }
         return (0..<width).map { c in (0..<down).map { results[$0 * across + c / span][c % span] } }
@@ -158,7 +163,8 @@ extension DenseDataset {
                 let isPresent = value == value
                 unsafe counts[unchecked: c] &+= isPresent ? 1 : 0
                 unsafe sums[unchecked: c] += isPresent ? value.number - origins[unchecked: c] : 0
-                let (low, high) = unsafe (least[unchecked: c], greatest[unchecked: c])
+                let low = unsafe least[unchecked: c]
+                let high = unsafe greatest[unchecked: c]
                 unsafe least[unchecked: c] = value < low ? value : low
                 unsafe greatest[unchecked: c] = value > high ? value : high
             }

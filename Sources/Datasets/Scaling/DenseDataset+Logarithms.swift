@@ -12,7 +12,8 @@ extension DenseDataset {
 
     var heavyTailedColumns: [Int] {
         defer { withExtendedLifetime(self) {} }
-        let (values, width) = unsafe (values.numbers, storedWidth)
+        let values = unsafe values.numbers
+        let width = storedWidth
         let blocks = Blocks.map(of: rowCount, length: Blocks.shortLength) { rows in
             var profiles = Array(repeating: NumberProfile(), count: width)
             for row in rows {
@@ -34,7 +35,8 @@ extension DenseDataset {
         let places = packing == nil ? chosen : Set(measurements.filter { chosen.contains($0.column) }.map(\.place))
         let scales = (0..<width).map { TableEncoding.Scale(isLogarithmic: places.contains($0)) }
         let changed = try PageBuffer<Double>(count: values.count)
-        let (source, target) = unsafe (values.numbers, changed.pointer)
+        let source = unsafe values.numbers
+        let target = unsafe changed.pointer
         Blocks.forEach(of: values.count) { block in
             for k in block { unsafe target[k] = scales[k % width](source[k]) }
         }

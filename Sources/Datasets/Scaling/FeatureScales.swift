@@ -20,7 +20,8 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         fitting data: SparseDataset, _ scaling: ColumnScaling, except kept: Set<UInt32>, hasIntercept: Bool,
         centresTargets: Bool
     ) throws(InputError) {
-        let (all, rows) = (scaling == .unscaled ? [] : try FeatureMoments.all(of: data), data.rowCount)
+        let all = scaling == .unscaled ? [] : try FeatureMoments.all(of: data)
+        let rows = data.rowCount
         for own in all where scaling == .all || !own.isIndicator {
             if kept.contains(own.feature) { continue }
             let deviation = hasIntercept ? own.deviation(rows: rows) : nil
@@ -126,14 +127,16 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         Blocks.forEach(of: data.rowCount, length: length) { block in
             var next = starts[block.lowerBound / length]
             for row in block {
-                var (k, c) = unsafe (rows.rowOffsets[row], 0)
+                var k = unsafe rows.rowOffsets[row]
+                var c = 0
                 while true {
                     let stored = unsafe k < rows.rowOffsets[row + 1] ? rows.indices[k] : UInt32.max
                     let feature = min(stored, centred[c])
                     if feature == .max { break }
                     var value = unsafe feature == stored ? rows.values[k] : 0
                     if let own = place(feature) { value = Self.finite((Double(value) - offsets[own]) / divisors[own]) }
-                    unsafe (indices.pointer[next], values.pointer[next]) = (feature, value)
+                    unsafe indices.pointer[next] = feature
+                    unsafe values.pointer[next] = value
                     next += 1
                     if feature == stored { k += 1 }
                     if feature == centred[c] { c += 1 }

@@ -126,7 +126,8 @@ public struct Standardisation: Codable, Sendable, Equatable {
         func scaled(_ value: Double, _ column: Int) -> Float {
             Float(((value.isNaN ? fills[column] : value) - offsets[column]) / scales[column])
         }
-        let (values, fields) = unsafe (dataset.values.numbers, packing.fields)
+        let values = unsafe dataset.values.numbers
+        let fields = packing.fields
         let target = try PageBuffer<Float>(count: dataset.values.count, hugePages: true)
         let floats = unsafe target.pointer
         // Stored category numbers must stay unchanged, so they get offset 0, scale 1 and no fill value.
@@ -181,7 +182,8 @@ public struct Standardisation: Codable, Sendable, Equatable {
         let offsets = offsets.span
         let scales = scales.span
         for row in rows {
-            let (source, target) = unsafe (source + row * width, target + row * width)
+            let source = unsafe source + row * width
+            let target = unsafe target + row * width
             for c in 0..<width {
                 let value = unsafe source[c].number
                 let present = unsafe value == value ? value : fills[unchecked: c]
@@ -204,10 +206,13 @@ extension Standardisation {
     /// as soon as they vary.
     package func widened(to dataset: DenseDataset, unused: Set<Int>) throws(InputError) -> Standardisation {
         guard dataset.columnCount == scales.count else { return self }
-        var (offsets, scales, fills) = (offsets, scales, fills)
+        var offsets = offsets
+        var scales = scales
+        var fills = fills
         let statistics = try dataset.takingLogarithms(of: logarithmicColumns).columnStatistics()
         for (c, own) in statistics.enumerated() where dataset.columns[c].kind == .numeric {
-            let (mean, deviation) = ((own.mean - offsets[c]) / scales[c], own.deviation / scales[c])
+            let mean = (own.mean - offsets[c]) / scales[c]
+            let deviation = own.deviation / scales[c]
             if unused.contains(c) && own.deviation > 0 {
                 offsets[c] = own.mean
                 scales[c] = own.scale

@@ -27,7 +27,8 @@ internal import Platform
         for k in last ? range.dropLast() : range {
             let byte = unsafe text[k]
             if byte == UInt8(ascii: "\"") && (isBlank || isQuoted || lastQuote == k - 1) {
-                (isQuoted, lastQuote) = (!isQuoted, k)
+                isQuoted = !isQuoted
+                lastQuote = k
             }
             let isSeparator = !isQuoted && isBlankByte(byte)
             if isBlank && !isSeparator { count += 1 }
@@ -89,7 +90,8 @@ internal import Platform
             if byte == UInt8(ascii: "\n") && !isQuoted {
                 unsafe target[count] = byte
                 count += 1
-                (isWaiting, isAtStart) = (false, true)
+                isWaiting = false
+                isAtStart = true
                 continue
             }
             if !isQuoted && Self.isBlankByte(byte) {
@@ -98,7 +100,10 @@ internal import Platform
             }
             // A doubled quote closes the quoted text and opens it again.
             let toggles = byte == UInt8(ascii: "\"") && (isAtStart || isWaiting || isQuoted || lastQuote == k - 1)
-            if toggles { (isQuoted, lastQuote) = (!isQuoted, k) }
+            if toggles {
+                isQuoted = !isQuoted
+                lastQuote = k
+            }
             if isWaiting {
                 unsafe target[count] = 9
                 count += 1
@@ -113,7 +118,8 @@ internal import Platform
 
     private static func copyColons(_ text: UnsafeBufferPointer<UInt8>, _ target: UnsafeMutablePointer<UInt8>) -> Int {
         let colon = UInt8(ascii: ":")
-        var (count, k) = (0, 0)
+        var count = 0
+        var k = 0
         while k < text.count {
             let isDouble = unsafe text[k] == colon && k + 1 < text.count && text[k + 1] == colon
             unsafe target[count] = isDouble ? 9 : text[k]

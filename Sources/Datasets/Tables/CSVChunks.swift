@@ -31,7 +31,8 @@ struct CSVChunk {
         let count = min(count, chunks.count)
         return (0..<count).map { k in
             let own = chunks[chunks.count * k / count..<chunks.count * (k + 1) / count]
-            let (first, last) = (own.first!, own.last!)
+            let first = own.first!
+            let last = own.last!
             return CSVChunk(
                 text: first.text.lowerBound..<last.text.upperBound, rows: first.rows.lowerBound..<last.rows.upperBound,
                 remainders: own.flatMap(\.remainders))

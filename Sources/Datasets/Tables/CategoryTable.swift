@@ -61,7 +61,8 @@ internal import Synchronization
 
     /// Builds the table of `fields`, given the numbers that `names` has assigned to them.
     private static func counting(_ fields: [CSVField], times: [Int], _ names: MergedNames) -> CategoryTable {
-        let (firsts, numbers) = (names.firsts, names.numbers)
+        let firsts = names.firsts
+        let numbers = names.numbers
         var table = CategoryTable()
         table.names = names.table
         unsafe table.fields = Blocks.elements(of: firsts.count) { unsafe fields[firsts[$0]] }

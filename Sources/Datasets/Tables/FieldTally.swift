@@ -22,9 +22,12 @@ struct FieldTally {
         var odd: Sample?
         /// The first number in a special notation, such as `1,036` or `$5`, and its value.
         var written: (sample: Sample, value: Double)?
-        /// How many fields are percentages, and how many are other nonzero numbers.
-        var (percents, others) = (0, 0)
-        var (firstPercent, firstOther): (Sample?, Sample?)
+        /// How many fields are percentages.
+        var percents = 0
+        /// How many fields are other nonzero numbers.
+        var others = 0
+        var firstPercent: Sample?
+        var firstOther: Sample?
         /// The first number of each currency.
         var currencies: [(unit: WrittenNumber.Unit, first: Sample)] = []
 
@@ -75,7 +78,8 @@ struct FieldTally {
     private var unbounded = 0
     /// The first plain number that is too large for a float.
     private var overflow: Sample?
-    private var (point, comma) = (Reading(), Reading())
+    private var point = Reading()
+    private var comma = Reading()
     /// The first number whose value depends on the decimal mark.
     private var ambiguous: (sample: Sample, point: Double, comma: Double)?
 
@@ -105,7 +109,8 @@ struct FieldTally {
         }
         let plain = unsafe syntax.number(field)
         if let plain, !Float(plain).isFinite {
-            (unbounded, overflow) = (unbounded + times, Sample.first(overflow, sample))
+            unbounded = unbounded + times
+            overflow = Sample.first(overflow, sample)
         }
         let isBareNumber = plain != nil
         point += Self.reading(asPoint, times, sample, isBareNumber: isBareNumber)
@@ -122,9 +127,11 @@ struct FieldTally {
         reading.numbers = times
         if !isBareNumber { reading.written = (sample, number.value) }
         if number.unit == .percent {
-            (reading.percents, reading.firstPercent) = (times, sample)
+            reading.percents = times
+            reading.firstPercent = sample
         } else if number.value != 0 {
-            (reading.others, reading.firstOther) = (times, sample)
+            reading.others = times
+            reading.firstOther = sample
         }
         if case .currency = number.unit { reading.add(number.unit, sample) }
         return reading
@@ -148,7 +155,8 @@ struct FieldTally {
             readings[$0]!.agreement.numbers == present && readings[$0]!.agreement.odd == nil
         }
         if whole.count == 2, usual == nil, let ambiguous {
-            let (a, b) = (ambiguous.point.written, ambiguous.comma.written)
+            let a = ambiguous.point.written
+            let b = ambiguous.comma.written
             return .mistake(
                 CSVFault(
                     position: ambiguous.sample.position,

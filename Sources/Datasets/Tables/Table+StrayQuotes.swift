@@ -24,7 +24,8 @@ extension Table {
 
     /// The first record in `range` that consists of several whole rows.
     private func joinedRows(in range: Range<Int>) -> (start: Int, rows: Int)? {
-        let (separator, expected) = (form.syntax.separator, (form.fieldCount - 1) * form.fieldsPerColumn)
+        let separator = form.syntax.separator
+        let expected = (form.fieldCount - 1) * form.fieldsPerColumn
         var record = (start: range.lowerBound, rows: 0, areWhole: true)
         var line = (start: range.lowerBound, separators: 0)
         var isQuoted = false

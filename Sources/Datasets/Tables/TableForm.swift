@@ -132,7 +132,8 @@ struct TableForm {
             var cursor = unsafe CSVCursor(
                 base: base, end: base + line.range.upperBound, separator: separator, p: base + line.range.lowerBound)
             var place = -1
-            var (hasMark, isDecisive) = (false, false)
+            var hasMark = false
+            var isDecisive = false
             repeat {
                 guard let field = unsafe try? cursor.field() else { break }
                 place += 1

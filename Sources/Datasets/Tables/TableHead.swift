@@ -74,14 +74,16 @@ internal import Platform
         let known = options.usual?.areNames(firstFields) == true ? true : options.areNames(firstFields)
         let isNamedAbove = known != true && number != nil && comment.flatMap(options.areNames) == true
         if !isNamedAbove && (options.hasNames ?? known ?? areNames(above: lines[(k + 1)...])) {
-            (names, areNamesInComment) = (Self.trimming(firstFields), lines[k].isComment)
+            names = Self.trimming(firstFields)
+            areNamesInComment = lines[k].isComment
             dataStart = lines[k].range.upperBound + 1
             if k + 2 < lines.count, try areUnits(fields(of: lines[k + 1]), above: fields(of: lines[k + 2])) {
                 notes.append("line \(line(lines[k + 1])) is left out: it has units")
                 dataStart = lines[k + 1].range.upperBound + 1
             }
         } else if options.hasNames != false, let comment {
-            (names, areNamesInComment) = (comment, true)
+            names = comment
+            areNamesInComment = true
         }
         if fieldCount > 1, names?.last?.isEmpty ?? true { hasEmptyEnd = endsWithSeparator() }
     }
@@ -119,7 +121,8 @@ internal import Platform
     private mutating func takeNames(lackingOne fields: [String], at k: Int) {
         dataStart = lines[k + 1].range.lowerBound
         hasEmptyEnd = endsWithSeparator()
-        (firstFields, areNamesInComment) = (fields, lines[k].isComment)
+        firstFields = fields
+        areNamesInComment = lines[k].isComment
         let rows = lines[(k + 1)...].filter { !$0.isComment }.prefix(200)
         let firsts = rows.compactMap { try? self.fields(of: $0)[0] }
         let areDistinct = Set(firsts).count == firsts.count
@@ -154,7 +157,8 @@ internal import Platform
             if byte == syntax.separator { separators += 1 }
             if byte != 10 { continue }
             if separators == fieldCount - 1 && !ends(start..<k) { return false }
-            (start, separators) = (k + 1, 0)
+            start = k + 1
+            separators = 0
         }
         return true
     }
@@ -238,7 +242,8 @@ internal import Platform
 
     /// Whether `firstFields` are column names. Usually they are if none is a number. Doubtful cases get a note.
     private mutating func areNames(above lines: ArraySlice<TextSample.Line>) -> Bool {
-        let (first, option) = (firstFields, Setting.header)
+        let first = firstFields
+        let option = Setting.header
         func row(_ line: TextSample.Line) -> [String]? {
             (try? fields(of: line)).flatMap { $0.count == first.count && $0 != first ? $0 : nil }
         }

@@ -60,7 +60,8 @@ struct TextSample {
             k += 1
             if byte > UInt8(ascii: "|") || byte & 0xDF >= 0x41 && byte != UInt8(ascii: "|") {
                 // Test for letters first, because most bytes of a text are letters.
-                (beginsField, line.isBare) = (false, false)
+                beginsField = false
+                line.isBare = false
                 continue
             }
             switch byte {
@@ -71,11 +72,13 @@ struct TextSample {
             case UInt8(ascii: ":"): line.counts[FieldSeparator.colon.rawValue] += 1
             case UInt8(ascii: " "), UInt8(ascii: "\r"): break
             case UInt8(ascii: "\"") where beginsField:
-                (isQuoted, line.isBare) = (true, false)
+                isQuoted = true
+                line.isBare = false
                 continue
             default:
                 if line.isBare && (byte == UInt8(ascii: "#") || byte == UInt8(ascii: "%")) { line.isComment = true }
-                (beginsField, line.isBare) = (false, false)
+                beginsField = false
+                line.isBare = false
                 continue
             }
             beginsField = true

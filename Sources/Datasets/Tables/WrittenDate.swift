@@ -15,7 +15,8 @@ struct WrittenDate {
         rest = text[...]
         if !text.prefix(3).contains(UInt8(ascii: ":")) {
             guard let date = takeDate(isDayFirst: isDayFirst) else { return nil }
-            (days, hasDate) = (Double(date), true)
+            days = Double(date)
+            hasDate = true
             if rest.isEmpty { return }
             guard take("T") || take(" ") else { return nil }
         }
@@ -134,9 +135,13 @@ struct WrittenDate {
             let minute = take(digits: 2...2, upTo: 59),
             let second = isCompact ? take(digits: 2...2, upTo: 60) ?? 0 : take(":") ? take(digits: 2...2, upTo: 60) : 0
         else { return nil }
-        var (fraction, unit) = (0.0, 0.1)
+        var fraction = 0.0
+        var unit = 0.1
         if take(".") {
-            while let digit = take(digits: 1...1) { (fraction, unit) = (fraction + unit * Double(digit), unit / 10) }
+            while let digit = take(digits: 1...1) {
+                fraction = fraction + unit * Double(digit)
+                unit = unit / 10
+            }
         }
         _ = take(" ") || take("\u{202F}")
         if take("AM") || take("am") { hour %= 12 } else if take("PM") || take("pm") { hour = hour % 12 + 12 }

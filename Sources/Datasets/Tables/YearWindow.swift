@@ -34,7 +34,8 @@ struct YearWindow: Equatable {
     /// The window for a column with years of four digits, which a later file may shorten.
     init(days: [Double]) {
         func year(_ day: Double?) -> Int { 1970 + Int(((day ?? 0) / 365.2425).rounded(.down)) }
-        let (least, greatest) = (year(days.min()), year(days.max()))
+        let least = year(days.min())
+        let greatest = year(days.max())
         let spare = 99 - (greatest - least)
         let isUsual = spare < 0 || least >= Self.usual.first && greatest < Self.usual.first + 100
         self = isUsual ? .usual : YearWindow(first: least - spare / 2)

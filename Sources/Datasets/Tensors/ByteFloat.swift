@@ -13,7 +13,8 @@ package struct ByteFloat: Sendable {
     private let largest: Float
 
     private init(mantissaBits: Int, leastExponent: Int, largestCode: Int) {
-        (self.mantissaBits, self.leastExponent) = (mantissaBits, leastExponent)
+        self.mantissaBits = mantissaBits
+        self.leastExponent = leastExponent
         let magnitudes = (0..<128).map { code -> Float in
             let binade = max(0, code >> mantissaBits - 1)
             let steps = Float(code - binade << mantissaBits)

@@ -26,7 +26,8 @@ package final class Checkpoint {
     package init(_ given: String) throws(InputError) {
         let path = try Self.mainFile(of: given)
         let bytes = try FileBytes(path, expected: "a file of \(TensorFile.formats)")
-        (name, paths) = (bytes.name, [path])
+        name = bytes.name
+        paths = [path]
         if let index = Self.index(in: bytes) {
             try list(
                 index, folder: folderName(path))
@@ -76,7 +77,8 @@ package final class Checkpoint {
     }
 
     private func list(_ index: ShardIndex, folder: String) throws(InputError) {
-        (layout.shards, layout.index) = ([], index.metadata)
+        layout.shards = []
+        layout.index = index.metadata
         for shard in Set(index.weightMap.values).sorted() {
             guard !shard.utf8.contains(where: "/\0".utf8.contains) else {
                 throw InputError(

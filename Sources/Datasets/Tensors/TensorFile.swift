@@ -94,7 +94,8 @@ package final class TensorFile {
             throw InputError(at: name, found: "\(bytes) bytes", expected: Self.formats)
         }
         try add(StoredTensor(name: tensor, shape: [bytes / 4], type: .float32, byteCount: bytes), at: Place(start: 0))
-        (isVector, isRaw) = (true, true)
+        isVector = true
+        isRaw = true
     }
 
     private func listArray(named tensor: String) throws(InputError) {
@@ -238,11 +239,13 @@ package final class TensorFile {
         func copy<Word: FixedWidthInteger & BitwiseCopyable>(_: Word.Type) {
             // Row-major elements need no reordering, so treat them as a single axis.
             let shape = place.isColumnMajor && !tensor.shape.isEmpty ? tensor.shape : [tensor.count]
-            let (size, length) = (MemoryLayout<Word>.size, shape[shape.count - 1])
+            let size = MemoryLayout<Word>.size
+            let length = shape[shape.count - 1]
             let rows = tensor.count / length
             for row in 0..<rows {
                 // In column-major order the first axis varies fastest.
-                var (rest, first) = (row, 0)
+                var rest = row
+                var first = 0
                 for extent in shape.dropLast().reversed() {
                     first = first * extent + rest % extent
                     rest /= extent

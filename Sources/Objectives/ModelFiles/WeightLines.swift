@@ -25,7 +25,8 @@ enum WeightLines {
                 guard let target = buffer.baseAddress else { return }
                 unsafe Page.adviseHuge(within: UnsafeMutableRawBufferPointer(buffer))
                 let chunks = Blocks.map(of: text.count, length: chunkBytes) { share in
-                    let (own, number) = unsafe (wholeLines(in: text, beginningIn: share), share.lowerBound / chunkBytes)
+                    let own = unsafe wholeLines(in: text, beginningIn: share)
+                    let number = share.lowerBound / chunkBytes
                     let wanted = min(lines, firstLines[number])..<min(lines, firstLines[number + 1])
                     var p = unsafe text.baseAddress! + own.lowerBound
                     let count = unsafe parse(

@@ -76,7 +76,8 @@ public final class RatingsDataset: Sendable {
     public convenience init(
         name: String = "memory", _ ratings: [(user: String, item: String, value: Float)]
     ) throws(InputError) {
-        var (users, items) = (NameTable(), NameTable())
+        var users = NameTable()
+        var items = NameTable()
         let buffer = try PageBuffer<Rating>(count: ratings.count)
         for (row, rating) in ratings.enumerated() {
             unsafe buffer.pointer[row] = Rating(
@@ -124,7 +125,8 @@ public final class RatingsDataset: Sendable {
     public var range: ClosedRange<Float>? {
         guard hasValues else { return nil }
         let ranges = Blocks.map(of: rowCount) { rows in
-            var (least, greatest) = (Float.infinity, -Float.infinity)
+            var least = Float.infinity
+            var greatest = -Float.infinity
             for row in rows {
                 let value = unsafe buffer.pointer[row].value
                 least = min(least, value)

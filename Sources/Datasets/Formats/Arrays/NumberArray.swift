@@ -61,7 +61,8 @@ struct NumberArray {
             throw InputError(at: name, found: "NaN as the label of row \(row + 1)", expected: "a number")
         }
         let labels = try PageBuffer<Double>(count: rowCount)
-        let (target, isNarrow) = unsafe (labels.pointer, type.kind == .real && type.byteCount < 8)
+        let target = unsafe labels.pointer
+        let isNarrow = type.kind == .real && type.byteCount < 8
         Blocks.forEach(of: rowCount, length: Blocks.shortLength) { rows in
             for row in rows {
                 let value = unsafe numbers[row]
@@ -113,7 +114,8 @@ private struct Content {
     private func readColumns<Value: ArrayElement>(
         _ bytes: ByteReader, into values: UnsafeMutablePointer<Value>
     ) throws(InputError) -> Int {
-        let (rows, columns) = (rows, columns)
+        let rows = rows
+        let columns = columns
         let width = 16
         let panel = try PageBuffer<Value>(count: rows * min(width, columns))
         var read = 0
@@ -218,7 +220,8 @@ private struct Content {
         _ wanted: Int, _ type: NumberType, into target: UnsafeMutablePointer<Value>
     ) -> Int {
         guard let descriptor = regularFile?.descriptor else { return 0 }
-        let (start, size) = (count, type.byteCount)
+        let start = count
+        let size = type.byteCount
         let keepsRemainders = keepsRemainders
         let blocks = Blocks.map(of: wanted) { block -> [LabelRemainder]? in
             let raw = UnsafeMutableRawPointer.allocate(byteCount: block.count * size, alignment: 8)

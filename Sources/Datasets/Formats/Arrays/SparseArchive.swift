@@ -89,7 +89,8 @@ struct SparseArchive {
             let places = (ends[row]..<ends[row + 1]).sorted { (columns[$0], $0) < (columns[$1], $1) }
             var features: [(UInt32, Float)] = []
             for place in places {
-                let (column, value) = (UInt32(columns[place]), Float(values[place]))
+                let column = UInt32(columns[place])
+                let value = Float(values[place])
                 if features.last?.0 == column {
                     features[features.count - 1].1 += value
                 } else {

@@ -157,7 +157,8 @@ struct CSVReader {
     ) throws(InputError) {
         var textColumns = [Bool](repeating: false, count: layout.names.count)
         for column in layout.named.union(givenCategories(layout).keys) { textColumns[column] = true }
-        let (given, syntax) = (textColumns, layout.syntax)
+        let given = textColumns
+        let syntax = layout.syntax
         // The slots are only read, and each chunk writes to its own rows.
         nonisolated(unsafe) let target = unsafe target
         unsafe try team.parse(&chunks, of: text, name: name) { base, chunk throws(CSVFault) in
@@ -294,7 +295,8 @@ struct CSVReader {
 
     /// Closes the gaps between the rows of the chunks; returns the number of rows.
     private static func closeGaps(_ chunks: inout [CSVChunk], _ target: CSVTarget) -> Int {
-        let (rows, width) = unsafe (chunks.map(\.rows), target.width)
+        let rows = chunks.map(\.rows)
+        let width = unsafe target.width
         unsafe Blocks.closeGaps(between: rows.map { $0.lowerBound * width..<$0.upperBound * width }, in: target.values)
         let places = unsafe Blocks.closeGaps(between: rows, in: target.labels)
         for k in chunks.indices { chunks[k].move(to: places[k].lowerBound) }

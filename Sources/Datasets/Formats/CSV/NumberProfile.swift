@@ -8,7 +8,8 @@ struct NumberProfile {
     private var count = 0
     private var nonzeros = 0
     private var exponents = 0
-    private var (least, greatest) = (Double.infinity, -Double.infinity)
+    private var least = Double.infinity
+    private var greatest = -Double.infinity
     private(set) var areWhole = true
     private var hasSmallCount = false
 
@@ -33,8 +34,12 @@ struct NumberProfile {
 
     @inline(__always) mutating func add(_ x: Double) {
         count += 1
-        if x != 0 { (nonzeros, exponents) = (nonzeros + 1, exponents + Int(x.exponent)) }
-        (least, greatest) = (min(least, x), max(greatest, x))
+        if x != 0 {
+            nonzeros = nonzeros + 1
+            exponents = exponents + Int(x.exponent)
+        }
+        least = min(least, x)
+        greatest = max(greatest, x)
         if x != x.rounded(.down) { areWhole = false }
         if x == 2 || x == 3 { hasSmallCount = true }
     }
@@ -61,7 +66,8 @@ struct NumberProfile {
 
     /// The profile of each feature in a few hundred rows from all over the table. That is enough for a hint.
     static func sampled(_ fields: TableFields) -> [NumberProfile] {
-        let (width, values) = unsafe (fields.width, fields.values.pointer)
+        let width = fields.width
+        let values = unsafe fields.values.pointer
         let features = (0..<width).filter { fields.texts(ofFeature: $0) == nil }
         var profiles = Array(repeating: NumberProfile(), count: width)
         // Use an odd step, so that the sample sees both kinds of rows if two kinds alternate.
@@ -91,14 +97,16 @@ struct NumberProfile {
             $0 += $1
         }
         return profiles.indices.map { k in
-            var (scale, profile) = (shifts[k], profiles[k])
+            var scale = shifts[k]
+            let profile = profiles[k]
             let moments = sums[k] / Double(max(1, profile.isCentred ? profile.count : profile.nonzeros))
             let mean = profile.isCentred ? moments[0] : 0
             if scaling == .unscaled {
                 return TableEncoding.Scale(isLogarithmic: false, fill: profile.isCentred ? scale.offset + mean : nil)
             }
             let variance = moments[1] - mean * mean
-            (scale.offset, scale.divisor) = (scale.offset + mean, variance > 0 ? variance.squareRoot() : 1)
+            scale.offset = scale.offset + mean
+            scale.divisor = variance > 0 ? variance.squareRoot() : 1
             return scale
         }
     }

@@ -88,7 +88,8 @@ extension TableFields {
 
     /// Builds the rows with the features of `encoding`. With `needsEveryRow`, an unknown label is not an error.
     func sparseRows(_ encoding: TableEncoding, needsEveryRow: Bool) throws(InputError) -> SparseTable {
-        var (labels, hasLabels) = (labels, labelName != nil)
+        var labels = labels
+        var hasLabels = labelName != nil
         do throws(InputError) {
             if let positive = encoding.positive, let chosen = classNames?.places(ofLabels: positive) {
                 labels = try labels.changed { chosen.contains(Int($0)) ? 1 : 0 }
@@ -132,7 +133,8 @@ extension TableFields {
     private func featuresOfCodes(_ encoding: TableEncoding, _ firsts: [Int]) -> [[Double]?] {
         var columns = (0..<width).map { (table: texts(ofFeature: $0)?.table, features: [Double]?.none) }
         team.share(columns: &columns, sizes: columns.map { $0.table?.count ?? 0 }) { k, column in
-            let (codes, hashed) = (encoding.columns[k].codes?.table, UInt64(encoding.hashedFeatures ?? 1))
+            let codes = encoding.columns[k].codes?.table
+            let hashed = UInt64(encoding.hashedFeatures ?? 1)
             guard let table = column.table else { return }
             if let codes, table.hasOtherSpellings {
                 let places = Spellings((0..<codes.count).map { codes[$0] })
@@ -160,7 +162,8 @@ extension TableFields {
 
     /// Adds notes on the strings that have no feature, and on the columns that were empty in training.
     private func noteUnknownCodes(_ features: [[Double]?], _ encoding: TableEncoding) {
-        var (all, unknown) = (0, 0)
+        var all = 0
+        var unknown = 0
         var names: [String] = []
         for case (let k, let features?) in features.enumerated() {
             let counts = texts(ofFeature: k)?.table.counts ?? []
@@ -181,11 +184,13 @@ extension TableFields {
     }
 
     private func nonzeros(_ encoding: TableEncoding, _ firsts: [Int]) throws(InputError) -> NonzeroPages {
-        let (width, scales) = (width, encoding.columns.map(\.scale))
+        let width = width
+        let scales = encoding.columns.map(\.scale)
         let fills = scales.indices.compactMap { k in scales[k]?.fill.map { (k, $0) } }
         let rowOffsets = try PageBuffer<Int>(count: rowCount + 1)
         // Each chunk writes to its own rows and nonzeros.
-        nonisolated(unsafe) let (fields, ends) = unsafe (values.pointer, rowOffsets.pointer + 1)
+        nonisolated(unsafe) let fields = unsafe values.pointer
+        nonisolated(unsafe) let ends = unsafe rowOffsets.pointer + 1
         var chunks = chunks.map { (rows: $0, nonzeros: 0) }
         team.share(&chunks) { _, chunk in
             var count = 0
@@ -207,7 +212,8 @@ extension TableFields {
         let count = places.last?.upperBound ?? 0
         let indexPages = try PageBuffer<UInt32>(count: count, hugePages: true)
         let valuePages = try PageBuffer<Float>(count: count, hugePages: true)
-        nonisolated(unsafe) let (indices, values) = unsafe (indexPages.pointer, valuePages.pointer)
+        nonisolated(unsafe) let indices = unsafe indexPages.pointer
+        nonisolated(unsafe) let values = unsafe valuePages.pointer
         team.share(&chunks) { number, chunk in
             var next = places[number].lowerBound
             for row in chunk.rows {

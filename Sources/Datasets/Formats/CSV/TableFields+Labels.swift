@@ -13,7 +13,8 @@ extension TableFields {
     /// The error for training rows without labels. It lists the columns, and suggests a command that trains on the
     /// file.
     func lacksLabels(path: String) -> InputError {
-        let (profiles, names) = (NumberProfile.all(of: self), layout.names)
+        let profiles = NumberProfile.all(of: self)
+        let names = layout.names
         let hasNames = !names.allSatisfy { Int($0) != nil }
         let usable = (0..<width).filter { k in
             guard let count = texts(ofFeature: k)?.table.count else {

@@ -41,7 +41,8 @@ final class TableFields {
         var classes: [String]?
         if let label = layout.label, let column = texts[label] {
             let names = try column.categories(of: layout.names[label], in: name)
-            let (places, labels) = unsafe (column.places(in: names), labels.pointer)
+            let places = column.places(in: names)
+            let labels = unsafe labels.pointer
             let rows = chunks.map(\.rows)
             Blocks.forEach(in: rows) { chunk in
                 let numbers = column.numbers[chunk]
@@ -57,17 +58,20 @@ final class TableFields {
         self.groups = groups
         self.spelling = spelling
         self.team = team
-        (self.chunks, classNames) = (chunks.map(\.rows), classes)
+        self.chunks = chunks.map(\.rows)
+        classNames = classes
     }
 
     /// Leaves out feature k, with a note that gives the `reason`.
     func remove(feature k: Int, because reason: String) {
         notes.append("column \"\(name(ofFeature: k))\" \(reason)")
-        let (values, width) = unsafe (values.pointer, width)
+        let values = unsafe values.pointer
+        let width = width
         let kept = Blocks.map(of: rowCount, length: Blocks.length(forRowsOf: width)) { rows in
             let start = rows.lowerBound * width
             for (place, row) in rows.enumerated() {
-                let (from, to) = unsafe (values + row * width, values + start + place * (width - 1))
+                let from = unsafe values + row * width
+                let to = unsafe values + start + place * (width - 1)
                 unsafe to.update(from: from, count: k)
                 unsafe (to + k).update(from: from + k + 1, count: width - k - 1)
             }
@@ -98,7 +102,8 @@ final class TableFields {
     /// Adds a note on each column that had dates in training and has numbers here. A spreadsheet saves a date as a
     /// number if the cell loses its format.
     private func noteNumbersForDates() {
-        let (values, width) = unsafe (values.pointer, width)
+        let values = unsafe values.pointer
+        let width = width
         for k in 0..<width where hasDates(feature: k) && texts(ofFeature: k) == nil {
             if Blocks.firstIndex(of: rowCount, where: { unsafe !values[$0 * width + k].isNaN }) == nil { continue }
             notes.append(
@@ -126,12 +131,14 @@ final class TableFields {
     func renumber(_ places: [[Double]?]) {
         let features = places.indices.filter { places[$0] != nil }
         if features.isEmpty { return }
-        let (width, numbers) = (width, features.map { texts(ofFeature: $0)!.numbers })
+        let width = width
+        let numbers = features.map { texts(ofFeature: $0)!.numbers }
         // Each chunk writes to its own rows.
         nonisolated(unsafe) let values = unsafe values.pointer
         var chunks = chunks
         team.share(&chunks) { chunk, rows in
-            var (own, starts) = ([Double](), [Int]())
+            var own = [Double]()
+            var starts = [Int]()
             for (k, numbers) in zip(features, numbers) {
                 let places = places[k]!
                 starts.append(own.count)

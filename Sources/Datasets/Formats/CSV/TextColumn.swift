@@ -62,8 +62,9 @@ struct TextColumn {
 
 /// Memory for the digits of whole numbers. Threads may fill different slots at once.
 @safe private final class DigitStorage {
+    private static let mostDigits = 41
     /// Each slot has 7 spare bytes, which `NameTable.key` reads.
-    private static let (mostDigits, slotBytes) = (41, 48)
+    private static let slotBytes = 48
     private let bytes: UnsafeMutablePointer<UInt8>
 
     init(slots: Int) { unsafe bytes = .allocate(capacity: slots * Self.slotBytes) }

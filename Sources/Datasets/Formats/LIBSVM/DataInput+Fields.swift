@@ -18,7 +18,8 @@ extension DataInput {
                     continue
                 }
                 if fieldOfIndex.updateValue(field, forKey: index) ?? field != field { shared += 1 }
-                (all, fields) = (all + 1, max(fields, Int(field) + 1))
+                all = all + 1
+                fields = max(fields, Int(field) + 1)
             }
         }
         // Tolerate a few shared indices, because hashed indices collide occasionally.

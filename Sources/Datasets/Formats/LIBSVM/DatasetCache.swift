@@ -128,7 +128,8 @@ struct DatasetCache {
         nonisolated(unsafe) let doubles = unsafe doubles
         team.run { rank in
             for row in header.rowCount * rank / team.count..<header.rowCount * (rank + 1) / team.count {
-                let (begin, end) = unsafe (rows.rowOffsets[row], rows.rowOffsets[row + 1])
+                let begin = unsafe rows.rowOffsets[row]
+                let end = unsafe rows.rowOffsets[row + 1]
                 var least = 0
                 var isRowSound =
                     unsafe begin >= 0 && begin <= end && end <= header.nonzeroCount && rows.labels[row].isFinite

@@ -62,7 +62,8 @@ private let greatestIndex: UInt64 = 4_294_967_294
         hasFields: Bool
     ) throws(RowFault) -> (greatest: UInt32, hasZero: Bool) {
         let powers = unsafe Decimal.powers
-        let (indices, values) = unsafe (target.indices, target.values)
+        let indices = unsafe target.indices
+        let values = unsafe target.values
         let nonzeroEnd = nonzeros.upperBound
         var row = rows.lowerBound
         var n = nonzeros.lowerBound
@@ -93,7 +94,8 @@ private let greatestIndex: UInt64 = 4_294_967_294
                             at: p, found: quoted(token(at: p)), expected: "FIELD:INDEX:VALUE, as in the first row")
                     }
                     unsafe p += field.length
-                    (greatest, previous) = (max(greatest, previous), 0)
+                    greatest = max(greatest, previous)
+                    previous = 0
                 }
                 let text = unsafe Decimal.load(p)
                 let length = Decimal.nonDigits(text).trailingZeroBitCount &>> 3

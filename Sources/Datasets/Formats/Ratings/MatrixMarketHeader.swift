@@ -30,7 +30,8 @@ struct MatrixMarketHeader {
                 found: "Matrix Market data of the kind \(TextLines.shown(kind.joined(separator: " ")))",
                 expected: "matrix coordinate, real or integer, and general, symmetric or skew-symmetric")
         }
-        var (words, line): ([String], Int) = ([], 1)
+        var words: [String] = []
+        var line = 1
         while position < text.count, words.first?.hasPrefix("%") ?? true {
             words = unsafe Self.words(in: text, at: &position)
             line += 1

@@ -25,7 +25,8 @@ import Platform
         let point = unsafe layout.syntax.barePoint
         var cursor = unsafe CSVCursor(base: base, end: end, separator: separator, p: begin)
         var row = 0
-        var (lastKey, lastUser): (UInt64, UInt32) = (0, 0)
+        var lastKey: UInt64 = 0
+        var lastUser: UInt32 = 0
         let emptyRows = unsafe layout.syntax.emptyRows
         lines: while unsafe cursor.startRecord(keeping: emptyRows) {
             var q = unsafe cursor.p
@@ -52,10 +53,12 @@ import Platform
                         unsafe (rating.item, isNew) = items.number(key, text)
                     } else if key == lastKey && length <= 8 {
                         // Files are often sorted by user, so reuse the previous line's number without a lookup.
-                        (rating.user, isNew) = (lastUser, false)
+                        rating.user = lastUser
+                        isNew = false
                     } else {
                         unsafe (rating.user, isNew) = users.number(key, text)
-                        (lastKey, lastUser) = (key, rating.user)
+                        lastKey = key
+                        lastUser = rating.user
                     }
                     if isNew { unsafe try checkText(CSVField(text: text), at: q) }
                     unsafe q += length + 1

@@ -175,7 +175,8 @@ public struct RatingsReader: Sendable {
         nonisolated(unsafe) let rows = unsafe ratings.pointer
         let unknownRatings = Atomic<Int>(0)
         team.share(&chunks) { index, chunk in
-            let (userNumbers, itemNumbers) = (users.numbers[index], items.numbers[index])
+            let userNumbers = users.numbers[index]
+            let itemNumbers = items.numbers[index]
             var count = 0
             for row in chunk.text.rows {
                 let rating = unsafe rows[row]
@@ -188,7 +189,8 @@ public struct RatingsReader: Sendable {
             unknownRatings.wrappingAdd(count, ordering: .relaxed)
         }
         var unknown = RatingsDataset.Unknown()
-        (unknown.users, unknown.items) = (users.unknown, items.unknown)
+        unknown.users = users.unknown
+        unknown.items = items.unknown
         unknown.ratings = unknownRatings.load(ordering: .relaxed)
         return (users.names, items.names, unknown)
     }

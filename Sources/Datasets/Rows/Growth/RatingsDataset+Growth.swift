@@ -13,10 +13,13 @@ extension RatingsDataset {
     package func split(_ holdOut: HoldOut?, seed: UInt64, after known: Names?) throws(InputError) -> (
         rest: RatingsDataset, held: RatingsDataset?
     ) {
-        let (rest, held): (RatingsDataset, RatingsDataset?)
+        let rest: RatingsDataset
+        let held: RatingsDataset?
         var heldRows: [Int] = []
         switch holdOut {
-        case nil: (rest, held) = (self, nil)
+        case nil:
+            rest = self
+            held = nil
         case .every(let k):
             (rest, held) = try split(holdingOutEvery: k)
             if known != nil { heldRows = Array(stride(from: k - 1, to: rowCount, by: k)) }
@@ -40,7 +43,8 @@ extension RatingsDataset {
         throws(InputError)
         -> RatingsDataset
     {
-        let (userNumbers, itemNumbers) = (names.users.numbers(of: users), names.items.numbers(of: items))
+        let userNumbers = names.users.numbers(of: users)
+        let itemNumbers = names.items.numbers(of: items)
         let ratings = try PageBuffer<Rating>(count: chosen.count, hugePages: true)
         let target = unsafe ratings.pointer
         func old(_ place: Int) -> Rating { self[chosen[chosen.index(chosen.startIndex, offsetBy: place)]] }

@@ -34,7 +34,8 @@ extension RatingsDataset {
         let heldStarts = Blocks.starts(of: rowCount) { block in block.count { isHeld[$0] } }
         let held = try PageBuffer<Rating>(count: heldStarts[heldStarts.count - 1])
         let rest = try PageBuffer<Rating>(count: rowCount - held.count)
-        let (heldRows, restRows) = unsafe (held.pointer, rest.pointer)
+        let heldRows = unsafe held.pointer
+        let restRows = unsafe rest.pointer
         var unknown = Unknown()
         unknown.users = self.users.count - users.names.count
         unknown.items = self.items.count - items.names.count
@@ -78,7 +79,8 @@ private struct Remaining {
 
     init(_ old: NameTable, isHeld: [Bool], number: (_ row: Int) -> UInt32) {
         // Two markers that are larger than any row index.
-        let (unused, onlyHeld) = (Int.max, Int.max - 1)
+        let unused = Int.max
+        let onlyHeld = Int.max - 1
         var firstRows = Blocks.elements(of: old.count) { _ in unused }
         unsafe firstRows.withUnsafeMutableBufferPointer { buffer in
             guard let firstRows = buffer.baseAddress else { return }
