@@ -155,7 +155,8 @@ public class CodedMessages {
 
     /// Runs an exchange and counts its messages. When this returns or throws, no peer reads posted memory any more.
     func exchange(over communicator: Communicator, _ body: () throws -> Void) throws {
-        let (sent, received) = (communicator.sent, communicator.received)
+        let sent = communicator.sent
+        let received = communicator.received
         // On real threads, a timeline counts all coding as part of the transfer, but no work before or after it.
         if !communicator.isModel { communicator.enter(.transfer) }
         defer { if !communicator.isModel { communicator.enter(.computing) } }

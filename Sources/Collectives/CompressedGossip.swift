@@ -58,7 +58,8 @@ public final class CompressedGossip: CodedMessages {
             }
             if round.awaitsLastMessage { try communicator.awaitSendPort() }
             // The modelled clock is charged for decoding once all messages have arrived.
-            var (sum, seconds) = (0.0, 0.0)
+            var sum = 0.0
+            var seconds = 0.0
             var failure: CodecError?
             communicator.unpriced {
                 failure = coding.time(elements, &seconds) { () throws(CodecError) in

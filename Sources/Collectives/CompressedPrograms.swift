@@ -67,7 +67,8 @@ public struct CompressedPrograms: RankPrograms {
     /// Returns nil if the ranks differ in speed, for a parameter server, and with `isPush`.
     public func closedForm(over cost: NetworkCost) -> Double? {
         guard !isPush, Set(factors).count <= 1 else { return nil }
-        let (n, factor) = (Double(workers), factors.first ?? 1)
+        let n = Double(workers)
+        let factor = factors.first ?? 1
         let whole = factor * codecTime.seconds(floats: elements)!
         func seconds(_ pattern: Pattern, _ bytes: Int) -> Double {
             pattern.closedForm(workers: workers, megabytes: Double(bytes) / 1e6, over: cost).seconds
@@ -97,7 +98,8 @@ public struct CompressedPrograms: RankPrograms {
 
         init(n: Double, c: Double, bytes: Double, cost: NetworkCost) {
             let transfer = cost.secondsPerMegabyte * bytes / 1e6
-            (self.n, self.c) = (n, c)
+            self.n = n
+            self.c = c
             m = cost.latencySeconds + transfer
             port = cost.ports == .pipelined ? transfer : m
         }
@@ -122,7 +124,8 @@ public struct CompressedPrograms: RankPrograms {
 
     /// The megabytes that all ranks together send in one average.
     public var megabytes: Double {
-        let (n, share) = (Double(workers), isPush ? 0.5 : 1)
+        let n = Double(workers)
+        let share = isPush ? 0.5 : 1
         return switch scheme {
         case .multiServer(let bytes), .ring(let bytes): share * 2 * (n - 1) * Double(bytes.reduce(0, +)) / 1e6
         case .parameterServer(let bytes): share * 2 * n * Double(bytes) / 1e6

@@ -70,7 +70,8 @@ final class CompressionSites {
             for length in lengths { codecs.append(try codec(length)) }
         }
         self.codecs = codecs
-        let (isBySite, shortest) = (isBySite, shortest)
+        let isBySite = isBySite
+        let shortest = shortest
         feedback =
             hasFeedback
             ? try FeedbackMemory(

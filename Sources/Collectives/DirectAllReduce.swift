@@ -34,7 +34,8 @@ extension Communicator {
         }
         if isDone { return }
         let own = wholeLines(of: vector.count, for: rank)
-        let (start, size) = (own.lowerBound, own.count)
+        let start = own.lowerBound
+        let size = own.count
         let shared = try unsafe show(UnsafeMutableRawBufferPointer(vector), operation: "direct")
         if size > 0 {
             func chunk(_ rank: Int) -> UnsafeMutablePointer<Float> {
@@ -126,7 +127,8 @@ struct LineShares {
     private let perRank: Int
 
     @inline(__always) init(elements: Int, ranks: Range<Int>) {
-        (self.elements, first) = (elements, ranks.lowerBound)
+        self.elements = elements
+        first = ranks.lowerBound
         perRank = ((elements + ranks.count - 1) / ranks.count + 15) & ~15
     }
 

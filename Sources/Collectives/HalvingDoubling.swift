@@ -22,7 +22,8 @@ extension Communicator {
 
 extension ExactPayload {
     func halveAndDouble() throws(FabricError) {
-        let (rank, count) = (communicator.rank, communicator.count)
+        let rank = communicator.rank
+        let count = communicator.count
         guard count > 1 else { return }
         let isPaired = count.nonzeroBitCount == 1
         let rounds = Int.bitWidth - (count - 1).leadingZeroBitCount
@@ -66,7 +67,8 @@ extension ExactPayload {
     /// The elements of `length` chunks, starting at `start`. If they wrap around, `head` is the part up to the end of the
     /// vector and `tail` is the rest.
     private func cyclicChunks(_ length: Int, from start: Int) -> (head: Range<Int>, tail: Range<Int>) {
-        let (end, count) = (start + length, communicator.count)
+        let end = start + length
+        let count = communicator.count
         return (elements(ofChunks: start..<min(end, count)), elements(ofChunks: 0..<max(0, end - count)))
     }
 }

@@ -45,7 +45,8 @@ extension Communicator {
 extension Payload {
     /// Phase 1: sends each chunk to its server, and adds up this rank's own chunk.
     func sendToServers() throws {
-        let (rank, count) = (communicator.rank, communicator.count)
+        let rank = communicator.rank
+        let count = communicator.count
         let isPaired = count.nonzeroBitCount == 1
         for k in 1..<max(1, count) {
             let server = isPaired ? rank ^ k : communicator.right(by: k)
@@ -65,7 +66,8 @@ extension Payload {
 
     /// Phase 2: sends the sum of this rank's chunk to all, and receives the other sums.
     func receiveFromServers() throws {
-        let (rank, count) = (communicator.rank, communicator.count)
+        let rank = communicator.rank
+        let count = communicator.count
         let sum = Chunk(range: chunk(rank, of: count).range, site: count)
         try pack(sum)
         for k in 1..<max(1, count) {

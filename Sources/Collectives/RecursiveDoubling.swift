@@ -66,7 +66,8 @@ struct DoublingPosition {
 extension ExactPayload {
     /// Calls `exchange` on the ranks that take part in the rounds. The others send their vectors, and receive the sum.
     func folded(_ exchange: (DoublingPosition) throws -> Void) throws {
-        let (rank, count) = (communicator.rank, communicator.count)
+        let rank = communicator.rank
+        let count = communicator.count
         let bits = Int.bitWidth - 1 - count.leadingZeroBitCount
         let foldedCount = count - 1 << bits
         if rank >= 2 * foldedCount {

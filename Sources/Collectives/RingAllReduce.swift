@@ -115,7 +115,8 @@ extension Payload {
             try pack(whole)
             return try unpack(whole, as: .result)
         }
-        let (left, right) = (communicator.left(), communicator.right())
+        let left = communicator.left()
+        let right = communicator.right()
         // The messages that this rank posted in the last four steps of the reduce-scatter, indexed by step mod 4.
         var recentPosts = InlineArray<4, Communicator.Posted?>(repeating: nil)
         var index = communicator.left(by: steps.lowerBound)
@@ -185,7 +186,8 @@ extension Communicator {
 
 extension ExactPayload {
     func passAroundRing() throws(FabricError) {
-        let (rank, last) = (communicator.rank, communicator.count - 1)
+        let rank = communicator.rank
+        let last = communicator.count - 1
         guard last > 0 else { return }
         if rank > 0 { try receive(whole, from: communicator.left(), adding: true) }
         _ = try post(whole, to: communicator.right())

@@ -80,7 +80,8 @@ extension Communicator {
         // writes of the sends are complete.
         var next = 0
         while faults.isNone, next + 1 < round.sources.count {
-            let (one, other) = (round.sources[next], round.sources[next + 1])
+            let one = round.sources[next]
+            let other = round.sources[next + 1]
             let areRead = try unsafe receiveBoth(byteCount: 4 * vector.count, from: one.peer, and: other.peer) {
                 unsafe combineBoth(
                     one.place, Span(_unsafeElements: $0.assumingMemoryBound(to: Float.self)), other.place,
@@ -171,7 +172,8 @@ extension Communicator {
     package func send(
         _ content: UnsafeRawBufferPointer, number: UInt64, standingFor count: Int, to peer: Int
     ) throws(FabricError) {
-        let (byteCount, price) = (Self.numberBytes + content.count, Self.numberedBytes(of: count))
+        let byteCount = Self.numberBytes + content.count
+        let price = Self.numberedBytes(of: count)
         try unsafe send(byteCount: byteCount, pricedAs: price, to: peer) { bytes in
             unsafe bytes.storeBytes(of: number, as: UInt64.self)
             unsafe UnsafeMutableRawBufferPointer(rebasing: bytes[Self.numberBytes...]).copyMemory(from: content)

@@ -8,7 +8,8 @@ package struct KnobBucket: Sendable {
 
     /// The buckets of a message that `codec` has written; nil if the codec has no knobs.
     package static func all(in message: [UInt8], of codec: any Codec) -> [KnobBucket]? {
-        let (even, learned) = (codec as? QuantizeCodec, codec as? LearnedKnobsCodec)
+        let even = codec as? QuantizeCodec
+        let learned = codec as? LearnedKnobsCodec
         guard let bits = even?.bits ?? learned?.bits, let bucket = even?.bucket ?? learned?.bucket else { return nil }
         let length = max(1, bucket == 0 ? codec.count : bucket)
         var offset = QuantizeCodec.headerBytes

@@ -89,7 +89,8 @@ public struct BaseGraph: Graph {
     /// of a * power.
     private static func digits(_ n: Int, base: Int) -> [(a: Int, power: Int)] {
         var found: [(a: Int, power: Int)] = []
-        var (rest, power) = (n, 1)
+        var rest = n
+        var power = 1
         while rest > 0 {
             if rest % base > 0 { found.insert((rest % base, power), at: 0) }
             rest /= base
@@ -148,7 +149,8 @@ public struct BaseGraph: Graph {
         let direct = simple(ranks, k)
         let n = ranks.count
         // Factor n as m q, where m collects all prime factors up to k + 1.
-        var (m, q) = (1, n)
+        var m = 1
+        var q = n
         for prime in 2...max(2, k + 1) {
             while q.isMultiple(of: prime) && q > 1 {
                 q /= prime

@@ -28,7 +28,8 @@ public struct Disconnected: Graph {
 
     public func slots(of rank: Int, round: Int) -> [Int?] {
         // The last rank and rank 0 exchange their messages in the last slot.
-        let (last, own) = (workers - 1, targets(of: rank, round: round))
+        let last = workers - 1
+        let own = targets(of: rank, round: round)
         let none = [Int?](repeating: nil, count: last - own.count)
         return rank == last ? none + own : own + none
     }

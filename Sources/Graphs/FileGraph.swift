@@ -64,7 +64,8 @@ public struct FileGraph: Graph {
         var edges = [[Int: Double?]](repeating: [:], count: workers)
         let first = list.nodes.lowerBound
         for edge in list.edges {
-            let (a, b) = (edge.from - first, edge.to - first)
+            let a = edge.from - first
+            let b = edge.to - first
             guard max(a, b) < workers else {
                 throw list.refusal(edge.line, "two different ranks from \(first) to \(first + workers - 1)")
             }

@@ -107,7 +107,8 @@ extension Graph {
         var informed = [rank]
         // If the graph never changes, only ranks that were informed in the last round can inform others.
         var fresh = [rank]
-        var (round, quiet) = (0, 0)
+        var round = 0
+        var quiet = 0
         while informed.count < workers {
             let now = (start + round) % period
             var next: [Int] = []
@@ -161,7 +162,8 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
         guard let type = known.first(where: { $0.facts.name == name }) else {
             throw InputError(at: place, unknown: name, expected: known.map { $0.facts.name })
         }
-        (self.type, self.value) = (type, value)
+        self.type = type
+        self.value = value
     }
 
     public var facts: GraphFacts { type.facts }
@@ -211,7 +213,8 @@ public enum Connections {
         // The peer of each sender and of each receiver in each slot.
         var ports = [[[Int?]]](
             repeating: Array(repeating: Array(repeating: nil, count: count), count: targets.count), count: 2)
-        let (sending, receiving) = (0, 1)
+        let sending = 0
+        let receiving = 1
 
         for (sender, own) in targets.enumerated() {
             for receiver in own {

@@ -50,10 +50,10 @@ public struct RandomRegular: Graph {
         while !stubs.isEmpty {
             var isPaired = false
             for _ in 0..<100 {
-                let (i, j) = (
-                    Int(stream.next(upperBound: UInt64(stubs.count))), Int(stream.next(upperBound: UInt64(stubs.count)))
-                )
-                let (a, b) = (stubs[i], stubs[j])
+                let i = Int(stream.next(upperBound: UInt64(stubs.count)))
+                let j = Int(stream.next(upperBound: UInt64(stubs.count)))
+                let a = stubs[i]
+                let b = stubs[j]
                 if i == j || a == b || neighbours[a].contains(b) { continue }
                 neighbours[a].insert(b)
                 neighbours[b].insert(a)

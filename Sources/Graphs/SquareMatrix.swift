@@ -99,12 +99,15 @@ public struct SquareMatrix: Sendable, Equatable {
         if isSymmetric() {
             return try symmetricEigen(withVectors: false).values.map { Eigenvalue(real: $0, imaginary: 0) }
         }
-        var (n, info) = (Int32(count), Int32(0))
+        var n = Int32(count)
+        var info = Int32(0)
         var matrix = transposed.elements
-        var (real, imaginary) = ([Double](repeating: 0, count: count), [Double](repeating: 0, count: count))
+        var real = [Double](repeating: 0, count: count)
+        var imaginary = [Double](repeating: 0, count: count)
         var work = [Double](repeating: 0, count: 8 * max(1, count))
         var workCount = Int32(work.count)
-        var (one, none) = (Int32(1), CChar(UInt8(ascii: "N")))
+        var one = Int32(1)
+        var none = CChar(UInt8(ascii: "N"))
         var noVectors: Double = 0
         var noVectorsEither: Double = 0
         var alsoNone = none
@@ -120,12 +123,14 @@ public struct SquareMatrix: Sendable, Equatable {
     /// Returns the eigenvalues of a symmetric matrix in decreasing order and, if requested, the eigenvector of each.
     public func symmetricEigen(withVectors: Bool = true) throws(InputError) -> (values: [Double], vectors: [[Double]]) {
         _ = Self.oneThread
-        var (n, info) = (Int32(count), Int32(0))
+        var n = Int32(count)
+        var info = Int32(0)
         var matrix = elements
         var values = [Double](repeating: 0, count: count)
         var work = [Double](repeating: 0, count: 34 * max(1, count))
         var workCount = Int32(work.count)
-        var (job, upper) = (CChar(UInt8(ascii: withVectors ? "V" : "N")), CChar(UInt8(ascii: "U")))
+        var job = CChar(UInt8(ascii: withVectors ? "V" : "N"))
+        var upper = CChar(UInt8(ascii: "U"))
         unsafe dsyev_(&job, &upper, &n, &matrix, &n, &values, &work, &workCount, &info, 1, 1)
         try Self.check(info)
         let vectors =

@@ -28,7 +28,8 @@ package enum Launcher {
     /// Pass true for `mayBeIndependent` if the program may not use MPI at all. The user can then keep the others
     /// running with RELAXED_INDEPENDENT_TASKS=1.
     package static func endOthers(mayBeIndependent: Bool = false) {
-        let (environment, variable) = (ProcessInfo.processInfo.environment, "RELAXED_INDEPENDENT_TASKS")
+        let environment = ProcessInfo.processInfo.environment
+        let variable = "RELAXED_INDEPENDENT_TASKS"
         guard environment["PMI_SIZE"] != nil, processCount() > 1 else { return }
         if mayBeIndependent {
             if environment[variable] == "1" { return }

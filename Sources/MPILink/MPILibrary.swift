@@ -47,7 +47,8 @@ package enum MPILibrary {
         let environment = ProcessInfo.processInfo.environment
         let groups = candidates(in: environment)
         let wanted = groups.flatMap(\.self)
-        let (names, files) = (groups[0].map(\.name).joined(separator: " or "), wanted.flatMap(\.files))
+        let names = groups[0].map(\.name).joined(separator: " or ")
+        let files = wanted.flatMap(\.files)
         let named = environment[variable].flatMap { $0.isEmpty ? nil : [$0] }
         let loaded = files.filter { unsafe dlopen($0, RTLD_NOW | RTLD_NOLOAD) != nil }
         let found = groups.map { $0.flatMap(\.files) }.flatMap { near($0) + $0 }

@@ -12,11 +12,13 @@ final class MPILink: ProcessLink {
 
     /// With `isShared`, other threads of the program may call MPI, too.
     init(isShared: Bool) throws(InputError) {
-        var (process, count): (Int32, Int32) = (0, 0)
+        var process: Int32 = 0
+        var count: Int32 = 0
         guard unsafe cmpi_start(isShared, &process, &count) else {
             throw InputError(at: "MPI", "has ended, or runs without support for threads (MPI_THREAD_MULTIPLE)")
         }
-        (self.process, self.count) = (Int(process), Int(count))
+        self.process = Int(process)
+        self.count = Int(count)
         machines = Array(repeating: 0, count: self.count)
         unsafe cmpi_machines(process, &machines)
         if isShared { cmpi_before_finalize { MPIWorld.end() } }

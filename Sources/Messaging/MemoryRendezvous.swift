@@ -167,7 +167,8 @@ internal import Synchronization
     /// Publishes that this rank has reached `phase`, and waits until all others have. Returns nil on success, or else a
     /// rank that will never arrive.
     @inline(__always) private func meet(_ phase: UInt64, or isLost: ((Int) -> Bool)?) -> Int? {
-        let (rank, count) = (rank, count)
+        let rank = rank
+        let count = count
         // Releases what this rank shows or has written: pairs with the acquire in `hasArrived`.
         unsafe reached(place(rank, phase)).pointee.store(phase, ordering: .releasing)
         // Orders the store above before the checks below, so that no wake-up is lost. A rank wakes the sleepers only

@@ -135,7 +135,8 @@ public final class Vector: @unchecked Sendable {
         precondition(theirs.count == count, "a vector of \(count) and \(theirs.count) floats")
         unsafe theirs.withUnsafeBufferPointer { floats in
             guard let source = floats.baseAddress else { return }
-            let (target, x) = unsafe (memory.pointer, x.memory.pointer)
+            let target = unsafe memory.pointer
+            let x = unsafe x.memory.pointer
             inTurn(from: first) { unsafe Kernels.mix(into: target + $0, own, x + $0, factor, source + $0, count: $1) }
         }
     }
@@ -147,7 +148,8 @@ public final class Vector: @unchecked Sendable {
         from first: Int = 0
     ) {
         check(x)
-        let (target, x) = unsafe (memory.pointer, x.memory.pointer)
+        let target = unsafe memory.pointer
+        let x = unsafe x.memory.pointer
         unsafe withPointers(u, v) { u, v in
             inTurn(from: first) {
                 unsafe Kernels.mix(into: target + $0, own, x + $0, a, u + $0, b, v + $0, count: $1)
@@ -200,7 +202,8 @@ public final class Vector: @unchecked Sendable {
         check(b)
         unsafe a.withUnsafeBufferPointer { floats in
             guard let source = floats.baseAddress else { return }
-            let (target, b) = unsafe (memory.pointer, b.memory.pointer)
+            let target = unsafe memory.pointer
+            let b = unsafe b.memory.pointer
             inTurn(from: first) {
                 unsafe Kernels.addDifference(
                     into: target + $0, of: source + $0, minus: b + $0, scaledBy: factor, count: $1)

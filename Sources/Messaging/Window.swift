@@ -145,7 +145,8 @@ public struct Window {
         precondition(own.owner == communicator.rank, "rank \(communicator.rank) averages a window of rank \(own.owner)")
         precondition(own.owner != owner, "rank \(owner) averages with itself")
         precondition(own.count == count, "\(own.count) floats averaged with \(count)")
-        var (version, isClosed) = (UInt64(0), false)
+        var version = UInt64(0)
+        var isClosed = false
         try communicator.exchange(memory, with: own.memory, byteCount: 4 * count) {
             version = memory.version
             isClosed = memory.isClosed || own.memory.isClosed

@@ -32,7 +32,8 @@ public struct Hierarchy: Sendable {
         for (group, members) in groups.enumerated() {
             for (member, rank) in members.enumerated() { places[rank] = (group, member) }
         }
-        (self.groups, self.places) = (groups, places)
+        self.groups = groups
+        self.places = places
     }
 
     /// Parses `hierarchical`, which takes the groups of `links`, or `hierarchical:groups=G`, which makes G groups of
@@ -69,19 +70,22 @@ public struct Hierarchy: Sendable {
 
     /// What `rank` sends and receives in round `index`.
     public func round(_ index: Int, of rank: Int) -> Round {
-        let (g, k) = (groups.count, groups[0].count)
+        let g = groups.count
+        let k = groups[0].count
         let (group, member) = places[rank]
         // In step s of a ring of n, the worker at position p sends part p - s and receives part p - s - 1 (mod n).
         let across = index - (k - 1)
         if (0..<2 * (g - 1)).contains(across) {
             let first = (member + 1) % k * g
-            let (sent, received) = (first + (group + 2 * g - across) % g, first + (group + 2 * g - across - 1) % g)
+            let sent = first + (group + 2 * g - across) % g
+            let received = first + (group + 2 * g - across - 1) % g
             return Round(
                 target: groups[(group + 1) % g][member], sent: sent..<sent + 1,
                 source: groups[(group + g - 1) % g][member], received: received..<received + 1, adds: across < g - 1)
         }
         let step = across < 0 ? index : index - 2 * (g - 1)
-        let (sent, received) = ((member + 2 * k - step) % k * g, (member + 2 * k - step - 1) % k * g)
+        let sent = (member + 2 * k - step) % k * g
+        let received = (member + 2 * k - step - 1) % k * g
         return Round(
             target: groups[group][(member + 1) % k], sent: sent..<sent + g,
             source: groups[group][(member + k - 1) % k], received: received..<received + g, adds: across < 0)
@@ -99,7 +103,8 @@ public struct Hierarchy: Sendable {
     /// the network file. Otherwise the result is nil.
     public func closedForm(megabytes: Double, over cost: NetworkCost) -> ClosedForm? {
         if cost.hasCapacities { return nil }
-        let (g, k) = (groups.count, groups[0].count)
+        let g = groups.count
+        let k = groups[0].count
         var seconds = 0.0
         for (length, first, parts) in [(k, 0, k), (g, k - 1, workers)] where length > 1 {
             let links = Set((0..<workers).map { cost.between($0, round(first, of: $0).target) })

@@ -16,7 +16,10 @@ public enum Implementation: String, Sendable, CaseIterable, Encodable {
         public let gradient: Double
         public let model: Double
 
-        public init(gradient: Double, model: Double) { (self.gradient, self.model) = (gradient, model) }
+        public init(gradient: Double, model: Double) {
+            self.gradient = gradient
+            self.model = model
+        }
     }
 
     /// The programs of one exchange.

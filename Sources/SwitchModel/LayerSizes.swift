@@ -68,7 +68,8 @@ public struct LayerSizes: Sendable, Equatable {
         computeSeconds: Double, overlaps: Bool, exchangeSeconds: (_ megabytes: Double) -> Double
     ) -> ClosedForm {
         let exchanges = ranges.map { exchangeSeconds(Double(4 * $0.count) / 1e6) }
-        var (ready, longest) = (0.0, 0.0)
+        var ready = 0.0
+        var longest = 0.0
         for (k, share) in shares(overlaps: overlaps).enumerated() {
             ready += share * computeSeconds
             longest = max(longest, ready + exchanges[k...].reduce(0, +))

@@ -55,8 +55,10 @@ public struct NetworkCost: Sendable, Hashable {
         NetworkLinks.Link(latencySeconds: 0, secondsPerMegabyte: 0), ports: .occupied)
 
     init(_ link: NetworkLinks.Link, ports: PortSemantics, links: NetworkLinks? = nil) {
-        (latencySeconds, secondsPerMegabyte) = (link.latencySeconds, link.secondsPerMegabyte)
-        (self.ports, box) = (ports, links.map(Box.init))
+        latencySeconds = link.latencySeconds
+        secondsPerMegabyte = link.secondsPerMegabyte
+        self.ports = ports
+        box = links.map(Box.init)
     }
 
     /// The network that `links` describes.

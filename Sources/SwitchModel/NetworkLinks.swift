@@ -72,7 +72,8 @@ public struct NetworkLinks: Sendable, Hashable {
     /// Parses the lines of a file. Errors name the line.
     public init(_ text: TextLines) throws(InputError) {
         name = text.name
-        var (named, accessed) = (0, 0)
+        var named = 0
+        var accessed = 0
         var firstPlaces: [String: String] = [:]
         for (index, line) in text.lines.enumerated() {
             let words = line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace).map(String.init)
@@ -87,7 +88,8 @@ public struct NetworkLinks: Sendable, Hashable {
                 let link = try Self.link(words[1], words[2], at: place)
                 if keyword == "within" { within = link } else { between = link }
             case ("link", 5), ("one-way", 5):
-                let (senders, receivers) = (try Self.ranks(words[1], at: place), try Self.ranks(words[2], at: place))
+                let senders = try Self.ranks(words[1], at: place)
+                let receivers = try Self.ranks(words[2], at: place)
                 named += senders.count * receivers.count * (keyword == "link" ? 2 : 1)
                 guard named <= Self.maximumPairs, senders.count > 1 || senders != receivers else {
                     throw InputError(
@@ -158,7 +160,8 @@ public struct NetworkLinks: Sendable, Hashable {
     func placingServers(after workers: Int) -> NetworkLinks {
         guard workers > 1, !lines.contains(where: { $0.hasPrefix("between ") }) else { return self }
         var copy = self
-        (copy.pairs, copy.serverLink) = ([:], nil)
+        copy.pairs = [:]
+        copy.serverLink = nil
         let grouped = groups(workers: workers).reduce(0) { $0 + $1.count * ($1.count - 1) }
         var counts = [between: workers * (workers - 1) - grouped]
         counts[within, default: 0] += grouped

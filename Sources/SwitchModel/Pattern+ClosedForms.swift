@@ -6,7 +6,10 @@ public struct ClosedForm: Sendable, Equatable {
     /// T updates of t_compute each.
     public let formula: String
 
-    package init(seconds: Double, formula: String) { (self.seconds, self.formula) = (seconds, formula) }
+    package init(seconds: Double, formula: String) {
+        self.seconds = seconds
+        self.formula = formula
+    }
 }
 
 extension Pattern {

@@ -19,7 +19,8 @@ struct PortCalendar: Sendable {
     /// Marks an idle interval as busy. Gaps before `now` are dropped, because no later message can use them.
     mutating func book(from begin: Double, lasting seconds: Double, now: Double) {
         forgetGaps(before: now)
-        let (middle, end) = (begin + seconds / 2, begin + seconds)
+        let middle = begin + seconds / 2
+        let end = begin + seconds
         if middle >= free {
             add(max(free, now), begin, at: gaps.count)
             free = end
@@ -43,7 +44,8 @@ struct PortCalendar: Sendable {
         var done = 0.0
         while index < gaps.count {
             let gap = gaps.remove(at: index)
-            let (begin, others) = (max(time, gap.begin), gaps.count)
+            let begin = max(time, gap.begin)
+            let others = gaps.count
             add(gap.begin, begin, at: index)
             index += gaps.count - others
             let end = begin + (seconds - done)

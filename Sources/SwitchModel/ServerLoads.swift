@@ -38,9 +38,8 @@ public struct ServerLoads: Sendable, Equatable {
     ) -> ClosedForm? {
         guard isEven else { return nil }
         let count = megabytes.count
-        let (message, hold) = (
-            cost.messageSeconds(megabytes: megabytes[0]), cost.holdSeconds(megabytes: megabytes[0])
-        )
+        let message = cost.messageSeconds(megabytes: megabytes[0])
+        let hold = cost.holdSeconds(megabytes: megabytes[0])
         let move = Double(count - 1) * hold + message
         let whole = 2 * move + computeSeconds
         let cycle = pipelined > 1 ? move + computeSeconds : whole

@@ -21,7 +21,8 @@ struct SharedSwitch: Sendable {
     mutating func reserve(at: Double, from: Int, to: Int, megabytes: Double) -> (Switch.Reservation, sent: Double) {
         let route = links.route(from: from, to: to)
         let (send, receive) = route.holds(megabytes: megabytes, ports)
-        let (sender, receiver) = (Claim(calendar: from, hold: send), Claim(calendar: ranks + to, hold: receive))
+        let sender = Claim(calendar: from, hold: send)
+        let receiver = Claim(calendar: ranks + to, hold: receive)
         let times =
             links.site == nil
             ? reserveTogether(sender, receiver, on: route, at: at, megabytes: megabytes)
@@ -52,7 +53,8 @@ struct SharedSwitch: Sendable {
                 : calendars[claim.calendar].firstIdleTime(from: begin, lasting: claim.hold.seconds)
             return found > begin ? max(start, found - claim.hold.lead) : start
         }
-        var (start, tried) = (at, -Double.infinity)
+        var start = at
+        var tried = -Double.infinity
         // The loop ends, because each pass that moves the start skips one of a bounded number of gaps.
         while start > tried {
             tried = start
@@ -74,7 +76,8 @@ struct SharedSwitch: Sendable {
     private mutating func reserveInTurn(
         _ sender: Claim, _ receiver: Claim, on route: Route, at: Double, megabytes: Double
     ) -> Switch.Reservation {
-        var (time, end) = (at, at)
+        var time = at
+        var end = at
         func pass(_ calendar: Int, _ hold: Route.Hold) {
             let begin = time + hold.lead
             let found = calendars[calendar].fill(from: begin, lasting: hold.seconds, now: at)

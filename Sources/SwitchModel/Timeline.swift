@@ -123,7 +123,8 @@ public struct Timeline: Sendable {
         passages.reserveCapacity(postings.count)
         var ports = Switch(ranks: ranks, cost: cost)
         let order = postings.indices.sorted {
-            let (a, b) = (postings[$0], postings[$1])
+            let a = postings[$0]
+            let b = postings[$1]
             return a.at != b.at ? a.at < b.at : a.from != b.from ? a.from < b.from : $0 < $1
         }
         for index in order {

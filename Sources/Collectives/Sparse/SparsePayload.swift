@@ -31,7 +31,8 @@ struct SparsePayload: ExactPayload {
     }
 
     func send(_ head: Range<Int>, and tail: Range<Int>, to peer: Int) throws(FabricError) {
-        let (first, second) = (sum.chunks(of: head), sum.chunks(of: tail))
+        let first = sum.chunks(of: head)
+        let second = sum.chunks(of: tail)
         func forEachList(_ body: (UnsafeRawBufferPointer) -> Void) {
             for index in first { unsafe body(sum.chunks[index].entries.bytes) }
             for index in second { unsafe body(sum.chunks[index].entries.bytes) }

@@ -105,7 +105,8 @@ package final class Float8Codec: ResizableCodec {
             let scale = scale(forMagnitude: bucket.reduce(0) { max($0, abs(vector[$1])) })
             for i in bucket where vector[i] != 0 {
                 let x = Double(abs(vector[i])) / scale
-                let (step, excess) = (step(at: x), x - Double(coder.format.largest))
+                let step = step(at: x)
+                let excess = x - Double(coder.format.largest)
                 let above = x / step - (x / step).rounded(.down)
                 let error = excess > 0 ? excess : rounding.squaredError(above: above).squareRoot() * step
                 let bound = (error + 0x1p-22 * x) * scale

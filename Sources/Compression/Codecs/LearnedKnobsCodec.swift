@@ -50,7 +50,8 @@ final class LearnedKnobsCodec: Codec {
     var hasFixedSize: Bool { true }
     var isUnbiased: Bool { rounding == .stochastic }
     var relativeErrorBound: Double? {
-        let (size, levels) = (Double(length), Double(knobs.count - 1))
+        let size = Double(length)
+        let levels = Double(knobs.count - 1)
         return QuantizeCodec.addingFloatRounding(max(0, size - 2) / (2 * levels * levels), squares: size)
     }
 
@@ -74,10 +75,12 @@ final class LearnedKnobsCodec: Codec {
                 bytes.storeBytes(of: knob.bitPattern.littleEndian, toByteOffset: offset, as: UInt32.self)
                 offset += 4
             }
-            var (word, filled) = (0, 0)
+            var word = 0
+            var filled = 0
             for j in range {
                 let below = max(0, Self.leading(knobs.count - 1) { knobs[$0] <= vector[j] } - 1)
-                let (low, high) = (Double(knobs[below]), Double(knobs[below + 1]))
+                let low = Double(knobs[below])
+                let high = Double(knobs[below + 1])
                 let above = high > low ? (Double(vector[j]) - low) / (high - low) : 0
                 let isUp = rounding == .nearest ? above >= 0.5 : Double(uniform[j]) < above
                 word |= (isUp ? below + 1 : below) << filled
@@ -111,8 +114,10 @@ final class LearnedKnobsCodec: Codec {
     /// the number of these floats below it is the sum of (b - x) / (b - a).
     private func moveToQuantiles(_ x: Span<Float>) {
         for k in 1..<knobs.count - 1 {
-            let (a, b) = (knobs[k - 1], knobs[k + 1])
-            let (first, end) = (Self.leading(x.count) { x[$0] <= a }, Self.leading(x.count) { x[$0] < b })
+            let a = knobs[k - 1]
+            let b = knobs[k + 1]
+            let first = Self.leading(x.count) { x[$0] <= a }
+            let end = Self.leading(x.count) { x[$0] < b }
             guard first < end else { continue }
             var sum = 0.0
             for j in first..<end { sum += Double(b) - Double(x[j]) }
@@ -126,7 +131,8 @@ final class LearnedKnobsCodec: Codec {
         var next = 0
         for k in knobs.indices {
             let border = k + 1 < knobs.count ? (Double(knobs[k]) + Double(knobs[k + 1])) / 2 : .infinity
-            var (sum, members) = (0.0, 0)
+            var sum = 0.0
+            var members = 0
             while next < x.count, Double(x[next]) < border {
                 sum = sum + Double(x[next])
                 members = members + 1
@@ -160,15 +166,18 @@ final class LearnedKnobsCodec: Codec {
                 }
                 offset += 4
             }
-            var (word, filled) = (0, 0)
+            var word = 0
+            var filled = 0
             for j in start..<min(count, start + length) {
                 if filled < bits {
                     word |= Int(bytes.littleEndian(at: offset, as: UInt8.self)) << filled
-                    (filled, offset) = (filled + 8, offset + 1)
+                    filled = filled + 8
+                    offset = offset + 1
                 }
                 let value = knobs[word & (knobs.count - 1)]
                 if let scale { vector[j] += scale * value } else { vector[j] = value }
-                (word, filled) = (word >> bits, filled - bits)
+                word = word >> bits
+                filled = filled - bits
             }
             guard word == 0 else {
                 throw .corrupt(byte: offset - 1, found: "set bits", expected: "zeros after the last code")
@@ -189,7 +198,8 @@ final class LearnedKnobsCodec: Codec {
 
     /// Heapsort, because the standard library's sort allocates.
     private static func sort(_ x: inout MutableSpan<Float>) {
-        var (start, end) = (x.count / 2, x.count)
+        var start = x.count / 2
+        var end = x.count
         while end > 1 {
             if start > 0 {
                 start -= 1

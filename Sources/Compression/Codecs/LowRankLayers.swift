@@ -35,7 +35,8 @@ final class LowRankLayers: SummedCodec {
         }
         tensors = parts.reduce(into: []) { tensors, part in
             let codec: any Codec = part.factors ?? IdentityCodec(count: part.count)
-            let (last, rounds) = (tensors.last, part.factors?.roundCounts ?? [0, part.count])
+            let last = tensors.last
+            let rounds = part.factors?.roundCounts ?? [0, part.count]
             tensors.append(
                 Tensor(
                     codec: codec, factors: part.factors, floats: next(part.count, after: last?.floats),
@@ -46,7 +47,8 @@ final class LowRankLayers: SummedCodec {
         name = "low-rank by layer"
         count = folded.count
         hasMemory = folded.hasMemory
-        (maximumEncodedBytes, roundCounts) = (last.bytes.upperBound, [last.p.upperBound, last.q.upperBound])
+        maximumEncodedBytes = last.bytes.upperBound
+        roundCounts = [last.p.upperBound, last.q.upperBound]
         pair = try PageBuffer(count: parts.compactMap(\.factors?.roundFloats).max() ?? 0)
     }
 
@@ -124,7 +126,8 @@ final class LowRankLayers: SummedCodec {
         of tensor: Tensor, in floats: inout MutableSpan<Float>,
         _ body: (inout MutableSpan<Float>) throws(CodecError) -> Void
     ) throws(CodecError) {
-        let (p, split) = (tensor.p.lowerBound, tensor.p.count)
+        let p = tensor.p.lowerBound
+        let split = tensor.p.count
         let q = roundCounts[0] + tensor.q.lowerBound - split
         var own = unsafe MutableSpan(_unsafeStart: pair.pointer, count: split + tensor.q.count)
         for i in own.indices { own[i] = floats[i + (i < split ? p : q)] }

@@ -117,7 +117,8 @@ public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
     }
 
     private func bound(_ count: Int) -> Double {
-        let (n, s) = (Double(count), Double(levels))
+        let n = Double(count)
+        let s = Double(levels)
         return min(n / (s * s), n.squareRoot() / s)
     }
 

@@ -17,7 +17,8 @@ package final class ArrayCoder {
     private var decoder: (name: String, codec: any Codec)?
 
     package init(_ configuration: CodecConfiguration, hasFeedback: Bool) {
-        (self.configuration, self.hasFeedback) = (configuration, hasFeedback)
+        self.configuration = configuration
+        self.hasFeedback = hasFeedback
     }
 
     /// Forgets all earlier arrays.
@@ -56,7 +57,8 @@ package final class ArrayCoder {
         guard bytes.count >= needed else {
             throw InputError(at: "the buffer", found: "\(bytes.count) bytes", expected: "at least \(needed)")
         }
-        let (codec, start) = (try codec(for: shape), head(payloadBytes: 0).count)
+        let codec = try codec(for: shape)
+        let start = head(payloadBytes: 0).count
         if hasFeedback && feedback == nil { feedback = try ErrorFeedback(codec) }
         // Some codecs read only the elements that they sample. A non-finite value among the others would stay in the
         // residual.

@@ -72,7 +72,8 @@ package struct TensorContainer: Sendable {
             throw fields.damage("a wrong checksum")
         }
         metadata = entries.last?.type == Self.metadataType ? entries.removeLast().payload : nil
-        (self.entries, self.name) = (entries, name)
+        self.entries = entries
+        self.name = name
         try checkEntries(in: bytes)
     }
 

@@ -21,7 +21,8 @@ final class Dispatcher {
     private var earlyPackets: [Packet] = []
 
     init(_ link: any ProcessLink, coordinatorBell: Doorbell) {
-        (wire, self.coordinatorBell) = (Wire(link), coordinatorBell)
+        wire = Wire(link)
+        self.coordinatorBell = coordinatorBell
     }
 
     var hasEnded: Bool { closedProcesses.count == wire.count && !wire.isSending }

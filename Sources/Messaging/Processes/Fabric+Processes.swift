@@ -51,7 +51,8 @@ final class ServedRun {
     /// Nil if the fabric has only one process. All processes must begin the same runs, in the same order.
     init?(_ fabric: Fabric) {
         guard let processState = fabric.processState else { return nil }
-        (self.fabric, group) = (fabric, processState.layout.group)
+        self.fabric = fabric
+        group = processState.layout.group
         group.driver.withLock { $0.attach(fabric, processState: processState) }
         group.driver.wakeService()
     }

@@ -18,7 +18,8 @@ struct Lane {
 
 /// A buffer that a waiting rank has provided for the next message from a peer, so that the message need not be copied.
 @safe final class PostedReceive {
-    fileprivate let (lane, peer): (Lane, Int)
+    fileprivate let lane: Lane
+    fileprivate let peer: Int
     fileprivate let memory: UnsafeMutableRawBufferPointer
     /// Whether the link has begun to write into the buffer. The rank must then wait for the message, even after a
     /// failure.
@@ -26,7 +27,8 @@ struct Lane {
 
     init(_ memory: UnsafeMutableRawBufferPointer, on lane: Lane, from peer: Int) {
         unsafe self.memory = memory
-        (self.lane, self.peer) = (lane, peer)
+        self.lane = lane
+        self.peer = peer
     }
 }
 

@@ -29,7 +29,10 @@ final class LinkDriver: @unchecked Sendable {
     private let waitCount = Atomic(0)
     private let isTransferring = Atomic(false)
 
-    init(_ dispatcher: Dispatcher, stalls: StallWatch) { (self.dispatcher, self.stalls) = (dispatcher, stalls) }
+    init(_ dispatcher: Dispatcher, stalls: StallWatch) {
+        self.dispatcher = dispatcher
+        self.stalls = stalls
+    }
 
     @inline(__always) func withLock<Value>(_ body: (Dispatcher) -> Value) -> Value {
         lock.lock()
@@ -64,13 +67,18 @@ final class LinkDriver: @unchecked Sendable {
         var waitID = 0
         var sleepLimit = Self.sleepLimits.inRun
         var hasRung = true
-        var (watch, rounds) = (StallWatch?.none, 0)
+        var watch = StallWatch?.none
+        var rounds = 0
         while true {
             let seen = bell.rings
-            var (isPoller, hasWorked) = (false, false)
+            var isPoller = false
+            var hasWorked = false
             let hasEnded = withLock { dispatcher in
                 if !isDone(dispatcher) {
-                    if waitID == 0 { (waitID, sleepLimit) = (addWaiter(bell), currentSleepLimit) }
+                    if waitID == 0 {
+                        waitID = addWaiter(bell)
+                        sleepLimit = currentSleepLimit
+                    }
                     isPoller = waiters[0].waitID == waitID
                     hasWorked = isPoller && dispatcher.poll(attempts: 8)
                     guard hasWorked && isDone(dispatcher) else { return false }

@@ -26,7 +26,8 @@ package final class ProcessGroup: Sendable {
     )
         throws(InputError)
     {
-        let (bell, connection) = (bell, Connection())
+        let bell = bell
+        let connection = Connection()
         serviceThread = try WorkerTeam(placement: .unpinned(workers: 1))
         serviceThread.start { _ in
             let result = Result { () throws(InputError) in
@@ -70,11 +71,13 @@ package final class ProcessGroup: Sendable {
 
     /// Waits for the next message from `other`. Throws the error of any process that has failed.
     package func receive(from other: Int) throws(InputError) -> ControlMessage {
-        var (message, failure): (ControlMessage?, GroupFailure?)
+        var message: ControlMessage?
+        var failure: GroupFailure?
         driver.wait(on: bell) {
             isIdle ? nil : "process \(process) still waits for process \(other)"
         } until: {
-            (message, failure) = ($0.messages[other]?.popFirst(), $0.failure)
+            message = $0.messages[other]?.popFirst()
+            failure = $0.failure
             return message != nil || failure != nil || $0.closedProcesses.contains(other)
         }
         driver.delegateTransfers()

@@ -16,7 +16,8 @@ final class ProcessState: Sendable {
     let stop = Locked<(any SharedStop)?>(nil)
 
     init(_ layout: RankLayout, count: Int, hasTasks: Bool) {
-        (self.layout, self.hasTasks) = (layout, hasTasks)
+        self.layout = layout
+        self.hasTasks = hasTasks
         ranks = layout.ranks(among: count)
         inboxes = ranks.map { _ in Inbox(flowControl: hasTasks ? nil : FlowControl(ranks: count)) }
     }

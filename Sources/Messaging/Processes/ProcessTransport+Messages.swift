@@ -175,7 +175,8 @@ extension ProcessTransport {
         let start = task == 0 ? activity.eventTime : 0
         if let postedReceive { driver.withLock { _ in inbox.postedReceives.append(postedReceive) } }
         if deadline != nil { driver.drainLink() }
-        var (message, givesUp): (Packet?, Bool) = (nil, false)
+        var message: Packet?
+        var givesUp = false
         if processState.hasTasks { try followPause() }
         while true {
             wait(for: "a message from " + Self.describeRanks(Array(peers))) { bridge in

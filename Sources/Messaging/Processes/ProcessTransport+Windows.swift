@@ -29,7 +29,8 @@ extension ProcessTransport {
         if try tryRead(window, .vector, when: condition, read) { return }
         var backoff = Backoff(threads: .max)
         var isDeadlocked = false
-        var (watch, version) = (driver.stalls, UInt64(0))
+        var watch = driver.stalls
+        var version = UInt64(0)
         func holds(_ state: WindowState) -> Bool {
             if Swift.exchange(&version, with: state.version) != state.version { watch.noteProgress() }
             // Asks the window's owner which ranks have ended. This process's own knowledge could be premature: it may
@@ -67,7 +68,8 @@ extension ProcessTransport {
             }
             return holds
         }
-        let (start, all) = (activity.eventTime, condition == nil ? parts : parts.union(.state))
+        let start = activity.eventTime
+        let all = condition == nil ? parts : parts.union(.state)
         let reply = try awaitReply(to: sendRequest(Packet(requestHeader(.read, window, detail: all.rawValue))))
         let bytes = parts.contains(.vector) ? 4 * window.vector.count : 0
         guard condition?(WindowState(reply, at: bytes)) ?? true else { return false }
@@ -85,7 +87,8 @@ extension ProcessTransport {
     }
 
     func beginPull(_ stream: WindowStream, _ read: (_ place: Int) -> Void) throws(FabricError) {
-        let (start, detail) = (activity.eventTime, WindowParts.vector.rawValue)
+        let start = activity.eventTime
+        let detail = WindowParts.vector.rawValue
         let numbers =
             isLocal(stream.owner)
             ? [] : stream.windows.map { sendRequest(Packet(requestHeader(.read, $0, detail: detail))) }
@@ -175,7 +178,8 @@ extension ProcessTransport {
         var header = requestHeader(.update, window)
         header.version = read
         header.bound = bound
-        let (packet, start) = (Packet(header, byteCount: 4 * window.vector.count), activity.eventTime)
+        let packet = Packet(header, byteCount: 4 * window.vector.count)
+        let start = activity.eventTime
         packet.store(payload, place..<place + window.vector.count)
         if isLocal(window.owner), pendingUpdates.isEmpty {
             _ = assignNumber(to: packet)

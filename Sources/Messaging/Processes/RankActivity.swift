@@ -55,19 +55,22 @@ package final class RankActivity: @unchecked Sendable {
         if unmeasured < period { return try body() }
         // The two readings of the processor time enclose the two readings of the real time. Otherwise their slow system
         // calls would be mistaken for time off the core.
-        let (core, start) = (threadSeconds(), monotonicNanoseconds())
+        let core = threadSeconds()
+        let start = monotonicNanoseconds()
         let result = try body()
         let nanoseconds = monotonicNanoseconds() - start
         let real = Double(nanoseconds) / 1e9
         seconds.real += Double(period) * real
         seconds.onCore += Double(period) * min(real, threadSeconds() - core)
-        (period, unmeasured) = (nanoseconds < Self.shortNanoseconds ? Self.samplingPeriod : 1, 0)
+        period = nanoseconds < Self.shortNanoseconds ? Self.samplingPeriod : 1
+        unmeasured = 0
         return result
     }
 
     /// The timeline of the events of all ranks, in a run of `seconds`. A message lasts from its `post` until its receiver takes it.
     package static func timeline(of ranks: [[Event]], seconds: Double) -> Timeline {
-        var (passages, work): ([Passage], [RankWork]) = ([], [])
+        var passages: [Passage] = []
+        var work: [RankWork] = []
         func add(_ event: Event, from: Int, to: Int, end: Double) {
             let posting = Posting(at: event.start, from: from, to: to, megabytes: Double(event.byteCount) / 1e6)
             // The arrival may seem to precede the start, because the clocks of two processes differ by up to the

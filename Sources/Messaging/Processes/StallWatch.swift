@@ -9,7 +9,8 @@ package struct StallWatch: Sendable {
     private var wait: (start: UInt64, limit: Double)?
 
     package init(seconds: Double = .infinity, report: @escaping @Sendable (String) -> Void = { _ in }) {
-        (self.seconds, self.report) = (seconds, report)
+        self.seconds = seconds
+        self.report = report
     }
 
     mutating func noteProgress() { wait = nil }

@@ -62,7 +62,8 @@ extension Window {
         var header = transport.requestHeader(.submit, memory, detail: Int32(kind))
         header.version = read
         header.bound = UInt64(stamp)
-        let (packet, start) = (Packet(header, byteCount: bytes.count), transport.activity.eventTime)
+        let packet = Packet(header, byteCount: bytes.count)
+        let start = transport.activity.eventTime
         unsafe packet.payload.copyMemory(from: bytes)
         communicator.countPushed(byteCount)
         let reply = try transport.awaitReply(to: transport.sendRequest(packet)).header

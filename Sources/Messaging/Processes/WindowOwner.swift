@@ -61,7 +61,8 @@ extension WindowMemory {
     /// Carries out a request and returns the reply. The caller must hold the lock. If a `read` or `borrow` has `detail`
     /// 0, the reply carries no vectors.
     func execute(_ request: Packet) -> Packet {
-        let (requestHeader, rank) = (request.header, Int(request.header.from))
+        let requestHeader = request.header
+        let rank = Int(request.header.from)
         var header = requestHeader.reply
         header.version = version
         header.isClosed = isClosed
@@ -96,7 +97,8 @@ extension WindowMemory {
     }
 
     private func copy(_ parts: WindowParts, for rank: Int, _ header: PacketHeader) -> Packet {
-        var (header, tail) = (header, ControlMessage())
+        var header = header
+        var tail = ControlMessage()
         if parts.contains(.state) {
             let state = state
             // Passes on the step at which ended ranks stopped, because the reader's process may not know it yet.

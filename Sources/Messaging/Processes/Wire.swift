@@ -123,7 +123,8 @@ internal import DequeModule
     }
 
     private func finishTransfers(_ deliver: (Packet) -> Void) -> Bool {
-        let (arrived, sent) = (removeCompleted(&incoming), removeCompleted(&outgoing))
+        let arrived = removeCompleted(&incoming)
+        let sent = removeCompleted(&outgoing)
         for pending in sent { pending.whenSent?() }
         for pending in arrived { deliver(pending.packet) }
         return !arrived.isEmpty || !sent.isEmpty

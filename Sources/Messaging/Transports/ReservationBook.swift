@@ -32,7 +32,8 @@ package final class ReservationBook: Sendable {
         let isAccepted = Atomic(false)
 
         init(_ order: (at: Double, from: Int, number: Int), to: Int, bytes: Int, over link: NetworkCost) {
-            (self.order, self.to) = (order, to)
+            self.order = order
+            self.to = to
             sendPortSeconds = link.holdSeconds(megabytes: Double(bytes) / 1e6)
             duration = link.messageSeconds(megabytes: Double(bytes) / 1e6)
             receiveOffset = link.ports == .pipelined ? link.latencySeconds : 0
@@ -131,7 +132,8 @@ package final class ReservationBook: Sendable {
     /// time, which a late message can still postpone.
     package func reserve(at: Double, from: Int, to: Int, bytes: Int) -> Double {
         if let shared { return shared.reserve(at: at, from: from, to: to, bytes: bytes) }
-        let (link, ranks) = (cost.between(from, to), sendPorts.count)
+        let link = cost.between(from, to)
+        let ranks = sendPorts.count
         let message = sendPorts[from].port.withLock { port in
             let message = Message((at, from, port.count), to: to, bytes: bytes, over: link)
             port.insert(message, ranks: ranks)

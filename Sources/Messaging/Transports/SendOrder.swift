@@ -27,14 +27,16 @@ struct SendOrder {
 
     private mutating func add(_ message: Int) {
         let (send, receive) = ports[message]
-        let (a, b) = (firstFree(send), firstFree(receive))
+        let a = firstFree(send)
+        let b = firstFree(receive)
         if users[SIMD2(send, b)] == nil { return place(message, in: b) }
         var path = [Int]()
         var port = receive
         var round = a
         while let next = users[SIMD2(port, round)] {
             path.append(next)
-            (port, round) = (ports[next].send + ports[next].receive - port, a + b - round)
+            port = ports[next].send + ports[next].receive - port
+            round = a + b - round
         }
         for other in path {
             users[SIMD2(ports[other].send, rounds[other])] = nil

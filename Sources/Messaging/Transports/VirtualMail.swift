@@ -126,7 +126,8 @@ extension UnsafeMutablePointer<VirtualMessage> {
 
     /// The sender's entry, or the free entry that it would take.
     private static func lane(of sender: Int, in box: UnsafeMutablePointer<Box>) -> UnsafeMutablePointer<Lane> {
-        let (lanes, mask) = unsafe (box.pointee.lanes!, box.pointee.capacity - 1)
+        let lanes = unsafe box.pointee.lanes!
+        let mask = unsafe box.pointee.capacity - 1
         var index = sender & mask
         while true {
             let found = unsafe lanes[index].sender

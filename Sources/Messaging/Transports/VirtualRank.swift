@@ -20,7 +20,8 @@ package final class VirtualRank: RankLink {
     /// Returns nil unless the communicator uses the virtual clock.
     package init?(_ communicator: Communicator) {
         guard let transport = communicator.transport as? VirtualTransport else { return nil }
-        (self.communicator, self.transport) = (communicator, transport)
+        self.communicator = communicator
+        self.transport = transport
     }
 
     private func waiting<Value>(_ body: () -> Value) throws(FabricError) -> Value {
@@ -117,7 +118,8 @@ package final class VirtualRank: RankLink {
     package func start(_ body: @escaping (_ number: Int, VirtualRank) throws -> Void) -> Int? {
         guard laneCount > 0 else { return nil }
         started += 1
-        let (number, lane) = (started, 1 + started % laneCount)
+        let number = started
+        let lane = 1 + started % laneCount
         queues[lane, default: []].append((number, { try body(number, $0) }))
         if queues[lane]?.count == 1 {
             scheduler.start(lane: lane * scheduler.owners + transport.rank) { self.serve(lane) }

@@ -244,7 +244,8 @@ internal import SwitchModel
     /// occupies the ports but is not delivered.
     func sendTogether(byteCount: Int, from rank: Int, to peer: Int, arrives: Bool) {
         if failure.isOver { return }
-        let (time, factor) = unsafe (states[rank].seconds, states[rank].sizeFactor)
+        let time = unsafe states[rank].seconds
+        let factor = unsafe states[rank].sizeFactor
         if batch.isEmpty { actions.push(ReadyQueue.Entry(time: time, rank: count)) { [unowned self] in flush() } }
         batchSenders.insert(rank)
         let send = { [unowned self] in
@@ -256,7 +257,8 @@ internal import SwitchModel
 
     private func flush() {
         let all = batch
-        (batch, batchSenders) = ([], [])
+        batch = []
+        batchSenders = []
         for index in SendOrder.of(all.map { ($0.from, $0.to) }) { all[index].send() }
     }
 

@@ -136,7 +136,8 @@ final class VirtualTransport: Transport {
     }
 
     func beginPull(_ stream: WindowStream, _ read: (_ place: Int) -> Void) throws(FabricError) {
-        var (passage, free) = (Switch.Reservation(start: now, end: now), now)
+        var passage = Switch.Reservation(start: now, end: now)
+        var free = now
         if stream.owner != rank {
             passage = scheduler.reserve(byteCount: stream.byteCount, from: stream.owner, to: rank, at: now)
             free = scheduler.ports.sendPortFree(of: stream.owner)

@@ -321,7 +321,8 @@ final class WallTransport: Transport {
             for (index, window) in stream.windows.enumerated() { readWindow(window, at: due) { read(index) } }
             return setDueTime(due)
         }
-        let (link, megabytes) = (wall.cost.between(stream.owner, rank), Double(stream.byteCount) / 1e6)
+        let link = wall.cost.between(stream.owner, rank)
+        let megabytes = Double(stream.byteCount) / 1e6
         let arrival = reserve(at: due, from: stream.owner, to: rank, bytes: stream.byteCount)
         let start = max(due, arrival - link.messageSeconds(megabytes: megabytes))
         logQueueing(from: stream.owner, to: rank, bytes: stream.byteCount, arrival: arrival)
