@@ -18,8 +18,10 @@ public struct Advisor {
     /// - `runs`: trains on the data until a target loss. If nil, candidates are compared by their time per gradient.
     /// - `straggler`: which workers are slow, in the notation of `Straggler`; not a trace.
     public init(_ advice: NetworkAdvice, runs: TargetRuns?, straggler: String? = nil, seed: UInt64) {
-        (self.advice, self.runs) = (advice, runs)
-        (self.straggler, self.seed) = (straggler, seed)
+        self.advice = advice
+        self.runs = runs
+        self.straggler = straggler
+        self.seed = seed
     }
 
     /// The results for one candidate.
@@ -189,7 +191,8 @@ public struct Advisor {
         // Synchronous candidates come first, because the others are compared with them. All synchronous candidates
         // share the same training runs.
         let order = all.indices.sorted {
-            let (a, b) = (all[$0].relaxation == .none, all[$1].relaxation == .none)
+            let a = all[$0].relaxation == .none
+            let b = all[$1].relaxation == .none
             return a == b ? prices[$0].secondsPerGradient < prices[$1].secondsPerGradient : a
         }
         var least = earlier.compactMap(\.predictedSeconds).min() ?? .infinity

@@ -46,7 +46,8 @@ extension CodecConfiguration {
     package func codingTime(
         elements: Int, vectors: Int = 1, hasFeedback: Bool = false, now: () -> UInt64
     ) throws(InputError) -> CodingTime {
-        let (groups, tries) = (8, 5)
+        let groups = 8
+        let tries = 5
         let count = min(elements, Self.longestTrial)
         let codec = try makeCodec(count: count)
         var stream = RandomStream(seed: 1, for: .theory, rank: 5)

@@ -128,7 +128,8 @@ public struct IterationCost: Sendable, Encodable, Equatable {
         _ algorithm: Algorithm, _ clock: ClockOptions, _ exchange: ExchangeOptions
     ) -> TrainingOptions {
         var options = TrainingOptions(algorithm)
-        (options.clock, options.exchange) = (clock, exchange)
+        options.clock = clock
+        options.exchange = exchange
         options.batchSize = 1
         options.order = .sequential
         options.epochs = 1
@@ -165,13 +166,15 @@ public struct IterationCost: Sendable, Encodable, Equatable {
         let rounds = isDrawn ? max(fewest, 32_768 / workers) : fewest
         // Round the steps up to a multiple of 16 periods, so that each of the 16 evaluations comes at the end of a
         // period.
-        let (least, whole) = (isAsynchronous ? rounds * workers / gradients : rounds, 16 * forecast.period)
+        let least = isAsynchronous ? rounds * workers / gradients : rounds
+        let whole = 16 * forecast.period
         let steps = (least + whole - 1) / whole * whole
         options.evaluationsPerEpoch = 16
         options.trainLoss = .never
         let record = try run(
             ModelSize(parameters: size, rows: steps * gradients), workers: workers, options: options)
-        let (begin, end) = (record.points[4], record.points[15])
+        let begin = record.points[4]
+        let end = record.points[15]
         return IterationCost(
             seconds: (end.seconds - begin.seconds) / Double(end.updates - begin.updates),
             bytes: (record.exchange?.bytesPerIteration ?? 0) * scale, gradients: forecast.gradientsTaken,

@@ -147,12 +147,14 @@ public struct NetworkAdvice {
         func boundary(
             _ without: Double, _ with: Double, _ network: (Double) throws(InputError) -> NetworkCost
         ) throws(InputError) -> Double? {
-            var (a, b) = ((x: without, loss: try loss(network(without))), (x: with, loss: try loss(network(with))))
+            var a = (x: without, loss: try loss(network(without)))
+            var b = (x: with, loss: try loss(network(with)))
             if a.loss < 0 { return .infinity }
             // Gains below 0.1% are ignored.
             let own = try price(candidate, workers: workers, over: network(with)).secondsPerGradient
             if b.loss >= -1e-3 * own { return nil }
-            var (last, iterations) = (a.x, 0)
+            var last = a.x
+            var iterations = 0
             while true {
                 // If false position converges slowly, fall back to bisection, which always converges.
                 iterations += 1
@@ -161,7 +163,13 @@ public struct NetworkAdvice {
                 guard abs(x - last) > 1e-4 * abs(x) else { return x }
                 last = x
                 // The Illinois variant: halve the value at the retained endpoint, so that it does not get stuck.
-                if found < 0 { (b, a.loss) = ((x, found), a.loss / 2) } else { (a, b.loss) = ((x, found), b.loss / 2) }
+                if found < 0 {
+                    b = (x, found)
+                    a.loss = a.loss / 2
+                } else {
+                    a = (x, found)
+                    b.loss = b.loss / 2
+                }
             }
         }
         switch candidate.relaxation {

@@ -175,7 +175,8 @@ public final class ProblemSurvey {
         var v = x.map { _ in stream.nextNormal() }
         scale(&v, by: 1 / norm(v))
         let size = max(1, norm(x.map { Double($0) }))
-        var (value, residual) = (0.0, Double.infinity)
+        var value = 0.0
+        var residual = Double.infinity
         for _ in 0..<passes {
             // The step of the central difference. It is large enough to keep rounding errors small, and small enough
             // for the gradient to be nearly linear.
@@ -186,7 +187,8 @@ public final class ProblemSurvey {
                 up[i] = Float(Double(x[i]) + distance * v[i])
                 down[i] = Float(Double(x[i]) - distance * v[i])
             }
-            let (above, below) = (try gradient(at: up), try gradient(at: down))
+            let above = try gradient(at: up)
+            let below = try gradient(at: down)
             var product = v
             for i in v.indices { product[i] = (above[i] - below[i]) / (2 * distance) }
             let quotient = zip(product, v).reduce(0) { $0 + $1.0 * $1.1 }
@@ -218,7 +220,8 @@ public final class ProblemSurvey {
     private func descend(from start: [Float], stepSize: Double?) throws(InputError) -> Descent {
         let step = stepSize ?? problem.automaticStepSize
         var x = start.map { Double($0) }
-        var (y, weight) = (x, 1.0)
+        var y = x
+        var weight = 1.0
         var before: (y: [Double], gradient: [Double])?
         var largestRatio = 0.0
         let first = try loss(at: start)
@@ -236,7 +239,8 @@ public final class ProblemSurvey {
             let following = uphill ? 1 : (1 + (1 + 4 * weight * weight).squareRoot()) / 2
             let momentum = uphill ? 0 : (weight - 1) / following
             for i in y.indices { y[i] = next[i] + momentum * (next[i] - x[i]) }
-            (x, weight) = (next, following)
+            x = next
+            weight = following
             if pass == passes / 2 || pass == passes {
                 let point = x.map { Float($0) }
                 losses.append((try loss(at: point), point))
@@ -280,7 +284,8 @@ public final class ProblemSurvey {
         at x: [Float], _ partitions: [[Range<Int>]]
     ) throws(InputError) -> EstimatedConstant {
         let counts = partitions.map { $0.reduce(0) { $0 + $1.count } }
-        let (largest, total) = (counts.max() ?? 1, counts.reduce(0, +))
+        let largest = counts.max() ?? 1
+        let total = counts.reduce(0, +)
         let source = try problem.makeGradients(batchSize: largest)
         var mean = [Double](repeating: 0, count: x.count)
         var own: [[Float]] = []
@@ -292,7 +297,8 @@ public final class ProblemSurvey {
             for i in mean.indices { mean[i] += Double(gradient[i]) / Double(partitions.count) }
             own.append(gradient)
         }
-        var (sum, squares) = (0.0, 0.0)
+        var sum = 0.0
+        var squares = 0.0
         for gradient in own {
             for i in mean.indices {
                 sum += (Double(gradient[i]) - mean[i]) * (Double(gradient[i]) - mean[i])
@@ -342,7 +348,8 @@ extension ProblemSurvey {
         let affordable = min(1e8 / Double(x.count), affordableRows / Double(batchSize))
         let draws = max(32, min(mostDraws / 4, Int(affordable)))
         let source = try problem.makeGradients(batchSize: batchSize)
-        let (plain, fed) = (try LossyCopy(configuration, count: x.count), try LossyCopy(configuration, count: x.count))
+        let plain = try LossyCopy(configuration, count: x.count)
+        let fed = try LossyCopy(configuration, count: x.count)
         var stream = RandomStream(seed: seed, for: .theory, rank: 3)
         var gradient = [Float](repeating: 0, count: x.count)
         var rest = gradient
@@ -373,7 +380,8 @@ extension ProblemSurvey {
     private static func settled(_ values: [Double]) -> EstimatedConstant? {
         let length = values.count / 16
         func mean(_ part: Int) -> Double { values[part * length..<(part + 1) * length].reduce(0, +) / Double(length) }
-        let (earlier, later) = ((4..<8).map(mean), (8..<16).map(mean))
+        let earlier = (4..<8).map(mean)
+        let later = (8..<16).map(mean)
         let estimate = EstimatedConstant(meanOf: later)
         // Compares the second half with the second quarter. If the values have more than doubled, they have not
         // settled.

@@ -15,7 +15,8 @@ package struct StepSizeSearch: Sendable {
     }
 
     private let rungs: ClosedRange<Int>
-    private let (below, above): (Int, Int)
+    private let below: Int
+    private let above: Int
 
     /// The search ends once it has tried `below` rungs under the best one and `above` rungs over it.
     package init(rungs: ClosedRange<Int>, below: Int, above: Int) {
@@ -36,7 +37,8 @@ package struct StepSizeSearch: Sendable {
     /// Runs the trials one after the other, and returns the best rung. `trial` also reports whether its rung is the
     /// best so far.
     @discardableResult package func run(_ trial: (_ rung: Int) throws -> (Outcome, isBest: Bool)) rethrows -> Int? {
-        var (tried, best) = ([Int: Outcome](), Int?.none)
+        var tried = [Int: Outcome]()
+        var best = Int?.none
         while let rung = next(after: tried, best: best).first {
             let (outcome, isBest) = try trial(rung)
             tried[rung] = outcome

@@ -77,7 +77,8 @@ public struct TargetRuns {
         // The target is not known yet. An unreachable target makes the following runs last for all epochs.
         self.targetLoss = -.infinity
         let candidate = try Candidate.all(workers: workers)[0]
-        var (start, least) = (Double.infinity, Double.infinity)
+        var start = Double.infinity
+        var least = Double.infinity
         try Self.search(from: stepSize) { size in
             let losses = try run(
                 candidate, workers: workers, size, clock: Self.free(), collective: "parameter-server", epochs: epochs,
@@ -85,7 +86,8 @@ public struct TargetRuns {
             ).points.map(\.loss)
             start = losses[0]
             guard let found = losses.filter(\.isFinite).min(), found < least else { return .tooLarge }
-            (least, stepSize) = (found, size)
+            least = found
+            stepSize = size
             return .usable
         }
         self.targetLoss = targetLoss ?? least + 0.01 * (start - least)
@@ -107,7 +109,8 @@ public struct TargetRuns {
     private static func free(_ straggler: Straggler = .none) throws(InputError) -> ClockOptions {
         var clock = ClockOptions()
         clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
-        (clock.computeSeconds, clock.straggler) = (1, straggler)
+        clock.computeSeconds = 1
+        clock.straggler = straggler
         return clock
     }
 
@@ -204,7 +207,8 @@ public struct TargetRuns {
                 nil, isOver(Double(record.updates), record.seconds) && points[points.count - 1].loss < points[0].loss
             )
         }
-        let (last, before) = (points[end], points[max(0, end - 1)])
+        let last = points[end]
+        let before = points[max(0, end - 1)]
         let share = end == 0 || evaluationsPerEpoch != nil ? 1 : (before.loss - targetLoss) / (before.loss - last.loss)
         func between(_ a: Double, _ b: Double) -> Double { a + share * (b - a) }
         let updates = between(Double(before.updates), Double(last.updates))
@@ -225,13 +229,15 @@ public struct TargetRuns {
         options.epochs = epochs
         options.seed = seed
         options.order = .shuffled
-        (options.stepSize, options.clock) = (StepSize(stepSize), clock)
+        options.stepSize = StepSize(stepSize)
+        options.clock = clock
         options.exchange = candidate.exchangeOptions
         options.exchange.collective = collective
         options.targetLoss = targetLoss.isFinite ? targetLoss : nil
         options.evaluationsPerEpoch =
             evaluationsPerEpoch ?? max(1, min(5, problem.rowCount / (workers * batchSize)))
-        (options.trainLoss, options.staleness) = (.never, .off)
+        options.trainLoss = .never
+        options.staleness = .off
         options.probing = evaluationsPerEpoch == nil ? .off : .forTarget
         return try TrainingRun(problem: problem, workers: workers, team: team, options: options, stop: stop)
             .run(progress: progress).record

@@ -17,7 +17,8 @@ extension TrainingOptions {
             formerCommandLine = FormerCommandLine(given: newValue)
             exchange.layerwise = newValue.overlap != nil ? .overlapping : newValue.layerwise.map { _ in .afterGradient }
             searchesLine = newValue.lineSearch != nil
-            (clock.fetchSeconds, clock.updateSeconds) = (newValue.fetchTime ?? 0, newValue.updateTime ?? 0)
+            clock.fetchSeconds = newValue.fetchTime ?? 0
+            clock.updateSeconds = newValue.updateTime ?? 0
             do throws(InputError) {
                 exchange.attack = try newValue.byzantine.map(ByzantineAttack.init(parsing:))
                 exchange.aggregate = try newValue.aggregate.map(AggregationRule.init(parsing:))

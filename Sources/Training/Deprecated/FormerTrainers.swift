@@ -130,7 +130,8 @@ extension TrainingOptions {
     /// These options, set to compute every figure at every evaluation, as in the first release.
     fileprivate var withAllFigures: TrainingOptions {
         var options = self
-        (options.trainLoss, options.gradientNorm) = (.every, .every)
+        options.trainLoss = .every
+        options.gradientNorm = .every
         return options
     }
 

@@ -11,7 +11,8 @@ struct SteadyPace {
     /// `seconds(n)` must return the time of the first n steps. It is called for `count` steps and for half as many.
     /// `count` must be at least 2.
     init(of count: Int, seconds: (Int) -> Double) {
-        let (half, all) = (seconds(count / 2), seconds(count))
+        let half = seconds(count / 2)
+        let all = seconds(count)
         self.count = count
         self.seconds = all
         step = (all - half) / Double(count - count / 2)

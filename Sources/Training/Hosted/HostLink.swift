@@ -12,7 +12,10 @@ final class HostLink: Sendable {
         private let number: UInt64
         private let asker = RequestQueue.Asker()
 
-        fileprivate init(_ link: HostLink, _ number: UInt64) { (self.link, self.number) = (link, number) }
+        fileprivate init(_ link: HostLink, _ number: UInt64) {
+            self.link = link
+            self.number = number
+        }
 
         deinit {
             link.instances.withLock { [number] all in

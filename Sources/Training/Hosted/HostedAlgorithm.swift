@@ -27,7 +27,8 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
             self.link = link
             self.location = location
             self.defaults = defaults
-            (fingerprint, hasValues) = (part.fingerprint, part.settings != nil)
+            fingerprint = part.fingerprint
+            hasValues = part.settings != nil
             let hasRounds = location.hasServer || defaults.contains { $0.key == "period" }
             facts = AlgorithmFacts(
                 name: part.shownName ?? part.name, summary: "your own algorithm", section: "",
@@ -83,7 +84,8 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
         graph = values["topology"] == nil ? nil : try GraphSettings(&given, for: run)
         period = try given.integer("period", default: 1, in: 1...1_000_000)
         draw = try ClientDraw(&given, for: run)
-        let (options, workers) = (run.options, run.workers)
+        let options = run.options
+        let workers = run.workers
         countsSteps = options.steps != nil || options.rounds != nil && program.facts.takesRounds
         progress =
             if location.hasWindow {

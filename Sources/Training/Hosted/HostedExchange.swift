@@ -96,7 +96,8 @@ final class HostedExchange {
     }
 
     private func sum(_ vector: Vector) throws -> HostResult {
-        let (collective, membership) = (try required(algorithm.collective, "sum", "no server"), algorithm.membership)
+        let collective = try required(algorithm.collective, "sum", "no server")
+        let membership = algorithm.membership
         try membership.require(0..<communicator.count, at: step, for: rank)
         let senders = try link.senders { try collective.sum(vector, in: 0..<vector.count, over: communicator) }
         if !membership.faults.isNone,

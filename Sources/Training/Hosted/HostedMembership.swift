@@ -30,7 +30,10 @@ final class HostedMembership: @unchecked Sendable {
     /// The number of messages so far, by sender and receiver.
     private var messages: [SIMD2<Int>: UInt64] = [:]
 
-    init(workers: Int, faults: Faults) { (active, self.faults) = (workers, faults) }
+    init(workers: Int, faults: Faults) {
+        active = workers
+        self.faults = faults
+    }
 
     /// Decides whether the next message from one rank to another arrives.
     func passage(from: Int, to: Int, at step: UInt64) -> Faults.Passage {
@@ -74,6 +77,7 @@ final class HostedMembership: @unchecked Sendable {
 
     private func wakeAbsentWorkers(by link: VirtualRank) {
         skipping.forEach(link.resume)
-        (active, skipping) = (active + skipping.count, [])
+        active = active + skipping.count
+        skipping = []
     }
 }

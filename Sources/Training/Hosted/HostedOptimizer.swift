@@ -25,7 +25,10 @@ final class HostedOptimizer: Optimizer {
     private let first: Int
     private var resets = 0
 
-    private init(_ host: HostLink.Instance, first: Int) { (self.host, self.first) = (host, first) }
+    private init(_ host: HostLink.Instance, first: Int) {
+        self.host = host
+        self.first = first
+    }
 
     func reset() { resets += 1 }
 

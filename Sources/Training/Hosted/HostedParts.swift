@@ -26,7 +26,10 @@ package struct HostedPart: Sendable {
     /// The settings of an algorithm as separate values; nil if the host gave them only as lines of text.
     package var settings: [(entry: SettingTree.Entry, isGiven: Bool)]?
 
-    package init(_ name: String, _ kind: Kind) { (self.name, self.kind) = (name, kind) }
+    package init(_ name: String, _ kind: Kind) {
+        self.name = name
+        self.kind = kind
+    }
 }
 
 /// The components of a host program, converted to the types that the built-in components have.
@@ -43,7 +46,8 @@ package struct HostedParts: Sendable {
 
     package init(_ parts: [HostedPart], queue: RequestQueue, problem: HostedProblem?) {
         for (index, part) in parts.enumerated() {
-            let (name, link) = (part.name, HostLink(part: index, queue: queue, problem: problem))
+            let name = part.name
+            let link = HostLink(part: index, queue: queue, problem: problem)
             fingerprints[name] = part.fingerprint
             switch part.kind {
             case .optimizer(let stepSize, let isAdaptive, let stateBytes):

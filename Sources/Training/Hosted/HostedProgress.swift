@@ -37,7 +37,8 @@ final class WindowProgress: HostedProgress, @unchecked Sendable {
     func begin(_ step: UInt64, of rank: Int, gradients: Int) -> UInt64 { steps }
 
     func push(of rank: Int, gradients: Int, apply: (UInt64) -> Bool) -> Range<UInt64> {
-        let (before, new) = (steps, gradients - pushed[rank])
+        let before = steps
+        let new = gradients - pushed[rank]
         pushed[rank] = gradients
         guard apply(before) else { return before..<before }
         count.evaluated += new
@@ -52,11 +53,15 @@ final class ServerProgress: HostedProgress, @unchecked Sendable {
     private let count: WorkCount
     /// The number of gradients in a usual round; nil if the run's length is given in rounds or steps.
     private let perRound: Int?
-    /// `idleRounds` counts the rounds since the latest gradient. `idleSteps` counts all steps by which the schedule has
-    /// advanced without a gradient.
-    private var (idleRounds, idleSteps) = (0, UInt64(0))
+    /// The number of rounds since the latest gradient.
+    private var idleRounds = 0
+    /// The number of all steps by which the schedule has advanced without a gradient.
+    private var idleSteps = UInt64(0)
 
-    init(_ count: WorkCount, perRound: Int?) { (self.count, self.perRound) = (count, perRound) }
+    init(_ count: WorkCount, perRound: Int?) {
+        self.count = count
+        self.perRound = perRound
+    }
 
     func begin(_ step: UInt64, of rank: Int, gradients: Int) -> UInt64 {
         if count.computed == count.evaluated { idleRounds += 1 } else { idleRounds = 0 }
@@ -95,7 +100,8 @@ final class SynchronousProgress: HostedProgress, @unchecked Sendable {
         let new = gradients - workers[rank].gradients
         workers[rank] = (step, gradients, workers[rank].work + (step == 0 ? new : max(1, new)))
         var entry = pendingSteps[step] ?? (countsSteps ? step : estimate(at: step), 0, 0)
-        (entry.arrived, entry.gradients) = (entry.arrived + 1, entry.gradients + gradients)
+        entry.arrived = entry.arrived + 1
+        entry.gradients = entry.gradients + gradients
         pendingSteps[step] = entry.arrived < workers.count ? entry : nil
         if !waitsForAll {
             count.evaluated = count.computed

@@ -15,8 +15,10 @@ final class HostedRank {
     private var step = UInt64(0)
     /// The version of the window at the latest pull.
     private var readVersion = UInt64(0)
-    /// The number of gradients that this rank has computed: in total, and up to its latest push.
-    private var (gradients, pushedGradients) = (0, 0)
+    /// The number of gradients that this rank has computed.
+    private var gradients = 0
+    /// The number of gradients that this rank had computed at its latest push.
+    private var pushedGradients = 0
 
     private var communicator: Communicator { link.communicator }
     private var link: any RankLink { backend.link }
@@ -96,7 +98,8 @@ final class HostedRank {
             let next = try worker.nextStep(at: progress)
             if next == nil && !mayEvaluate { try checkModel() }
             guard let next, gradients < algorithm.progress.gradientLimit ?? .max else { break }
-            (exchange.step, step) = (stepsBegun, algorithm.location.hasWindow ? communicator.newestVersion : stepsBegun)
+            exchange.step = stepsBegun
+            step = algorithm.location.hasWindow ? communicator.newestVersion : stepsBegun
             stepsBegun += 1
             if try backend.beginStep(exchange.step, exchange) { return .step(number: step, size: next.size) }
         }
@@ -112,7 +115,8 @@ final class HostedRank {
 
     /// Unlike `RankWorker.computeGradient`, this does not weight the gradient by the worker's rows. The host does that.
     private func computeGradient(isRepeated: Bool) throws {
-        let (minibatches, rows) = (worker.minibatches, algorithm.plan.options.batchSize)
+        let minibatches = worker.minibatches
+        let rows = algorithm.plan.options.batchSize
         algorithm.count.begun += 1
         try worker.compute(steps: 1) { _ in
             1

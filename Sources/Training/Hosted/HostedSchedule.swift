@@ -12,7 +12,10 @@ struct HostedSchedule: Sendable, Equatable {
         private let host: HostLink.Instance
         private let blocks = Locked<[Int: [Float]]>([:])
 
-        fileprivate init(_ host: HostLink.Instance, steps: Int) { (self.host, self.steps) = (host, steps) }
+        fileprivate init(_ host: HostLink.Instance, steps: Int) {
+            self.host = host
+            self.steps = steps
+        }
 
         /// The size of a step. Steps after the end of the run get the last size. All sizes are 0 once the job is
         /// cancelled.

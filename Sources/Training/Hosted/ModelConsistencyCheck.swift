@@ -17,7 +17,8 @@ final class ModelConsistencyCheck: @unchecked Sendable {
         fileprivate let sums: SIMD8<Double>
 
         init(of x: Vector, rank: Int, after step: UInt64) {
-            (self.rank, self.step) = (rank, step)
+            self.rank = rank
+            self.step = step
             var sums = SIMD8<Double>.zero
             for lane in 0..<8 {
                 let range = x.chunk(lane, of: 8)

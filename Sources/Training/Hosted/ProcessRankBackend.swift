@@ -12,9 +12,10 @@ final class ProcessRankBackend: HostedRankBackend {
     private let rank: ProcessRank
     /// The latest step of the run's schedule that this rank knows of.
     private var progress: UInt64 = 0
-    /// `work` counts this rank's gradients, plus 1 for each step without a gradient. `rate` is the work per step,
-    /// averaged over all workers.
-    private var (work, rate) = (0, 1.0)
+    /// The number of this rank's gradients, plus 1 for each step without a gradient.
+    private var work = 0
+    /// The work per step, averaged over all workers.
+    private var rate = 1.0
     var link: any RankLink { rank }
 
     init(_ algorithm: HostedAlgorithm, _ worker: RankWorker, _ communicator: Communicator) {
@@ -114,7 +115,8 @@ extension HostedAlgorithm: SubmittingAlgorithm {
                 }
                 return outcome.isUpdate
             }
-            (outcome.progress, outcome.part) = (steps.upperBound, outcome.isUpdate ? steps.count : -1)
+            outcome.progress = steps.upperBound
+            outcome.part = outcome.isUpdate ? steps.count : -1
             outcome.closesWindow = steps.upperBound >= schedule.stepCount
             return outcome
         }

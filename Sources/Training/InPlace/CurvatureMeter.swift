@@ -38,7 +38,8 @@ final class CurvatureMeter {
         let memory = try PageBuffer<Double>(count: 2 * rows.outputs)
         sums = unsafe Sums(pointer: memory.pointer, classes: rows.outputs)
         self.memory = memory
-        (assumed, penalty) = (Double(meanClassCurvature(classes: max(2, rows.outputs))), Float(rows.l2))
+        assumed = Double(meanClassCurvature(classes: max(2, rows.outputs)))
+        penalty = Float(rows.l2)
     }
 
     /// Returns the mean curvature over the `rows` rows since the last call, and resets the sums. With several classes,
@@ -46,7 +47,8 @@ final class CurvatureMeter {
     func take(rows: Int) -> MeasuredCurvature {
         var largest = 0.0
         for k in 0..<sums.classes {
-            let (expected, squares) = unsafe (sums.pointer[k], sums.pointer[sums.classes + k])
+            let expected = unsafe sums.pointer[k]
+            let squares = unsafe sums.pointer[sums.classes + k]
             // If the predicted probabilities are right, both sums have the same mean. A much larger sum of squares
             // shows that the rows have changed. The merged model will then reach a higher curvature than this worker
             // has seen.

@@ -178,7 +178,8 @@ final class InPlaceRunner: Runner {
             batchSize: 1, samples: trainer.rowsDone,
             variesBy: run.plan.options.algorithm.facts.isRacing && team.count > 1 ? .threads : nil,
             hasExactTime: false, staleness: .serial(updates: state.updates), updateLog: [])
-        (result.places, result.step) = (team.placement.workers, trainer.stepSizeOverride)
+        result.places = team.placement.workers
+        result.step = trainer.stepSizeOverride
         try trainer.complete(&result, seconds: state.seconds, status: status)
         result.parameters = run.kept.values
         return result
@@ -189,7 +190,8 @@ extension ProblemEvaluator {
     /// Evaluates a model in shared memory. No worker may write to it meanwhile.
     func figures(_ wanted: EvaluationFigures, at model: SharedParameters) throws(InputError) -> ModelFigures {
         try model.withSpan { x throws(InputError) in
-            var (wanted, norm) = (wanted, wanted.contains(.gradient) ? try gradientNormSquared(at: x) : nil)
+            var norm = wanted.contains(.gradient) ? try gradientNormSquared(at: x) : nil
+            var wanted = wanted
             if norm != nil { wanted.remove(.gradient) }
             var gradient = [Double](repeating: 0, count: wanted.contains(.gradient) ? x.count : 0)
             let found = try evaluate(x, wanted, gradient: &gradient)

@@ -124,7 +124,10 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         // With copies, the delay is computed from the counts of merged updates, so no time stamps are needed.
         sampler = nil
         let rows = run.problem.capabilities.linearRows
-        for worker in workers { (worker.probe, worker.meter) = (nil, try CurvatureMeter(rows)) }
+        for worker in workers {
+            worker.probe = nil
+            worker.meter = try CurvatureMeter(rows)
+        }
         defer { activities?.logMerges(of: workers) }
         return runTogether(.transfer) { copies.join(workers, team: run.team, usual: makeStep) }
     }
@@ -314,7 +317,8 @@ extension RowStepTrainer {
         let parts = max(1, Int(Double(rowCount) / rowsPerPass))
         let passes = max(1, Int((rowsPerPass / Double(rowCount)).rounded(.up)))
         let stepSize = run.stepSize.during(epoch: 0)
-        let (on, off) = (try RowStepTrainer(algorithm, run), try RowStepTrainer(algorithm, run, recording: .off))
+        let on = try RowStepTrainer(algorithm, run)
+        let off = try RowStepTrainer(algorithm, run, recording: .off)
         for trainer in [on, off] { _ = try trainer.prepare(epoch: 0, stepSize: stepSize) }
         func pass(_ trainer: RowStepTrainer) -> Double {
             var seconds = 0.0
@@ -326,7 +330,8 @@ extension RowStepTrainer {
         }
         let end = monotonicNanoseconds() + UInt64(budget * 1e9)
         _ = (pass(off), pass(on))
-        var (with, without) = ([Double](), [Double]())
+        var with = [Double]()
+        var without = [Double]()
         while !stop.isRequested && monotonicNanoseconds() < end {
             let isFirst = with.count % 2 == 0
             let first = pass(isFirst ? on : off)

@@ -17,7 +17,8 @@ struct IterationStages {
     private let isServer: Bool
 
     init(_ plan: RunPlan, _ worker: RankWorker, _ communicator: Communicator) {
-        (times, isServer) = (Self.times(of: plan), worker.isServer)
+        times = Self.times(of: plan)
+        isServer = worker.isServer
         self.communicator = communicator.keepsTimeline || times.fetch + times.update > 0 ? communicator : nil
     }
 

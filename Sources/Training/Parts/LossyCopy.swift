@@ -34,7 +34,8 @@ package struct LossyCopy {
     /// fixed, so the result depends only on the codec and the length.
     func typicalRelativeError() -> Double {
         var stream = RandomStream(seed: 0, for: .theory)
-        var (lost, whole) = (0.0, 0.0)
+        var lost = 0.0
+        var whole = 0.0
         for step in 0..<max(1, min(64, 4_096 / max(1, codec.count))) {
             let vector = (0..<codec.count).map { _ in Float(stream.nextNormal()) }
             whole += vector.reduce(0) { $0 + Double($1 * $1) }

@@ -39,14 +39,16 @@ extension RunPlan {
     ) throws(InputError) -> ResolvedStepSize {
         if options.stepSize.start != nil { return ResolvedStepSize(size: options.stepSize) }
         let steps = try (algorithm as? any AdjustsAutomaticStep)?.stepFacts(workers: workers) ?? StepFacts()
-        let (network, weight) = (try capabilities.networkCurvature?(), try largestWeightOfStep(of: algorithm))
+        let network = try capabilities.networkCurvature?()
+        let weight = try largestWeightOfStep(of: algorithm)
         let decay = options.stepRule.optimizer.facts.decouplesWeightDecay ? 0 : options.stepRule.appliedWeightDecay
         /// Shrinks a step size for two reasons. Weight decay adds to the curvature, and workers with many rows multiply
         /// their steps by a weight above 1.
         func scaled(_ size: Double) -> Double { decay > 0 ? 1 / (1 / (size / weight) + decay) : size / weight }
         let own = steps.ownSize ?? options.stepRule.optimizer.facts.stepSize
         let base = own ?? usualStepSize(rowsInMean: steps.rowsInMean)
-        var (size, reason) = (scaled(base), RunRecord.StepLimit?.none)
+        var size = scaled(base)
+        var reason = RunRecord.StepLimit?.none
 
         /// The limit for the squared loss: a step size above 2 / curvature overshoots, and each overshoot enlarges the
         /// next.
@@ -80,7 +82,10 @@ extension RunPlan {
         }
         // Each limit returns nil unless it is below the size so far.
         for limit in [overshoot, delay] {
-            if let lower = try limit() { (size, reason) = (lower.0, lower.1) }
+            if let lower = try limit() {
+                size = lower.0
+                reason = lower.1
+            }
         }
         return ResolvedStepSize(
             size: try options.stepSize.resolved(automatic: size, for: problem.summary.train.name), limit: reason)
@@ -100,7 +105,8 @@ extension RunPlan {
     /// The effective curvature for the steps of a neural network with the squared loss. It is doubled for asynchronous
     /// workers, because a delay of one step already halves the stable step size.
     private func curvature(of steps: StepFacts, _ curvature: NetworkCurvature) -> Double {
-        let (facts, type) = (options.algorithm.facts, options.algorithm.type)
+        let facts = options.algorithm.facts
+        let type = options.algorithm.type
         let sharesModel =
             steps.staleness != nil || facts.evaluates == .rank0 && !(type is any FederatedAlgorithm.Type)
         let usesAllRows = facts.automaticStep == .forGradients && !facts.options.contains(.batchSize)

@@ -7,7 +7,8 @@ internal import SwitchModel
 extension GraphSettings {
     /// A round in which each rank sends `elements` floats to its targets. Only the ring has a closed form.
     static func shape(of graph: any Graph, elements: Int) -> ExchangeShape {
-        let (ranks, bytes) = (0..<graph.workers, 4 * elements)
+        let ranks = 0..<graph.workers
+        let bytes = 4 * elements
         // A ring of two workers has only one edge, so it does not match the ring pattern, which always sends two
         // messages.
         let hasPattern = graph is Ring && graph.workers != 2

@@ -33,7 +33,8 @@ struct MemoryBudget {
 
     /// The bytes of one worker's buffers. It measures the last local worker, because rank 0 may have extra buffers.
     private func bytesOfWorker() throws(InputError) -> Int {
-        let (before, rank) = (MemoryCount.bytes, min(plan.run.workers, plan.localRanks.upperBound) - 1)
+        let before = MemoryCount.bytes
+        let rank = min(plan.run.workers, plan.localRanks.upperBound) - 1
         let worker = try RankWorker(
             rank: rank, isServer: false, samplers: [plan.run.sampler(nil, worker: 0)],
             floats: plan.floats(isServer: false), plan)
@@ -42,8 +43,10 @@ struct MemoryBudget {
     }
 
     private func estimate(evaluators: Int) -> MemoryEstimate {
-        let (options, exchange) = (plan.run.options, plan.exchange)
-        let (ranks, d) = (plan.rankCount, plan.run.problem.parameterCount)
+        let options = plan.run.options
+        let exchange = plan.exchange
+        let ranks = plan.rankCount
+        let d = plan.run.problem.parameterCount
         let isVirtual = options.clock.kind.isVirtual
         var all = MemoryEstimate()
         all.add(WorkerTeam.threadBytes, times: (isVirtual ? 0 : ranks) + evaluators)

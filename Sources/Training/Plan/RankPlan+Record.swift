@@ -14,7 +14,8 @@ extension RankPlan {
     func exchangeRecord(
         steps: Int, compute: ComputeTime, coding: [CodingTotals], modelledSeconds: Double?, worker: RankWorker
     ) -> RunRecord.Exchange {
-        let (clock, rule) = (run.options.clock, run.options.stepRule)
+        let clock = run.options.clock
+        let rule = run.options.stepRule
         let cost = clock.kind.cost
         var figures = RunRecord.Exchange(
             collective: exchange.name, codec: exchange.codec, errorFeedback: coding.first?.hasFeedback ?? false,
@@ -25,7 +26,8 @@ extension RankPlan {
             straggler: clock.straggler == .none ? nil : clock.straggler.text,
             computeSeconds: clock.straggler.isTrace ? nil : compute.seconds, computeWasMeasured: compute.wasMeasured)
         if cost != nil && !coding.isEmpty { figures.codecTime = clock.codecTime.description }
-        (figures.network, figures.links) = (cost?.links?.name, cost?.links?.lines)
+        figures.network = cost?.links?.name
+        figures.links = cost?.links?.lines
         if case .wall = clock.kind { figures.modelledSeconds = modelledSeconds }
         figures.pricedParameters = clock.pricedParameters
         if let seconds = compute.seconds, !clock.straggler.isDrawn {

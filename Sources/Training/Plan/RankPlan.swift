@@ -45,7 +45,8 @@ final class RankPlan: Sendable {
 
     /// Throws if the ranks do not fit into the processes, or if a step would take hours on the wall clock.
     init(_ run: RunPlan, _ algorithm: any MessageAlgorithm, _ stepSize: StepSize) throws(InputError) {
-        let (options, d) = (run.options, run.problem.parameterCount)
+        let options = run.options
+        let d = run.problem.parameterCount
         let evaluates = options.algorithm.facts.evaluates
         self.run = run
         self.algorithm = algorithm
@@ -106,7 +107,8 @@ final class RankPlan: Sendable {
 
     /// Scales `bytes` to the model size that `--as-parameters` simulates; nil without that option.
     func priced(_ bytes: Int) -> Double? {
-        let (clock, fixed) = (run.options.clock, counting?.count.fixedBytes ?? 0)
+        let clock = run.options.clock
+        let fixed = counting?.count.fixedBytes ?? 0
         return clock.pricedParameters.map { _ in Double(bytes - fixed) * clock.messageScale + Double(fixed) }
     }
 

@@ -50,15 +50,18 @@ struct RankRecording: Sendable {
         _ run: RunPlan, _ exchange: ExchangeShape, _ steps: StepCounts, windows: Int, isFederated: Bool, hasMutex: Bool
     ) {
         unused = isFederated && windows == 0 ? StalenessRecorder() : nil
-        let (options, clock) = (run.options, run.options.clock)
-        let (facts, holdsBack) = (options.algorithm.facts, (exchange.servers?.pipelined ?? 1) > 1)
+        let options = run.options
+        let clock = run.options.clock
+        let facts = options.algorithm.facts
+        let holdsBack = (exchange.servers?.pipelined ?? 1) > 1
         isOn = options.staleness != .off
         detectsInterruptions = run.workers > 1 && isOn && !clock.kind.isModel
         samplesLockWaits = detectsInterruptions && !clock.sendsMessages
         countsSleep = samplesLockWaits && !hasMutex
         workers = run.workers
         hasModelledTimes = clock.kind.isModel
-        (returnsLog, returnsOrder) = (options.keepsUpdateLog, options.recordsOrder)
+        returnsLog = options.keepsUpdateLog
+        returnsOrder = options.recordsOrder
         keepsLog = returnsLog || returnsOrder
         listsDropped = options.appliedOrder != nil
         keptEvents = options.keptEvents

@@ -10,7 +10,8 @@ internal import Platform
 extension RunPlan {
     /// Throws if the ranks of `algorithm` do not fit into the processes, or cannot train on a file for each process.
     func check(_ algorithm: any MessageAlgorithm, in layout: RankLayout) throws(InputError) {
-        let (count, name) = (algorithm.ranks(workers: workers), options.algorithm.name)
+        let count = algorithm.ranks(workers: workers)
+        let name = options.algorithm.name
         if count > layout.capacity {
             let needed = layout.process(of: count - 1) + 1
             throw InputError(
@@ -37,7 +38,8 @@ extension RunPlan {
         try requireSame(options.faults.traceNumbers, "other absences", "the trace of \(Setting.faults)", in: group)
         let own = (step: stepSize.start ?? 0, epochs: options.epochsPerEvaluation)
         let all = try group.share(ControlMessage(own)).map { $0.first(type(of: own)) }
-        var (options, stepSize) = (options, stepSize)
+        var options = options
+        var stepSize = stepSize
         stepSize.start = all.map(\.step).min()
         options.epochsPerEvaluation = all[0].epochs
         return (with(options), stepSize)
@@ -102,7 +104,8 @@ extension RunPlan {
     /// divide its file among themselves. Nil if all processes read the same file.
     func samplerOfOwnFile(worker: Int, beginsAnywhere: Bool) throws(InputError) -> RowSampler? {
         guard let layout = options.clock.processes, let weight = weightOfFile(worker: worker) else { return nil }
-        let (own, process) = (layout.ranks(among: workers), layout.group.process)
+        let own = layout.ranks(among: workers)
+        let process = layout.group.process
         let sampler = try RowSampler(
             options.order, rowCount: problem.rowCount, rank: worker - own.lowerBound, workers: own.count,
             seed: options.seed &+ UInt64(process) << 32, batchSize: options.batchSize, name: problem.summary.train.name,

@@ -107,7 +107,8 @@ extension RunPlan {
         _ codec: CodecConfiguration, by collectives: [CompressedCollective] = CompressedCollective.allCases,
         insteadOfOthers: String = "", hasFeedback: Bool
     ) throws(InputError) -> CompressedMean {
-        var (ways, standard) = (collectives.map(CompressedExchange.init), CompressedExchange(collectives[0]))
+        var ways = collectives.map(CompressedExchange.init)
+        var standard = CompressedExchange(collectives[0])
         if collectives.contains(.natural) {
             ways.append(.allGather)
             if let own = try layered(codec)?.makeCodec(count: problem.parameterCount) {

@@ -66,7 +66,8 @@ struct StepCounts: Sendable {
 
 extension RunPlan {
     func steps(of algorithm: any MessageAlgorithm) -> StepCounts {
-        let (facts, federation) = (options.algorithm.facts, (algorithm as? any FederatedAlgorithm)?.federation)
+        let facts = options.algorithm.facts
+        let federation = (algorithm as? any FederatedAlgorithm)?.federation
         let areUpdates = facts.evaluates.countsUpdates
         let ofRound = federation?.clientsPerRound ?? (algorithm as? any RoundLeader)?.minibatchesPerRound
         let gradients = ofRound ?? (areUpdates ? algorithm.gradientsPerUpdate : workers)

@@ -81,7 +81,8 @@ extension SparseDataset {
         _ scratch: UnsafeMutablePointer<Float>
     ) -> Bool {
         let width = unsafe step.outputCount
-        let (outputs, ofIntercept) = unsafe (scratch, scratch + width)
+        let outputs = unsafe scratch
+        let ofIntercept = unsafe scratch + width
         // The caller shrinks all parameters by the penalty, but the intercept has none.
         for k in 0..<width { unsafe ofIntercept[k] = intercept.map { unsafe -step.l2 * scale * x[$0 &+ k] } ?? 0 }
         let share = weight / Float(max(1, chosen.count))
@@ -126,7 +127,8 @@ extension RatingsProblem: ListsGradients {
     ) -> Bool {
         precondition(scale == 1, "only a penalty on all parameters scales the model")
         let step = unsafe RatingStep(shape, ratings: train.rows, model: parameterPointer(x))
-        let (factors, share) = (shape.factors, weight / Float(chosen.count))
+        let factors = shape.factors
+        let share = weight / Float(chosen.count)
         let decay = share * Float(shape.l2)
         var isFinite = true
         for i in 0..<chosen.count {
@@ -141,7 +143,8 @@ extension RatingsProblem: ListsGradients {
                 unsafe scratch[0] = error * shape.biasUnit + decay * x[own]
                 unsafe list.append(scratch, count: 1, at: own)
             }
-            let (user, item) = unsafe (Int(step.ratings[row].user), Int(step.ratings[row].item))
+            let user = unsafe Int(step.ratings[row].user)
+            let item = unsafe Int(step.ratings[row].item)
             appendFactors(user * factors, partner: shape.itemFactors + item * factors)
             appendFactors(shape.itemFactors + item * factors, partner: user * factors)
             appendBias(shape.userBiases + user)

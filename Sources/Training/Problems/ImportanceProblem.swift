@@ -57,7 +57,8 @@ final class ImportanceProblem: InPlaceProblem {
     }
 
     func makeSteps(spreadsPenalty: Bool) throws(InputError) -> StepMaker {
-        let (make, weights) = (try problem.makeSteps(spreadsPenalty: spreadsPenalty), weights)
+        let make = try problem.makeSteps(spreadsPenalty: spreadsPenalty)
+        let weights = weights
         return { worker, parameters in .weighted(WeightedStep(make(worker, parameters), weights: weights)) }
     }
 
@@ -101,7 +102,8 @@ private final class WeightedGradients: MinibatchGradients {
     func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool {
         reader.writePenalty(at: parameters, to: &gradient)
         for i in chosen.indices {
-            let (row, share) = (reader.load(chosen[i]), Double(weights[chosen[i]]) / Double(chosen.count))
+            let row = reader.load(chosen[i])
+            let share = Double(weights[chosen[i]]) / Double(chosen.count)
             guard reader.differentiate(chosen[i], row, at: parameters) else { return false }
             for k in 0..<reader.rows.outputs {
                 reader.add(share * reader.outputs[k], times: row, output: k, to: &gradient)

@@ -63,7 +63,8 @@ internal import Platform
         }
 
         func rename(_ range: Range<Int>, with names: FeatureNames) {
-            let (from, to) = unsafe (rows.indices, indices.pointer)
+            let from = unsafe rows.indices
+            let to = unsafe indices.pointer
             for k in unsafe rows.rowOffsets[range.lowerBound]..<rows.rowOffsets[range.upperBound] {
                 unsafe to[k] = names[from[k]]
             }

@@ -46,8 +46,10 @@ public final class LinearProblem: MinibatchProblem {
     /// derivative of the loss at a prediction of 0, times the largest feature value. Both come from a sample of about
     /// 1,024 rows.
     var largestFirstStep: Float {
-        let (rows, stride) = unsafe (train.rows, max(1, rowCount / 1_024))
-        var (derivative, value): (Float, Float) = (0, objective.intercept ? 1 : 0)
+        let rows = unsafe train.rows
+        let stride = max(1, rowCount / 1_024)
+        var derivative: Float = 0
+        var value: Float = objective.intercept ? 1 : 0
         for row in Swift.stride(from: 0, to: rowCount, by: stride) {
             derivative = unsafe max(derivative, abs(objective.loss.derivative(0, rows.labels[row])))
             for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
@@ -206,7 +208,8 @@ extension LinearStep: @unsafe RowStep, @unsafe SharedRowStep {
     func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
         let scale = unsafe -stepSize * derivatives.pointee
         for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row &+ 1] {
-            let (j, value) = unsafe (Int(rows.indices[k]), rows.values[k])
+            let j = unsafe Int(rows.indices[k])
+            let value = unsafe rows.values[k]
             if let weights = unsafe penaltyWeights, let dither = unsafe dither {
                 unsafe addDecayingAtomically(
                     scale * value, decay: stepSize * l2 * weights[j], to: model + j, dither: dither)
@@ -219,7 +222,8 @@ extension LinearStep: @unsafe RowStep, @unsafe SharedRowStep {
 
     @inline(__always) func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
         let start = unsafe rows.rowOffsets[row]
-        let (indices, count) = unsafe (rows.indices + start, rows.rowOffsets[row &+ 1] &- start)
+        let indices = unsafe rows.indices + start
+        let count = unsafe rows.rowOffsets[row &+ 1] &- start
         if let weights = unsafe penaltyWeights, let dither = unsafe dither {
             unsafe sparseAddDecaying(
                 model, indices, ones, count, scale: countedWrite, decay: 0, weights: weights, dither: dither)
@@ -337,7 +341,8 @@ extension SparseDataset {
                 at: .partition, found: "column \"\(column)\"",
                 expected: "a feature from 1 to \(featureCount), or several such as 2-5")
         }
-        let (first, last) = (UInt32(ends[0]), UInt32(ends[ends.count - 1]))
+        let first = UInt32(ends[0])
+        let last = UInt32(ends[ends.count - 1])
         return (0..<rowCount).map { row in
             let nonzeros = unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1]
             guard let k = nonzeros.first(where: { unsafe rows.indices[$0] + 1 >= first }),

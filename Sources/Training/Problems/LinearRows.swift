@@ -151,12 +151,14 @@ struct LinearRows: Sendable {
     }
 
     @inline(__always) func load(_ index: Int) -> LinearRow {
-        let (features, intercept) = (rows.features, rows.hasIntercept)
+        let features = rows.features
+        let intercept = rows.hasIntercept
         guard let data = unsafe compressed else {
             unsafe rows.dense!.copyRow(index, into: unpacked.pointer)
             return unsafe LinearRow(nil, unpacked.pointer, count: features, features: features, intercept: intercept)
         }
-        let (start, end) = unsafe (data.rowOffsets[index], data.rowOffsets[index &+ 1])
+        let start = unsafe data.rowOffsets[index]
+        let end = unsafe data.rowOffsets[index &+ 1]
         return unsafe LinearRow(
             data.indices + start, data.values + start, count: end &- start, features: features, intercept: intercept)
     }
@@ -171,7 +173,8 @@ struct LinearRows: Sendable {
         case .hinge: outputs[0] = HingeLoss.derivative(outputs[0], label)
         case .squared: outputs[0] = SquaredLoss.derivative(outputs[0], label)
         case nil:
-            var (largest, sum) = (outputs[0], 0.0)
+            var largest = outputs[0]
+            var sum = 0.0
             for k in 0..<rows.outputs { largest = max(largest, outputs[k]) }
             for k in 0..<rows.outputs {
                 outputs[k] = exp(outputs[k] - largest)
@@ -200,7 +203,8 @@ struct LinearRows: Sendable {
 
     /// Overwrites `gradient` with the gradient of the penalty at `x`.
     func writePenalty(at x: Span<Float>, to gradient: inout MutableSpan<Float>) {
-        let (l2, weights) = (Float(rows.l2), rows.weightCount)
+        let l2 = Float(rows.l2)
+        let weights = rows.weightCount
         for j in gradient.indices { gradient[j] = j < weights ? l2 * x[j] : 0 }
     }
 }

@@ -34,7 +34,8 @@ struct NetworkCurvature {
         // The outputs of ReLUs are positive, so about 1 / pi of their squared norm lies in one direction that all rows
         // share.
         ofAllRows = try RowSample(rows).largestEigenvalue + outputs / Double(rows.count) / .pi + network.l2
-        (ofSingleRows, ofLongestRow) = (squares / sum, largest)
+        ofSingleRows = squares / sum
+        ofLongestRow = largest
     }
 
     /// The effective curvature for minibatches of `batchSize` rows, for a model that trains on only `rowsOfModel` rows.

@@ -130,7 +130,8 @@ extension MinibatchProblem {
     /// penalties are not counted.
     package var operationsPerRow: Double {
         if let layers = capabilities.layers { return layers.operationsPerRow }
-        let (rows, intercept) = (summary.train, summary.intercept ? 1.0 : 0)
+        let rows = summary.train
+        let intercept = summary.intercept ? 1.0 : 0
         let outputs = (Double(parameterCount) / max(1, Double(rows.features) + intercept)).rounded(.up)
         return 4 * outputs * (Double(rows.nonzeros) / Double(rows.rows) + intercept)
     }

@@ -53,7 +53,8 @@ struct RatingFeatures: SparseFeatures {
         }
 
         func rename(_ rows: Range<Int>, with names: FeatureNames) {
-            let (from, users) = unsafe (data.rows, UInt32(shape.users))
+            let from = unsafe data.rows
+            let users = UInt32(shape.users)
             for row in rows {
                 let old = unsafe from[row]
                 unsafe ratings.pointer[row] = Rating(

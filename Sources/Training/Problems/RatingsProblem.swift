@@ -135,7 +135,8 @@ extension RatingsProblem: InPlaceProblem {
     /// Computes how often replicas merge, from the curvature of each parameter: see `RatingFeatures.curvatures`.
     func mergePeriod(replicas: Int, rows: Int) throws(InputError) -> MergePeriod {
         let curvatures = try PageBuffer<Float>(count: parameterCount)
-        let (sigma, l2) = (shape.deviation, Float(shape.l2))
+        let sigma = shape.deviation
+        let l2 = Float(shape.l2)
         let target = unsafe curvatures.pointer
         func add(_ counts: [Int], factors: Int, biases: Int) {
             Blocks.forEach(of: counts.count, length: 1 << 12) { rows in
@@ -173,8 +174,10 @@ extension RatingsProblem: InPlaceProblem {
     private let model: ParameterPointer
     private let penalty: Float
     private let keepsRows: Bool
-    /// How many ratings ahead to prefetch an item, and the index of the last rating.
-    private let (ahead, last): (Int, Int)
+    /// How many ratings ahead to prefetch an item.
+    private let ahead: Int
+    /// The index of the last rating.
+    private let last: Int
     /// Whether the model exceeds the cache, so that all parameters of a later rating are prefetched.
     private let isLarge: Bool
 
@@ -242,14 +245,16 @@ extension RatingsProblem: InPlaceProblem {
     /// Prefetches the user's parameters and the item's remaining cache lines, which `prefetchItem` leaves out.
     @inline(__always) private func prefetchRest(_ row: Int) {
         let rating = unsafe step.ratings[row]
-        var (user, item) = (UInt32(rating.user), UInt32(rating.item))
+        var user = UInt32(rating.user)
+        var item = UInt32(rating.item)
         unsafe Kernels.prefetchWeights(model, &user, 1, classes: shape.factors)
         unsafe Kernels.prefetchWeights(model + shape.itemFactors, &item, 1, classes: shape.factors)
         unsafe prefetchForReading(model + biases(row).user)
     }
 
     private func keep(_ row: Int, _ outputs: UnsafeMutablePointer<Float>) {
-        let (biases, factors) = (biases(row), factors(row))
+        let biases = biases(row)
+        let factors = factors(row)
         unsafe outputs[1] = model[biases.user].load(ordering: .relaxed)
         unsafe outputs[2] = model[biases.item].load(ordering: .relaxed)
         unsafe copyFactors(factors, to: outputs + 3)
@@ -277,15 +282,18 @@ extension RatingsProblem: InPlaceProblem {
     @inline(__always) private func moveFactors(
         _ p: ParameterPointer, _ q: ParameterPointer, _ derivatives: UnsafePointer<Float>, _ stepSize: Float
     ) {
-        let (scale, decay) = unsafe (-stepSize * derivatives[0], -stepSize * penalty)
+        let scale = unsafe -stepSize * derivatives[0]
+        let decay = -stepSize * penalty
         guard keepsRows else { return unsafe factorStep(p, q, shape.factors, scale: scale, decay: decay) }
-        let (a, b) = unsafe (derivatives + 3, derivatives + 3 + shape.factors)
+        let a = unsafe derivatives + 3
+        let b = unsafe derivatives + 3 + shape.factors
         unsafe factorStep(p, along: b, from: a, shape.factors, scale: scale, decay: decay)
         unsafe factorStep(q, along: a, from: b, shape.factors, scale: scale, decay: decay)
     }
 
     @inline(__always) private func moveBiases(_ row: Int, _ derivatives: UnsafePointer<Float>, _ stepSize: Float) {
-        let (scale, decay) = unsafe (-stepSize * shape.biasUnit * derivatives[0], -stepSize * penalty)
+        let scale = unsafe -stepSize * shape.biasUnit * derivatives[0]
+        let decay = -stepSize * penalty
         func move(_ bias: ParameterPointer, _ read: Float?) {
             let b = unsafe bias.pointee.load(ordering: .relaxed)
             unsafe bias.pointee.store(b + scale.addingProduct(decay, read ?? b), ordering: .relaxed)
@@ -296,8 +304,10 @@ extension RatingsProblem: InPlaceProblem {
     }
 
     func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
-        let (factors, biases) = (factors(row), biases(row))
-        let (scale, decay) = unsafe (-stepSize * derivatives[0], -stepSize * penalty)
+        let factors = factors(row)
+        let biases = biases(row)
+        let scale = unsafe -stepSize * derivatives[0]
+        let decay = -stepSize * penalty
         /// The parameter `j` as the gradient uses it. `kept` is its place among the copies that `keep` made.
         func read(_ j: Int, kept: Int) -> Float {
             unsafe keepsRows ? derivatives[kept] : model[j].load(ordering: .relaxed)
@@ -314,7 +324,8 @@ extension RatingsProblem: InPlaceProblem {
     }
 
     @inline(__always) func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
-        let (factors, biases) = (factors(row), biases(row))
+        let factors = factors(row)
+        let biases = biases(row)
         unsafe addNonzeroSteps(
             ones, scale: countedWrite, to: model + factors.user, isShared: true, count: shape.factors)
         unsafe addNonzeroSteps(
@@ -325,7 +336,8 @@ extension RatingsProblem: InPlaceProblem {
     }
 
     func mark(_ row: Int, in marks: LineMarks) {
-        let (biases, factors) = (biases(row), factors(row))
+        let biases = biases(row)
+        let factors = factors(row)
         unsafe mark(factors.user, shape.factors, marks)
         unsafe mark(factors.item, shape.factors, marks)
         unsafe mark(biases.user, 1, marks)

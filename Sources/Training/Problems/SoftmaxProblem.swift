@@ -58,7 +58,8 @@ public final class SoftmaxProblem: MinibatchProblem {
         func evaluator(_ data: SparseDataset) throws(InputError) -> SoftmaxEvaluator {
             try SoftmaxEvaluator(data: data, objective: objective, features: train.featureCount, team: team)
         }
-        let (objective, features) = (objective, train.featureCount)
+        let objective = objective
+        let features = train.featureCount
         let onTrain = try evaluator(train)
         let onTest: SoftmaxEvaluator? = if let test { try evaluator(test) } else { nil }
         return DatasetEvaluator(
@@ -202,7 +203,8 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
             unsafe outputs[k] =
                 objective.intercept ? model[features &* classes &+ k].load(ordering: .relaxed) : 0
         }
-        let (indices, values) = unsafe (rows.indices + start, rows.values + start)
+        let indices = unsafe rows.indices + start
+        let values = unsafe rows.values + start
         if start &+ count < weightPrefetch.end {
             unsafe addClassProducts(
                 to: outputs, model, isShared: isShared, indices, values, count, classes: classes,
@@ -244,7 +246,8 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
     func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
         let (start, count) = nonzeros(row)
         for i in start..<start &+ count {
-            let (j, scale) = unsafe (Int(rows.indices[i]), -stepSize * rows.values[i])
+            let j = unsafe Int(rows.indices[i])
+            let scale = unsafe -stepSize * rows.values[i]
             for k in 0..<classes {
                 let weight = unsafe model + (j &* classes &+ k)
                 if let penalty = unsafe penalty, let dither = unsafe dither {

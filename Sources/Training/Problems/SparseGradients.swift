@@ -60,7 +60,8 @@ protocol SparseRowProblem: InPlaceProblem, ListsGradients {
     /// Samples the next rows as minibatch `slot`. Returns the number of parameters that they touch.
     @discardableResult func choose(_ sampler: RowSampler, _ slot: Int = 0) -> Int {
         sampler.advance()
-        let (chosen, own) = unsafe (chosen.pointer + slot &* batch, runs.pointer + slot &* most.runs)
+        let chosen = unsafe chosen.pointer + slot &* batch
+        let own = unsafe runs.pointer + slot &* most.runs
         var found = 0
         for i in 0..<batch {
             unsafe chosen[i] = sampler.chosen[i]
@@ -91,7 +92,8 @@ protocol SparseRowProblem: InPlaceProblem, ListsGradients {
 
     /// Copies the parameters that minibatch `slot` touches from `x` to `own`.
     func copy(_ slot: Int = 0, from x: Vector, to own: Vector) {
-        let (source, target) = unsafe (x.floats.baseAddress!, own.floats.baseAddress!)
+        let source = unsafe x.floats.baseAddress!
+        let target = unsafe own.floats.baseAddress!
         unsafe forEachParameter(slot) { j, _ in unsafe target[j] = source[j] }
     }
 
@@ -99,7 +101,8 @@ protocol SparseRowProblem: InPlaceProblem, ListsGradients {
     /// is scratch space, which must be all zeros and is left that way.
     func compute(_ slot: Int = 0, at x: Vector, _ zeros: Vector) -> Bool {
         let rows = unsafe rows(of: slot)
-        let (sums, weight) = unsafe (zeros.floats.baseAddress!, weight)
+        let sums = unsafe zeros.floats.baseAddress!
+        let weight = weight
         let isFinite = unsafe problem.addGradient(of: rows, at: x.floats.baseAddress!, to: sums, outputs.pointer)
         unsafe forEachParameter(slot) { j, value in
             unsafe value.pointee = weight * sums[j]
@@ -136,7 +139,8 @@ extension SparseDataset {
     fileprivate func findParameters(
         of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>, width: Int, intercept: Bool
     ) -> Int {
-        let (start, end) = unsafe (rows.rowOffsets[row], rows.rowOffsets[row + 1])
+        let start = unsafe rows.rowOffsets[row]
+        let end = unsafe rows.rowOffsets[row + 1]
         for k in start..<end {
             unsafe runs[k &- start] = ParameterRun(first: Int(rows.indices[k]) &* width, count: width)
         }
@@ -202,7 +206,8 @@ extension RatingsProblem: SparseRowProblem {
 
     func findParameters(of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>) -> Int {
         let rating = unsafe train.rows[row]
-        let (user, item) = (Int(rating.user), Int(rating.item))
+        let user = Int(rating.user)
+        let item = Int(rating.item)
         unsafe runs[0] = ParameterRun(first: user * shape.factors, count: shape.factors)
         unsafe runs[1] = ParameterRun(first: shape.itemFactors + item * shape.factors, count: shape.factors)
         unsafe runs[2] = ParameterRun(first: shape.userBiases + user, count: 1)

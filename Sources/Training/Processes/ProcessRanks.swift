@@ -38,7 +38,8 @@ final class ProcessRanks: RankGroup {
     private var workersPerCPU = 0.0
 
     init(_ local: LocalRanks, in layout: RankLayout) {
-        (self.local, self.layout) = (local, layout)
+        self.local = local
+        self.layout = layout
         polling = Array(repeating: (0, 0), count: layout.group.count)
         local.fabric.share(local.stop)
     }
@@ -176,7 +177,10 @@ final class ProcessRanks: RankGroup {
             case .ended: outcome = .ended
             case .overflowed: outcome = .overflowed
             }
-        } catch { (outcome, failure) = (.failed, error) }
+        } catch {
+            outcome = .failed
+            failure = error
+        }
         let outcomes = try group.share(ControlMessage(outcome)).map { $0.first(Outcome.self) }
         polling[group.process].seconds += group.pollingSeconds - before.core
         polling[group.process].of += Double(monotonicNanoseconds() - before.real) / 1e9
@@ -231,7 +235,8 @@ final class ProcessRanks: RankGroup {
     }
 
     private func takeReport(of process: Int, from letter: inout ControlMessage, isLast: Bool) throws(InputError) {
-        let (seconds, ranks) = (letter.take(Double.self), layout.ranks(of: process, among: plan.rankCount))
+        let seconds = letter.take(Double.self)
+        let ranks = layout.ranks(of: process, among: plan.rankCount)
         local.schedule?.note(reached: seconds, modelled: seconds)
         if letter.take(Bool.self) { local.stop.request() }
         polling[process] = letter.take()
@@ -268,7 +273,8 @@ extension ControlMessage {
     fileprivate static func mean(of parts: [ControlMessage], weights: [Double]) -> (
         train: Evaluation?, gradient: [Double]
     ) {
-        var (train, gradient): (Evaluation?, [Double]) = (nil, [])
+        var train: Evaluation?
+        var gradient: [Double] = []
         for (var part, weight) in zip(parts, weights) where weight > 0 {
             let loss: Double? = part.take()
             let accuracy: Double? = part.take()

@@ -60,7 +60,8 @@ extension RankWorker {
     /// Reads the counters of the remote rank that this object represents.
     func takeCounts(from letter: inout ControlMessage, isLast: Bool) {
         (ended, stoppedSteps, sawNonFinite) = letter.take((UInt64, UInt64, Bool).self)
-        (pauses.absence, unconvergedSteps) = (letter.take(), letter.take())
+        pauses.absence = letter.take()
+        unconvergedSteps = letter.take()
         recorder.takeCounts(from: &letter)
         reported.state = letter.takeAll()
     }

@@ -23,9 +23,10 @@ protocol CountingAlgorithm: MessageAlgorithm {
 final class WorkCount: @unchecked Sendable {
     // Sendable: only one rank runs at a time, and the coordinator only in pauses.
 
-    /// Counts of minibatch gradients. `begun` counts the gradients that workers have started, minus those that a server
-    /// has dropped. `computed` counts the gradients that are finished.
-    var (begun, computed) = (0, 0)
+    /// The number of minibatch gradients that workers have started, minus those that a server has dropped.
+    var begun = 0
+    /// The number of minibatch gradients that are finished.
+    var computed = 0
     /// The number of gradients that the current model includes.
     var evaluated = 0
     /// The bytes sent in messages whose size does not depend on the size of the model.

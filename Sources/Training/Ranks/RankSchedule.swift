@@ -60,7 +60,8 @@ final class RankSchedule: Sendable {
 
     init(_ plan: RankPlan, segments: Int, computeSeconds: Double?, stop: StopRequest, workerRows: [Int]) {
         self.workerRows = workerRows
-        let (algorithm, options) = (plan.algorithm, plan.run.options)
+        let algorithm = plan.algorithm
+        let options = plan.run.options
         self.segments = segments
         self.computeSeconds = computeSeconds
         self.stop = stop
@@ -68,17 +69,22 @@ final class RankSchedule: Sendable {
         stepSize = plan.stepSize
         pauses = plan.pauses
         workers = plan.run.workers
-        (stepsPerEpoch, countsUpdates) = (plan.steps.perEpoch, plan.steps.areUpdates)
-        (stopLatency, serverEnds) = (algorithm.stopLatency, algorithm.serverEnds)
-        (epochs, secondsLimit) = (plan.steps.epochs, options.maxSeconds)
-        (stepCount, segmentCount) = (UInt64(plan.steps.total), plan.steps.segmentCount(perEpoch: segments))
+        stepsPerEpoch = plan.steps.perEpoch
+        countsUpdates = plan.steps.areUpdates
+        stopLatency = algorithm.stopLatency
+        serverEnds = algorithm.serverEnds
+        epochs = plan.steps.epochs
+        secondsLimit = options.maxSeconds
+        stepCount = UInt64(plan.steps.total)
+        segmentCount = plan.steps.segmentCount(perEpoch: segments)
         countsOwnSteps = algorithm.countsOwnSteps
         pace =
             countsOwnSteps && countsUpdates
             ? WorkerPace(stepsPerUpdate: algorithm.gradientsPerUpdate, workers: workers) : nil
         scheduledSteps = countsOwnSteps ? max(1, stepsPerEpoch * algorithm.gradientsPerUpdate / workers) : stepsPerEpoch
         steps = plan.steps
-        let (rule, perMinibatch) = (options.stepRule, countsOwnSteps ? 1 : steps.perMinibatch)
+        let rule = options.stepRule
+        let perMinibatch = countsOwnSteps ? 1 : steps.perMinibatch
         warmUp = rule.warmUpEpochs * Double(scheduledSteps) + Double(rule.warmUpSteps) * perMinibatch
         annealed = max(1, Double(steps.total) / (countsOwnSteps ? steps.perMinibatch : 1) - warmUp)
         let minibatches = max(1, Int((Double(plan.steps.total) / plan.steps.perMinibatch - 1e-9).rounded(.up)))
@@ -192,7 +198,8 @@ final class RankSchedule: Sendable {
         if !steps.contains(t) {
             // All ranks get here at about the same time, so avoid contention on the schedule's reference count.
             let (next, end) = unsafe schedule!._withUnsafeGuaranteedRef { $0.schedule(at: t) }
-            (current, steps) = (next, t..<end)
+            current = next
+            steps = t..<end
             constant = unsafe schedule!._withUnsafeGuaranteedRef { $0.constantStepSize(from: t, next) }
         }
         return unsafe constant ?? schedule!._withUnsafeGuaranteedRef { $0.stepSize(t, current!) }

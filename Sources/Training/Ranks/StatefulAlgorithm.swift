@@ -66,7 +66,10 @@ final class KeptState<Owner: StatefulAlgorithm>: AnyKeptState {
     private let algorithm: Owner
     var state: Owner.State
 
-    init(_ algorithm: Owner, _ state: Owner.State) { (self.algorithm, self.state) = (algorithm, state) }
+    init(_ algorithm: Owner, _ state: Owner.State) {
+        self.algorithm = algorithm
+        self.state = state
+    }
 
     var report: [UInt8] {
         algorithm.report(of: state).map { report in unsafe withUnsafeBytes(of: report) { unsafe Array($0) } } ?? []

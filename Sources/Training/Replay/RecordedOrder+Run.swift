@@ -35,7 +35,8 @@ extension RecordedOrder {
     private static func facts(
         of plan: RunPlan, _ algorithm: any GradientServerAlgorithm, _ stepSize: StepSize
     ) throws(InputError) -> [Fact] {
-        let (options, summary) = (plan.options, plan.problem.summary)
+        let options = plan.options
+        let summary = plan.problem.summary
         let isSparse = plan.capabilities.linear != nil && plan.hasLockedWindows
         let start = try plan.startParameters()
         let startSum = unsafe start.withUnsafeBytes { unsafe Checksum.of($0) }

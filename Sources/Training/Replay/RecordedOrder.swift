@@ -164,7 +164,8 @@ public struct RecordedOrder: Sendable, Equatable {
         /// worker cannot have read a version older than the first entry.
         var made = [Int: [Int]]()
         for (place, update) in updates.enumerated() {
-            let (worker, t) = (Int(update.worker), place / group)
+            let worker = Int(update.worker)
+            let t = place / group
             if worker >= workers { return "update \(t) by worker \(worker) of \(workers)" }
             if update.minibatch < minibatches[worker] || update.minibatch == .max {
                 return "update \(t) with a minibatch that worker \(worker) had used before"

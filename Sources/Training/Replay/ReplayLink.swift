@@ -78,7 +78,8 @@ final class ReplayLink: ServerLink {
 
     private func apply(at place: Int) throws {
         try wait(until: 2 * place + 1)
-        let (update, part) = (updates[place], place % gradientsPerUpdate)
+        let update = updates[place]
+        let part = place % gradientsPerUpdate
         let tau = UInt64(update.tau)
         let (t, isUpdate) = try server.post(byteCount: 0) { x, _ in
             if let steps = gradients.steps {

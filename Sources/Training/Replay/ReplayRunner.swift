@@ -11,12 +11,16 @@ final class ReplayRunner: Runner {
     private let runner: RankRunner
     private let order: RecordedOrder
 
-    init(_ runner: RankRunner, _ order: RecordedOrder) { (self.runner, self.order) = (runner, order) }
+    init(_ runner: RankRunner, _ order: RecordedOrder) {
+        self.runner = runner
+        self.order = order
+    }
 
     func train(
         segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
     ) throws -> SegmentEnd {
-        let (begin, start) = (state.seconds, monotonicNanoseconds())
+        let begin = state.seconds
+        let start = monotonicNanoseconds()
         let end = try runner.train(segment: segment, of: count, &state, progress)
         state.seconds = begin + Double(monotonicNanoseconds() - start) / 1e9
         // A gradient that is not finite counts as 0 and does not end the replay: the recorded run also continued until

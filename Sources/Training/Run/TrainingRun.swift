@@ -176,7 +176,8 @@ public final class TrainingRun {
 
     /// Trains from the first evaluation to the end.
     private func run(_ state: inout TrainingState, _ progress: (TrainingProgress) -> Void) throws -> TrainingResult {
-        let (options, host) = (plan.run.options, plan.run.capabilities.host)
+        let options = plan.run.options
+        let host = plan.run.capabilities.host
         progress(state.progressWithPoint)
         let segments = runner.segmentsPerEpoch(evaluations: max(1, options.evaluationsPerEpoch))
         let count = runner.segmentCount(perEpoch: segments, options)
@@ -241,7 +242,8 @@ public final class TrainingRun {
         if let target = options.targetAccuracy {
             record.targetAccuracy = target
             let point = state.points.first(where: options.isTarget)
-            (record.secondsToTarget, record.epochsToTarget) = (point?.seconds, point?.epoch)
+            record.secondsToTarget = point?.seconds
+            record.epochsToTarget = point?.epoch
             record.updatesToTarget = point?.updates
         }
         record.state(plan.traits)

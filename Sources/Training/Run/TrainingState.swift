@@ -191,7 +191,8 @@ struct TrainingState {
     mutating func complete(_ evaluate: Evaluate) throws(InputError) {
         var missing = figures(isEnd: true)
         if points[keptPoint].sampledRows != nil {
-            let (old, whole) = (points[keptPoint], try timed(missing.union(.training), ofKept: true, evaluate))
+            let old = points[keptPoint]
+            let whole = try timed(missing.union(.training), ofKept: true, evaluate)
             var new = point(whole)
             new.epoch = old.epoch
             new.updates = old.updates
@@ -233,7 +234,8 @@ struct TrainingState {
             auc: shown.auc, r2: shown.r2, trainLoss: hasHeldOutRows ? figures.train?.loss : nil,
             objective: figures.train.map { $0.loss + figures.penalty },
             gradientNormSquared: figures.gradientNormSquared, consensusDistance: figures.consensusDistance)
-        (point.bytesSent, point.sampledRows) = (figures.bytesSent, figures.train?.sampledRows)
+        point.bytesSent = figures.bytesSent
+        point.sampledRows = figures.train?.sampledRows
         point.rmse = shown.rmse
         point.figures = shown.figures
         point.pricedBytesSent = figures.pricedBytesSent

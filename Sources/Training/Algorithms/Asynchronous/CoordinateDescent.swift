@@ -107,7 +107,8 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
         starts = ends
         try rows.forEachRow { index, row in
             for n in 0..<row.count where row.value(n) != 0 {
-                let (column, value) = (row.column(n), row.value(n))
+                let column = row.column(n)
+                let value = row.value(n)
                 unsafe entries.pointer[ends[column]] = Entry(row: UInt32(index), value: Float(value))
                 ends[column] += 1
                 for k in 0..<outputs { scores[index * outputs + k] += x[column * outputs + k] * value }

@@ -49,7 +49,8 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
         delayed = try DelayedStep(&settings, workers: run.workers)
         optimizer = try ServerOptimizer(for: run)
         let count = optimizer.hasNoOptimizer ? 0 : run.problem.parameterCount
-        (corrected, lag) = try (Vector(count: count), Vector(count: count))
+        corrected = try Vector(count: count)
+        lag = try Vector(count: count)
         plan = run
     }
 

@@ -35,7 +35,8 @@ public struct D2: StatefulAlgorithm {
         plan = run
         let least = try asked.mixing.matrix().symmetricEigen(withVectors: false).values.min() ?? 1
         if least > Self.least {
-            (graph, note) = (asked, nil)
+            graph = asked
+            note = nil
         } else if asked.mixing.rule == .standard {
             graph = try asked.with(.lazy, at: place)
             let found = abs(least + 1.0 / 3) < 1e-6 ? "-1/3" : "\((least * 1e3).rounded() / 1e3)"

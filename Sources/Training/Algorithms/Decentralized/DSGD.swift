@@ -85,7 +85,8 @@ public struct DSGD: StatefulAlgorithm {
         let neighbours = Neighbourhood(graph.mixing, rank: communicator.rank, under: plan.options.faults)
         let mixed = state.mixed
         let (vector, stepsFirst) = sent == .models ? (worker.x, order == .stepMix) : (worker.gradient, false)
-        var (round, alone): (UInt64, Int) = (0, 0)
+        var round: UInt64 = 0
+        var alone = 0
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             if stepsFirst { worker.descend(step.size) }
@@ -93,7 +94,8 @@ public struct DSGD: StatefulAlgorithm {
             if alone == period {
                 try neighbours.mix(vector, into: mixed, round: round, step: step.t, over: communicator)
                 vector.swap(with: mixed)
-                (round, alone) = (round + 1, 0)
+                round = round + 1
+                alone = 0
             }
             if !stepsFirst { worker.descend(step.size) }
         }

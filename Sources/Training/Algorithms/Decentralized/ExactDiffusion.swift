@@ -44,7 +44,8 @@ public struct ExactDiffusion: StatefulAlgorithm {
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        let (mixing, rank) = (graph.mixing, communicator.rank)
+        let mixing = graph.mixing
+        let rank = communicator.rank
         let neighbours = Neighbourhood(
             mixing.graph, rank: rank, own: { (mixing.own(rank, round: $0) + 1) / 2 },
             weights: { mixing.incoming(of: rank, round: $0).map { $0 / 2 } })

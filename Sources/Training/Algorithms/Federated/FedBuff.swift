@@ -103,7 +103,8 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
             if worker.schedule.stop.isRequested { continue }
             let bytes = try federation.uplink.encode(
                 y, residual: state.residual, seat: seat, round: state.uploads, over: communicator)
-            var (t, part) = (UInt64(0), 0)
+            var t = UInt64(0)
+            var part = 0
             if communicator.spansProcesses {
                 (t, part, _) = try unsafe server.submit(
                     federation.uplink.message(for: y, seat: seat), byteCount: bytes, read: read)

@@ -52,7 +52,8 @@ public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticS
     func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 2) }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        let (plan, d) = (federation.plan, federation.plan.problem.parameterCount)
+        let plan = federation.plan
+        let d = federation.plan.problem.parameterCount
         let inspects = worker.isServer && plan.options.exchange.robustSetting != nil
         return try State(
             control: worker.makeVector(count: d), residual: rounds.join(worker),
@@ -61,9 +62,11 @@ public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticS
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         if worker.isServer { return try serve(worker, state, over: communicator) }
-        let (own, uplink) = (state.control, federation.uplink)
+        let own = state.control
+        let uplink = federation.uplink
         try rounds.answer(worker, over: communicator) { turn in
-            let (c, seat) = (turn.vectors[1], turn.seat)
+            let c = turn.vectors[1]
+            let seat = turn.seat
             let sum = sums[seat]
             sum.fill(with: 0)
             try rounds.train(worker, turn) { g in

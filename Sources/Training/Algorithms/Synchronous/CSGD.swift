@@ -21,7 +21,8 @@ public struct CSGD: StatefulAlgorithm {
     private let reducer: CompressedMean
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let (codec, options) = (try run.codec(default: "quantize:bits=4"), run.options.exchange)
+        let codec = try run.codec(default: "quantize:bits=4")
+        let options = run.options.exchange
         reducer = try run.compressedMean(codec, hasFeedback: options.hasErrorFeedback)
         if options.hasErrorFeedback || options.allowsBias { return }
         if try !codec.makeCodec(count: run.problem.parameterCount).isUnbiased {

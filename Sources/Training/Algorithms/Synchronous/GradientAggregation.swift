@@ -32,7 +32,8 @@ public struct GradientAggregation: StatefulAlgorithm {
     }
 
     public func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
-        let (stages, share) = (IterationStages(plan, worker, communicator), reducer.share)
+        let stages = IterationStages(plan, worker, communicator)
+        let share = reducer.share
         while let step = try worker.nextStep() {
             try state.mean.computeAndReduce(worker, step, stages, over: communicator)
             try stages.update { worker.descend(step.size, share: share) }

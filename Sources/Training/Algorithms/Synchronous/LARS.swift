@@ -72,7 +72,8 @@ public struct LARS: StatefulAlgorithm, AdjustsAutomaticStep {
 
     /// Adds the step of each layer to `velocity`.
     private func addSteps(of worker: RankWorker, size stepSize: Float, decay: Double, to velocity: Vector) {
-        let (x, g) = (worker.x, worker.gradient)
+        let x = worker.x
+        let g = worker.gradient
         for layer in layers {
             let size = norm(of: x, in: layer)
             let slope = norm(of: g, in: layer) + decay * size

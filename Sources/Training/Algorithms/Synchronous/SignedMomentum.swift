@@ -39,8 +39,10 @@ public struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
 
     /// Updates the momentum and x with the sum of the workers' gradients. x has as many floats as the vectors.
     fileprivate func update(_ x: UnsafeMutablePointer<Float>, momentum: Vector, sum: Vector, stepSize: Float) {
-        let (m, g) = unsafe (momentum.floats, sum.floats)
-        let (beta, share) = (self.beta, (1 - self.beta) / Float(terms))
+        let m = unsafe momentum.floats
+        let g = unsafe sum.floats
+        let beta = self.beta
+        let share = (1 - self.beta) / Float(terms)
         for j in 0..<momentum.count {
             let next: Float = unsafe beta * m[j] + share * g[j]
             // Flush a subnormal momentum to 0. Rounding would stop its decay, and its parameter would then move

@@ -21,7 +21,8 @@ struct FrequentFeatures {
 
     /// Returns a function that converts an element of `weights` to the curvature along a parameter in `table`.
     func curvature(in table: Int) -> (_ weight: Float) -> Float {
-        let (scale, penalty) = (source.curvatures[table], source.penaltyCurvature)
+        let scale = source.curvatures[table]
+        let penalty = source.penaltyCurvature
         return { scale * $0 + penalty }
     }
 }
@@ -53,7 +54,8 @@ struct FeatureSample {
     init(_ source: any SparseFeatures, rows: Int, entriesPerRow: Double, mostRows: Int = usualRows) {
         let seen = min(rows, mostRows, max(64, Int(Double(Self.mostEntries) / max(1, entriesPerRow))))
         let blocks = Blocks.map(of: seen, length: 1 + Int(Double(Self.blockEntries) / max(1, entriesPerRow))) { block in
-            var (entries, ends) = ([FeatureEntry](), [Int]())
+            var entries = [FeatureEntry]()
+            var ends = [Int]()
             entries.reserveCapacity(Int(Double(block.count) * (entriesPerRow + 2)))
             for i in block {
                 // Jitter the positions. With equal distances, a file that repeats itself would yield the same few rows
@@ -63,7 +65,8 @@ struct FeatureSample {
             }
             return (entries: entries, ends: ends)
         }
-        var (entries, ends) = ([FeatureEntry](), [Int]())
+        var entries = [FeatureEntry]()
+        var ends = [Int]()
         entries.reserveCapacity(blocks.reduce(0) { $0 + $1.entries.count })
         for block in blocks {
             ends += block.ends.map { entries.count + $0 }

@@ -71,7 +71,8 @@ internal import Platform
         self.frequent = frequent
         self.model = model
         self.workers = workers
-        (self.period, self.recordsDelay) = (period, recordsDelay)
+        self.period = period
+        self.recordsDelay = recordsDelay
         tables = frequent.source.tables
         copyTables = FeatureTables(features: Self.aligned(frequent.features.count), widths: tables.widths)
         wideTables = FeatureTables(
@@ -129,7 +130,8 @@ internal import Platform
             for span in self.spans {
                 self.wide.copy(span.part(of: rank, among: self.workers), from: self.model, shift: span.shift)
             }
-            let (schedule, names) = unsafe (workers[rank].schedule, self.names(of: rank))
+            let schedule = workers[rank].schedule
+            let names = unsafe self.names(of: rank)
             for block in 0..<schedule.blockCount {
                 let first = unsafe Int(schedule.starts[block])
                 unsafe self.rows.rename(first..<min(first + schedule.blockLength, schedule.rowCount), with: names)
@@ -159,7 +161,8 @@ internal import Platform
         nonisolated(unsafe) let wide = unsafe wide.floats
         nonisolated(unsafe) let whole = unsafe model.floats
         nonisolated(unsafe) let remainders = unsafe remainders.pointer
-        let (workers, count) = (workers, common.count)
+        let workers = workers
+        let count = common.count
         let seconds = unsafe spans.withUnsafeBufferPointer { spans in
             nonisolated(unsafe) let spans = unsafe spans
             return team.run { rank in
@@ -168,7 +171,8 @@ internal import Platform
                     unsafe Self.addLines(into: total + first, from: remainders + first, stride: count, count: workers)
                 }
                 for k in unsafe spans.indices {
-                    let (own, shift) = unsafe (spans[k].part(of: rank, among: workers), spans[k].shift)
+                    let own = unsafe spans[k].part(of: rank, among: workers)
+                    let shift = unsafe spans[k].shift
                     unsafe (whole + own.lowerBound).update(from: wide + own.lowerBound + shift, count: own.count)
                 }
             }
@@ -191,7 +195,8 @@ internal import Platform
     /// Calls `body` with a table, the position of a frequent feature, and the index of each of its parameters in a copy and in the model.
     private func forEachFrequentParameter(_ body: (_ table: Int, _ place: Int, _ inCopy: Int, _ inModel: Int) -> Void) {
         for (table, width) in tables.widths.enumerated() {
-            let (inCopy, inModel) = (copyTables.start(of: 0, in: table), tables.start(of: 0, in: table))
+            let inCopy = copyTables.start(of: 0, in: table)
+            let inModel = tables.start(of: 0, in: table)
             for (place, feature) in frequent.features.enumerated() {
                 for k in 0..<width {
                     body(table, place, inCopy + place * width + k, inModel + Int(feature) * width + k)

@@ -82,7 +82,8 @@ struct FrequentRows {
             squares += product * product
         }
         let count = Float(max(1, rows.count))
-        let (mean, meanSquare) = (Float(length) / count, squares / count)
+        let mean = Float(length) / count
+        let meanSquare = squares / count
         let isCommon = hasIntercept || mean * mean >= 0.75 * meanSquare
         return isCommon ? (direction, meanSquare) : (direction.map { _ in 0 }, 0)
     }

@@ -36,11 +36,16 @@ internal import Synchronization
     private let penalty: Float
     private let turns: MergeTurns?
     private let meter: CurvatureMeter?
-    private let (rank, workers, rowsPerUpdate): (Int, Int, Int)
+    private let rank: Int
+    private let workers: Int
+    private let rowsPerUpdate: Int
     private let clock = StampClock.best
-    /// The step size per row: the largest so far, and the current one.
-    private var (firstStep, rowStep) = (0.0, 0.0)
-    private var (updatesUnmerged, rowsMerged) = (0, 0)
+    /// The largest step size per row so far.
+    private var firstStep = 0.0
+    /// The current step size per row.
+    private var rowStep = 0.0
+    private var updatesUnmerged = 0
+    private var rowsMerged = 0
     /// The count of merged updates when this worker last read the common copy.
     private var seen: UInt64 = 0
     /// When the last merge ended, or the segment began.
@@ -60,16 +65,21 @@ internal import Synchronization
         period = copies.period
         staleness = worker.staleness
         meter = worker.meter
-        let (own, first) = (copies.copyTables, copies.firstFeature(of: worker.rank))
+        let own = copies.copyTables
+        let first = copies.firstFeature(of: worker.rank)
         let wide = unsafe copies.wide.floats
         let base = unsafe copies.bases.pointer + worker.rank * copies.common.count
         let scratch = unsafe copies.scratch.pointer + worker.rank * (copies.scratch.count / copies.workers)
-        let (direction, frequent) = unsafe (copies.direction.pointer, copies.frequent)
-        (discount, penalty) = (frequent.discount, frequent.source.penaltyCurvature)
+        let direction = unsafe copies.direction.pointer
+        let frequent = copies.frequent
+        discount = frequent.discount
+        penalty = frequent.source.penaltyCurvature
         tables = own.widths.enumerated().map { table, width in
-            let (inWide, start) = (copies.wideTables.start(of: first, in: table), own.start(of: 0, in: table))
+            let inWide = copies.wideTables.start(of: first, in: table)
+            let start = own.start(of: 0, in: table)
             let count = (frequent.features.count * width + lineFloats - 1) / lineFloats * lineFloats
-            let (curvature, weight) = (frequent.curvature(in: table), frequent.meanRow.weight)
+            let curvature = frequent.curvature(in: table)
+            let weight = frequent.meanRow.weight
             return Table(own: inWide, start: start, count: count) { factor in
                 unsafe RacingMerge(
                     from: wide + inWide, since: base + start, count: count, width: width, direction: direction + start,

@@ -77,7 +77,8 @@ final class MergePeriod: Sendable {
         rows: Int
     ) throws(InputError) {
         let halves = try PageBuffer<UInt16>(count: curvatures.count)
-        let (from, to) = unsafe (curvatures.pointer, halves.pointer)
+        let from = unsafe curvatures.pointer
+        let to = unsafe halves.pointer
         // Zeros are skipped, so that memory pages of features that no row has remain untouched.
         Blocks.forEach(of: curvatures.count) { block in
             for j in block where unsafe from[j] > 0 { unsafe to[j] = MergeShares.stored(curvature: from[j]) }
@@ -110,7 +111,8 @@ final class MergePeriod: Sendable {
         let scale = (perOutput ?? curvature) / Float(max(1, seen))
         let together = Self.together(replicas: replicas)
         let csr = unsafe data.rows
-        let (rowCount, first) = unsafe (data.rowCount, sums.pointer)
+        let rowCount = data.rowCount
+        let first = unsafe sums.pointer
         @inline(__always) func nonzeros(_ i: Int) -> Range<Int> {
             let row = i * rowCount / seen
             return unsafe csr.rowOffsets[row]..<csr.rowOffsets[row + 1]
@@ -257,7 +259,8 @@ extension MergePeriod {
 
         let curvatures = try PageBuffer<Float>(count: width * outputs)
         let own = try PageBuffer<Float>(count: width)
-        let (sums, found) = unsafe (own.pointer, curvatures.pointer)
+        let sums = unsafe own.pointer
+        let found = unsafe curvatures.pointer
         let scale = curvature / Float(max(1, seen))
         for i in 0..<seen {
             let row = unsafe sample.pointer + i * width

@@ -171,7 +171,10 @@ final class ReplicaWorker: WorkerCopy {
     func finish(updates: UInt64) {
         replicas.publish(updates, rank: rank)
         _ = measureCurvature()
-        if place == 0 { (copy.stepsUnmerged, copy.lastCurvature) = (steps(updatesUnmerged), unmerged) }
+        if place == 0 {
+            copy.stepsUnmerged = steps(updatesUnmerged)
+            copy.lastCurvature = unmerged
+        }
         tally.ticks.training &+= clock.now() &- begin
     }
 

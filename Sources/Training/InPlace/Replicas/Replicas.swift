@@ -180,7 +180,8 @@ final class ReplicaCopy: @unchecked Sendable {
     /// Copies the model to the copies that `rank` owns. Must run on the rank's thread, which places them on its memory
     /// node, and while no worker trains.
     private func copyModel(rank: Int) {
-        let (model, count) = unsafe (copies[0].values.floats, copies[0].values.count)
+        let model = unsafe copies[0].values.floats
+        let count = copies[0].values.count
         for copy in copies.dropFirst() where copy.plan.owner == rank {
             let values = unsafe copy.values.floats
             let base = unsafe copy.base.pointer
@@ -224,7 +225,8 @@ final class ReplicaCopy: @unchecked Sendable {
     private func merge(_ index: Int, from first: Int, steps: Float, _ measured: MeasuredCurvature, isUrgent: Bool)
         -> Bool
     {
-        let (copy, above) = (copies[index], copies[index].plan.parent)
+        let copy = copies[index]
+        let above = copies[index].plan.parent
         let parent = copies[above]
         guard isUrgent || enter(parent) else { return false }
         defer { if !isUrgent { leave(parent) } }
@@ -270,7 +272,8 @@ final class ReplicaCopy: @unchecked Sendable {
 
     /// Merges some coordinates of the replica of `rank`, chunk by chunk, all the way up to the model. Must run on the rank's thread.
     func merge(rank: Int, coordinates: [(chunk: Int, places: [Int])], steps: Float, measured: MeasuredCurvature) {
-        var (index, steps) = (plan.copyOfRank[rank], steps)
+        var index = plan.copyOfRank[rank]
+        var steps = steps
         while index != 0 {
             let copy = copies[index]
             steps *= Float(max(1, copy.plan.children))
@@ -297,7 +300,8 @@ final class ReplicaCopy: @unchecked Sendable {
     /// Marks the cache lines of these coordinates as changed in `copy`, so that both its children and its parent get
     /// them in their next merge.
     private func noteChanged(_ places: [Int], of copy: ReplicaCopy, _ chunk: Int) {
-        let (version, stamps) = unsafe (copy.versions.pointer + chunk, copy.stamps.pointer)
+        let version = unsafe copy.versions.pointer + chunk
+        let stamps = unsafe copy.stamps.pointer
         unsafe version.pointee += 1
         for j in places { unsafe stamps[j / lineFloats] = version.pointee }
         if let marks = unsafe copy.lineMarks {
@@ -399,12 +403,14 @@ final class ReplicaCopy: @unchecked Sendable {
     ) {
         let perChunk = ReplicaCopy.chunkFloats / lineFloats
         let lines = chunk * perChunk..<(chunk + 1) * perChunk
-        let (versions, stamps) = unsafe (parent.versions.pointer + chunk, parent.stamps.pointer)
+        let versions = unsafe parent.versions.pointer + chunk
+        let stamps = unsafe parent.stamps.pointer
         let version = unsafe versions.pointee + 1
         let seen = unsafe copy.seen.pointer + chunk
         if copy.plan.children > 0 {
             // Cache lines that this copy has just received from its parent must also reach its own children.
-            let (ownVersions, ownStamps) = unsafe (copy.versions.pointer + chunk, copy.stamps.pointer)
+            let ownVersions = unsafe copy.versions.pointer + chunk
+            let ownStamps = unsafe copy.stamps.pointer
             unsafe ownVersions.pointee += 1
             for line in lines where unsafe stamps[line] > seen.pointee {
                 unsafe ownStamps[line] = ownVersions.pointee
@@ -430,7 +436,8 @@ final class ReplicaCopy: @unchecked Sendable {
     /// they were merged.
     private func count(_ copy: ReplicaCopy, into parent: ReplicaCopy) {
         let ranks = plan.copyOfRank.count
-        let (known, above) = unsafe (copy.counts.pointer, parent.counts.pointer)
+        let known = unsafe copy.counts.pointer
+        let above = unsafe parent.counts.pointer
         for (place, member) in copy.plan.members.enumerated() {
             let updates = made[member]
             let batch = unsafe updates &- known[member]
@@ -448,7 +455,8 @@ final class ReplicaCopy: @unchecked Sendable {
         for member in copy.plan.members { merged.publish(unsafe known[member], rank: member) }
         for rank in 0..<ranks {
             let newest = unsafe max(known[rank], above[rank])
-            unsafe (known[rank], above[rank]) = (newest, newest)
+            unsafe known[rank] = newest
+            unsafe above[rank] = newest
         }
     }
 }

@@ -15,7 +15,8 @@ struct ClientDraw: Sendable {
     init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         share = try settings.positiveNumber("participants", upTo: 1) ?? 1
         count = max(1, Int((share * Double(run.workers)).rounded()))
-        (workers, seed) = (run.workers, run.options.seed)
+        workers = run.workers
+        seed = run.options.seed
     }
 
     /// The ranks of a round's clients, in ascending order. They are drawn with Floyd's algorithm.

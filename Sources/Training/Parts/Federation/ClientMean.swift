@@ -60,7 +60,8 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
     /// Prepares for rounds of `clients` vectors. The rule must tolerate the mean number of Byzantine clients in a
     /// round, rounded up.
     init(for run: RunPlan, clients: Int) throws(InputError) {
-        let (exchange, d) = (run.options.exchange, run.problem.parameterCount)
+        let exchange = run.options.exchange
+        let d = run.problem.parameterCount
         try exchange.attack?.check(workers: run.workers)
         let liars = exchange.attack?.liars ?? 0
         let asked = exchange.aggregate ?? .mean
@@ -74,7 +75,8 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
         firstLiar = run.workers - liars
         seed = run.options.seed
         vectors = try (0..<clients).map { _ throws(InputError) in try Vector(count: d) }
-        (result, scratch) = try (Vector(count: d), Vector(count: d))
+        result = try Vector(count: d)
+        scratch = try Vector(count: d)
     }
 
     func add(_ vector: Span<Float>, of client: Int, weight: Float, factor: Float) {
@@ -85,7 +87,8 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
     }
 
     func finish(round: UInt64, by worker: RankWorker) -> Vector {
-        let (honest, lying) = (entries.filter { $0.client < firstLiar }, entries.filter { $0.client >= firstLiar })
+        let honest = entries.filter { $0.client < firstLiar }
+        let lying = entries.filter { $0.client >= firstLiar }
         let all = honest + lying
         entries = []
         if let attack, !lying.isEmpty {

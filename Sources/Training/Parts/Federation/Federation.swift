@@ -48,7 +48,8 @@ public final class Federation: @unchecked Sendable {
         _ settings: inout NamedSettings, for run: RunPlan, clientsPerRound: Int, seats: Int, parts: Int = 1,
         takesProx: Bool = true, damping: Float? = nil
     ) throws(InputError) {
-        (self.clientsPerRound, plan) = (clientsPerRound, run)
+        self.clientsPerRound = clientsPerRound
+        plan = run
         mean = try run.clientMean(of: clientsPerRound)
         local = try LocalTraining(&settings, for: run, seats: seats, takesProx: takesProx)
         uplink = try Uplink(for: run, seats: seats, parts: parts)
@@ -58,7 +59,8 @@ public final class Federation: @unchecked Sendable {
 
     var exchange: ExchangeShape {
         var shape = uplink.exchange
-        (shape.note, shape.weighsModels) = (plan.options.exchange.robustNote, true)
+        shape.note = plan.options.exchange.robustNote
+        shape.weighsModels = true
         return shape
     }
 

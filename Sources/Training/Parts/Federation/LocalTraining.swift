@@ -35,7 +35,8 @@ struct LocalTraining: Sendable {
 
         init(_ plan: RunPlan, batchSize: Int, poisoned: (any MinibatchProblem)?) throws(InputError) {
             let d = plan.problem.parameterCount
-            (start, gradient) = try (Vector(count: d), Vector(count: d))
+            start = try Vector(count: d)
+            gradient = try Vector(count: d)
             optimizer = try plan.options.stepRule.makeOptimizer(for: 0..<d)
             honest = try plan.makeGradients(batchSize: batchSize)
             self.poisoned = try poisoned?.makeGradients(batchSize: batchSize)
@@ -109,7 +110,8 @@ struct LocalTraining: Sendable {
     func train(
         _ y: Vector, of client: RankWorker, seat: Int, stepSize: Float, correct: (_ gradient: Vector) -> Void = { _ in }
     ) throws {
-        let (space, rows) = (workspaces[seat % workspaces.count], client.rowCount)
+        let space = workspaces[seat % workspaces.count]
+        let rows = client.rowCount
         let g = space.gradient
         let count = steps(of: rows)
         let stop = client.schedule.stop

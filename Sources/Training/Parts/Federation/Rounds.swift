@@ -62,7 +62,8 @@ public final class Rounds: @unchecked Sendable {
 
     public var exchange: ExchangeShape {
         var shape = federation.exchange
-        (shape.pairs, shape.mostUnderWay) = (2 * seatOfClient.count, seats.count * seats[0].count)
+        shape.pairs = 2 * seatOfClient.count
+        shape.mostUnderWay = seats.count * seats[0].count
         return shape
     }
 

@@ -28,7 +28,8 @@ final class Uplink: @unchecked Sendable {
 
     /// An uplink for `seats` clients at a time, each of which sends `parts` vectors.
     init(for run: RunPlan, seats: Int, parts: Int = 1) throws(InputError) {
-        let (options, d) = (run.options, run.problem.parameterCount)
+        let options = run.options
+        let d = run.problem.parameterCount
         let skipsZeros = run.problem.hasSparseGradients && !options.exchange.sendsZeros
         let named = skipsZeros ? try run.codec(default: "nonzeros") : options.exchange.codec
         let codec = try named.flatMap(run.layered) ?? named

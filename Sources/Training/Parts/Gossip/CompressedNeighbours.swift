@@ -63,7 +63,8 @@ public struct CompressedNeighbours: Sendable {
 
     /// Each rank encodes a message, sends it to each neighbour, and decodes theirs.
     public var exchange: ExchangeShape {
-        let (graph, elements) = (graph.graph, plan.problem.parameterCount)
+        let graph = graph.graph
+        let elements = plan.problem.parameterCount
         var shape = self.graph.shape(elements: elements)
         shape.bytes = (try? messages(rank: 0).messageBytes) ?? 4 * elements
         shape.varies = true

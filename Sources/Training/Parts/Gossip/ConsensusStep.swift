@@ -47,7 +47,8 @@ struct ConsensusStep: Sendable {
         let mixing = compressed.graph.mixing
         let toOthers = (0..<mixing.workers).map { 1 - mixing.own($0, round: 0) }.max() ?? 0
         size = Float(given ?? kept / (kept + 3 * toOthers * (1 - kept)))
-        (scale, self.kept) = (scales ? Float(kept) : 1, given == nil ? kept : nil)
+        scale = scales ? Float(kept) : 1
+        self.kept = given == nil ? kept : nil
     }
 
     /// The record's entry that explains the default step size; empty if the user gave it.

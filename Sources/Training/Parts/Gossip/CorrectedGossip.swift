@@ -16,11 +16,14 @@ internal import Platform
 /// models would add up in the sum of the corrections, and nothing would remove them. The gradient at the end of the run
 /// would then be this sum divided by gamma, and not 0.
 struct CorrectedGossip {
-    /// The correction c, and the vector u that is sent to the neighbours.
-    private let (correction, sent): (Vector, Vector)
+    /// The correction c.
+    private let correction: Vector
+    /// The vector u that is sent to the neighbours.
+    private let sent: Vector
 
     init(for worker: RankWorker) throws(InputError) {
-        (correction, sent) = (try worker.makeVector(), try worker.makeVector())
+        correction = try worker.makeVector()
+        sent = try worker.makeVector()
     }
 
     func run(_ worker: RankWorker, over communicator: Communicator, _ neighbours: Neighbourhood) throws {

@@ -87,8 +87,10 @@ final class AdamMoments: Optimizer {
         let (size, correction): (Float, Float) =
             settings.correctsBias
             ? (stepSize / Self.reached(beta1, steps: count), 1 / Self.reached(beta2, steps: count)) : (stepSize, 1)
-        let (x, g) = unsafe (x.floats.baseAddress!, gradient.floats.baseAddress!)
-        let (m, v) = unsafe (mean.floats.baseAddress!, meanSquare.floats.baseAddress!)
+        let x = unsafe x.floats.baseAddress!
+        let g = unsafe gradient.floats.baseAddress!
+        let m = unsafe mean.floats.baseAddress!
+        let v = unsafe meanSquare.floats.baseAddress!
         if count == 1 && !settings.correctsBias {
             unsafe (v + range.lowerBound).update(repeating: epsilon * epsilon, count: range.count)
         }

@@ -46,8 +46,10 @@ final class MomentumSGD: Optimizer {
     }
 
     func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, share: Float, in range: Range<Int>) {
-        let (first, count) = (range.lowerBound, range.count)
-        let (x, g) = unsafe (x.floats.baseAddress! + first, UnsafePointer(gradient.floats.baseAddress! + first))
+        let first = range.lowerBound
+        let count = range.count
+        let x = unsafe x.floats.baseAddress! + first
+        let g = unsafe UnsafePointer(gradient.floats.baseAddress! + first)
         let lost = unsafe lost.map { unsafe $0.floats.baseAddress! + first }
         guard momentum != 0 else {
             return unsafe Kernels.descend(

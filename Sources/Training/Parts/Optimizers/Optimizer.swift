@@ -61,7 +61,8 @@ public struct OptimizerFacts: Sendable {
         self.name = name
         self.summary = summary
         self.settings = settings
-        (self.stepSize, self.decouplesWeightDecay) = (stepSize, decouplesWeightDecay)
+        self.stepSize = stepSize
+        self.decouplesWeightDecay = decouplesWeightDecay
     }
 
     /// Whether the length of a step is independent of the gradient's scale, as with Adam.

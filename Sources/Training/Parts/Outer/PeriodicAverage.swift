@@ -24,7 +24,10 @@ public struct PeriodicAverage: Sendable {
         self.init(period: period, reducer: try run.reducerOfRounds())
     }
 
-    init(period: Int, reducer: any Reducer) { (self.period, self.reducer) = (period, reducer) }
+    init(period: Int, reducer: any Reducer) {
+        self.period = period
+        self.reducer = reducer
+    }
 
     public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
 
@@ -32,7 +35,8 @@ public struct PeriodicAverage: Sendable {
     public var stopLatency: UInt64? { UInt64(period) }
     public var exchange: ExchangeShape {
         var shape = reducer.exchange
-        (shape.period, shape.weighsModels) = (period, true)
+        shape.period = period
+        shape.weighsModels = true
         return shape
     }
 

@@ -15,7 +15,8 @@ final class SharedOuterAverage: ModelAverage {
         private weak var shared: Shared?
 
         init(_ outer: OuterStep, dividesByStepSize: Bool, for run: RunPlan) {
-            (self.outer, self.dividesByStepSize) = (outer, dividesByStepSize)
+            self.outer = outer
+            self.dividesByStepSize = dividesByStepSize
             isShared = run.ranksTakeTurns && run.options.startSpread == nil
         }
 
@@ -35,14 +36,20 @@ final class SharedOuterAverage: ModelAverage {
         /// The rounds that the fastest worker has begun.
         var rounds = 0
 
-        init(_ outer: OuterAverage, gradient: Vector) { (self.outer, self.gradient) = (outer, gradient) }
+        init(_ outer: OuterAverage, gradient: Vector) {
+            self.outer = outer
+            self.gradient = gradient
+        }
     }
 
     private let mean: any ModelAverage
     private let shared: Shared
     private var rounds = 0
 
-    private init(_ mean: any ModelAverage, _ shared: Shared) { (self.mean, self.shared) = (mean, shared) }
+    private init(_ mean: any ModelAverage, _ shared: Shared) {
+        self.mean = mean
+        self.shared = shared
+    }
 
     func beginRound(at x: Vector) {
         rounds += 1

@@ -41,11 +41,13 @@ public struct AggregationRule: Sendable, Equatable, CustomStringConvertible {
 
     /// Reads `NAME` or `NAME:NUMBER`. The run checks the number, because its limits depend on N.
     public init(parsing text: String) throws(InputError) {
-        let (name, names) = (String(text.prefix { $0 != ":" }), Self.builtIn.map { $0.name })
+        let name = String(text.prefix { $0 != ":" })
+        let names = Self.builtIn.map { $0.name }
         guard let index = names.firstIndex(of: name) else {
             throw InputError(at: Setting.aggregate.description, unknown: name, expected: names)
         }
-        (description, self.index) = (text, index)
+        description = text
+        self.index = index
     }
 
     /// A note for tables that describes the rule and the attack.

@@ -41,7 +41,8 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
     public let description: String
 
     public init(liars: Int, _ kind: Kind) {
-        (self.liars, self.kind) = (liars, kind)
+        self.liars = liars
+        self.kind = kind
         description = "\(liars):\(kind.words.name)" + (kind.words.number.map { ":\($0)" } ?? "")
     }
 
@@ -87,7 +88,8 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
     /// workers lie beyond z standard deviations to give the Byzantine workers a majority. Returns nil if these have a
     /// majority anyway, or if z would not be positive, because they would then just send the honest mean.
     private static func largestHiddenShift(workers: Int, liars: Int) -> Double? {
-        let (honest, needed) = (workers - liars, workers / 2 + 1 - liars)
+        let honest = workers - liars
+        let needed = workers / 2 + 1 - liars
         guard needed > 0 else { return nil }
         let share = Double(honest - needed) / Double(honest)
         guard share > 0.5 else { return nil }

@@ -57,7 +57,8 @@ struct CompressedMean: Reducer {
     /// Like `makeReduction`, but returns the concrete type, for algorithms that need more than a `Reduction` offers.
     func makeAverage(for worker: RankWorker) throws(InputError) -> CompressedAverage {
         let average = try average(rank: worker.rank)
-        (worker.coded, worker.average) = (average, average)
+        worker.coded = average
+        worker.average = average
         // Count the memory in which `figures` sums the residuals in double precision.
         if hasFeedback && worker.rank == 0 { try MemoryCount.add(8, times: elements) }
         return average

@@ -17,8 +17,10 @@ struct LayerwiseSum: Reducer, Reduction {
     private let whole: PlainSum
 
     init(_ whole: PlainSum, layers: LayerSizes, overlaps: Bool) {
-        (self.whole, self.overlaps) = (whole, overlaps)
-        (ranges, shares) = (layers.ranges, layers.shares(overlaps: overlaps))
+        self.whole = whole
+        self.overlaps = overlaps
+        ranges = layers.ranges
+        shares = layers.shares(overlaps: overlaps)
     }
 
     var terms: Int { whole.terms }

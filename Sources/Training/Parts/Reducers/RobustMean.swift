@@ -23,7 +23,8 @@ struct RobustMean: Reducer {
         try attack?.check(workers: plan.workers)
         rule = try aggregate.make(workers: plan.workers, liars: attack?.liars ?? 0)
         poisoned = try attack?.poisoned(plan.problem)
-        (self.attack, self.plan) = (attack, plan)
+        self.attack = attack
+        self.plan = plan
         note = aggregate.note(against: attack)
     }
 

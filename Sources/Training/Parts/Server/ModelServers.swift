@@ -81,7 +81,8 @@ struct ModelServers: Sendable {
     func chunks(parameters: Int) -> [ModelChunk] {
         let whole = split.reduce(0, +)
         var chunks: [ModelChunk] = []
-        var (sum, begin) = (0, 0)
+        var sum = 0
+        var begin = 0
         for (server, share) in split.enumerated() {
             sum += share
             let end = parameters.multipliedFullWidth(by: sum)

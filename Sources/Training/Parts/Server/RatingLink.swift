@@ -11,11 +11,14 @@ internal import Messaging
     private let shape: MatrixFactorisation
     private let ratings: UnsafePointer<Rating>
     private let sampler: RowSampler
-    private let (weight, penalty): (Float, Float)
+    private let weight: Float
+    private let penalty: Float
     /// The user's factors, the item's factors and both biases, as they were read from the server.
     private let copy: UnsafeMutablePointer<Float>
-    /// The rating whose gradient is pushed next, and the rating whose parameters that push reads.
-    private var (current, next): (Rating, Rating)
+    /// The rating whose gradient is pushed next.
+    private var current: Rating
+    /// The rating whose parameters that push reads.
+    private var next: Rating
     private var error: Float = 0
 
     /// `problem` and `copy` must outlive the link.
@@ -23,12 +26,15 @@ internal import Messaging
         _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ problem: RatingsProblem, copy: Vector,
         over communicator: Communicator
     ) {
-        (shape, sampler) = (problem.shape, worker.sampler)
-        (weight, penalty) = (Float(worker.sampler.weight), Float(problem.shape.l2))
+        shape = problem.shape
+        sampler = worker.sampler
+        weight = Float(worker.sampler.weight)
+        penalty = Float(problem.shape.l2)
         unsafe ratings = problem.train.rows
         unsafe self.copy = copy.floats.baseAddress!
         let first = problem.train[worker.sampler.nextRow()]
-        (current, next) = (first, first)
+        current = first
+        next = first
         super.init(algorithm, worker, OutgoingGradients(), over: communicator)
     }
 
@@ -43,7 +49,8 @@ internal import Messaging
     }
 
     override func computeGradient() throws {
-        (current, next) = unsafe (next, ratings[sampler.nextRow()])
+        current = next
+        next = unsafe ratings[sampler.nextRow()]
         let count = shape.factors
         let product = unsafe factorProduct(atomics(copy), atomics(copy + count), count)
         let biases = unsafe copy[2 &* count] + copy[2 &* count &+ 1]
@@ -52,12 +59,14 @@ internal import Messaging
     }
 
     override func push(below bound: UInt64) throws {
-        let (readVersion, hasCondition) = (readVersion, readCondition != nil)
+        let readVersion = readVersion
+        let hasCondition = readCondition != nil
         var readsNow = true
         let waitStamp = worker.beginWait(for: server)
         let (t, isUpdate) = try server.post(byteCount: 4 &* floats) { vector, t in
             worker.endWait(waitStamp)
-            let (x, isAccepted) = unsafe (vector.floats.baseAddress!, t - readVersion < bound)
+            let x = unsafe vector.floats.baseAddress!
+            let isAccepted = t - readVersion < bound
             if isAccepted && error.isFinite {
                 unsafe step(x, delayed.size(worker.stepSize(ofUpdate: t), tau: t - readVersion))
             }
@@ -66,7 +75,8 @@ internal import Messaging
             return isAccepted
         }
         record(read: readVersion, t, isUpdate)
-        (self.readVersion, hasReadModel) = (isUpdate ? t + 1 : t, readsNow)
+        self.readVersion = isUpdate ? t + 1 : t
+        hasReadModel = readsNow
     }
 
     @inline(__always) private func readNext(from x: UnsafeMutablePointer<Float>) {

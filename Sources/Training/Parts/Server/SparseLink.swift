@@ -39,7 +39,8 @@ final class SparseLink: ServerLink {
 
     @inline(never) private func pullFromServer() throws {
         try readNext()
-        (readVersion, hasReadModel) = (readVersions[0], true)
+        readVersion = readVersions[0]
+        hasReadModel = true
         finishPull()
     }
 
@@ -66,7 +67,8 @@ final class SparseLink: ServerLink {
 
     override func push(below bound: UInt64) throws {
         if !isSingleWindow { return try pushParts() }
-        let (readVersion, hasCondition) = (readVersion, readCondition != nil)
+        let readVersion = readVersion
+        let hasCondition = readCondition != nil
         var readsNow = true
         let waitStamp = worker.beginWait(for: server)
         let (t, isUpdate) = try server.post(byteCount: 4 * steps.nextCount(0)) { x, t in
@@ -84,7 +86,8 @@ final class SparseLink: ServerLink {
             return isAccepted
         }
         record(read: readVersion, t, isUpdate)
-        (self.readVersion, hasReadModel) = (isUpdate ? t + 1 : t, readsNow)
+        self.readVersion = isUpdate ? t + 1 : t
+        hasReadModel = readsNow
     }
 
     override func compareGradients(at x: Vector, t: UInt64) {

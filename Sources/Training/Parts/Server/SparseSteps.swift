@@ -196,7 +196,8 @@ internal import Synchronization
     }
 
     private func takeDerivatives<L: Loss>(_: L.Type, _ slot: Int) -> Bool {
-        let (step, rows) = unsafe (view, rows.pointer + slot &* count)
+        let step = unsafe view
+        let rows = unsafe rows.pointer + slot &* count
         let derivatives = unsafe derivatives.pointer + slot &* count
         var source = unsafe UnsafePointer(coordinates.pointer)
         var isFinite = true
@@ -215,7 +216,8 @@ internal import Synchronization
 
     /// Copies the coordinates of a chunk for the next rows.
     func readNext(_ chunk: Int) {
-        let (step, rows) = unsafe (targets[chunk], rows.pointer + next &* count)
+        let step = unsafe targets[chunk]
+        let rows = unsafe rows.pointer + next &* count
         var place = unsafe coordinates.pointer
         for i in 0..<count {
             let row = unsafe rows[i]
@@ -242,7 +244,8 @@ internal import Synchronization
     func descend(_ stepSize: Float, _ chunk: Int, minibatch: Int? = nil) {
         let oldest = minibatch.map { $0 % slots } ?? (next &+ 1 == slots ? 0 : next &+ 1)
         let step = unsafe targets[chunk]
-        let (rows, next) = unsafe (rows.pointer + oldest &* count, rows.pointer + next &* count)
+        let next = unsafe rows.pointer + next &* count
+        let rows = unsafe rows.pointer + oldest &* count
         let derivatives = unsafe derivatives.pointer + oldest &* count
         // Avoid the division if possible, because other workers are waiting for the lock.
         let share = divisor == 1 ? stepSize : stepSize / divisor
@@ -266,7 +269,8 @@ internal import Synchronization
 extension SparseDataset {
     /// The largest number of coordinates that a minibatch from `partition` can read.
     fileprivate func mostCoordinates(in partition: Partition, _ options: TrainingOptions) throws(InputError) -> Int {
-        let (batch, longest) = (options.batchSize, longestRow)
+        let batch = options.batchSize
+        let longest = longestRow
         var most = batch.multiplied(by: longest + 1)
         if options.order != .withReplacement {
             // No row comes twice in one pass over the rows, but a minibatch may begin at the end of one pass and

@@ -14,7 +14,8 @@ internal import SwitchModel
 extension RunIdentity {
     /// Adds all of `options` that can change a result, apart from the seed.
     package mutating func add(_ options: TrainingOptions) {
-        let (tree, facts) = (options.algorithm.tree, options.algorithm.facts)
+        let tree = options.algorithm.tree
+        let facts = options.algorithm.facts
         self[.algorithm] = options.algorithm.identity(among: options.optimizerKinds).description
         for path in tree.entries.sorted(by: { $0.key < $1.key }).flatMap({ $0.value?.paths ?? [] }) {
             addFile(checksum: tree.files.serve { Self.checksum(ofFile: path) })

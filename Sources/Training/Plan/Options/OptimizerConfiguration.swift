@@ -32,7 +32,8 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
         guard let kind = kinds.first(where: { $0.facts.name == settings.name }) else {
             throw InputError(at: option, unknown: settings.name, expected: kinds.map(\.facts.name))
         }
-        (self.kind, place) = (kind, option)
+        self.kind = kind
+        place = option
         for setting in kind.facts.settings { values[setting.key] = settings.value(setting.key) }
         try settings.finish()
         try check()
@@ -77,7 +78,8 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
     private func check() throws(InputError) { _ = try makeOptimizer(OptimizerSetup(parameters: 0..<0)) }
 
     func makeOptimizer(_ setup: OptimizerSetup) throws(InputError) -> any Optimizer {
-        var (settings, setup) = (try NamedSettings(tree, at: place), setup)
+        var settings = try NamedSettings(tree, at: place)
+        var setup = setup
         let key = Self.weightDecaySetting.key
         if let text = settings.take(key) {
             guard let decay = weightDecay, decay >= 0, Float(decay).isFinite else {

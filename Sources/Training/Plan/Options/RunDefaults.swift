@@ -25,7 +25,10 @@ package struct RunDefaults: Sendable {
     package var order: RowOrder?
     package var keepsStepSize = false
 
-    package init(on kind: RowKind, comparing compared: [Algorithm]) { (self.kind, self.compared) = (kind, compared) }
+    package init(on kind: RowKind, comparing compared: [Algorithm]) {
+        self.kind = kind
+        self.compared = compared
+    }
 
     package var usualEpochs: Int { kind == .ratings ? 20 : 5 }
 
@@ -46,16 +49,16 @@ package struct RunDefaults: Sendable {
         epochs wanted: (_ usual: Int, _ batchSize: Int) -> Int = { usual, _ in usual }
     ) {
         let usual = batchSize(of: options.algorithm)
-        (options.order, options.batchSize) = (order(of: options.algorithm), batchSize ?? min(rowsPerWorker, usual))
+        options.order = order(of: options.algorithm)
+        options.batchSize = batchSize ?? min(rowsPerWorker, usual)
         options.shareOfUsualBatch = Double(options.batchSize) / Double(usual)
         options.epochs = epochs ?? wanted(usualEpochs, options.batchSize)
         if keepsStepSize { return }
         let step =
             options.stepRule.optimizer.facts.ownStepSize.map { StepSize($0) }
             ?? options.algorithm.facts.stepSize(for: kind)
-        (options.stepSize, options.epochsOfStepSize) = (
-            step.stretched(from: usualEpochs, to: options.epochs), options.epochs
-        )
+        options.stepSize = step.stretched(from: usualEpochs, to: options.epochs)
+        options.epochsOfStepSize = options.epochs
         options.usualStepSize = options.stepSize
     }
 

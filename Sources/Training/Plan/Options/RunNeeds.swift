@@ -50,7 +50,8 @@ package struct RunNeeds: Sendable {
             rankThreads = nil
             collective = own.exchange.name
         case .ranks(let own):
-            (ranks, collective) = (own.algorithm.ranks(workers: plan.run.workers), own.exchange.name)
+            ranks = own.algorithm.ranks(workers: plan.run.workers)
+            collective = own.exchange.name
             coding = own.exchange.coding
             rankThreads = options.clock.kind.isVirtual ? nil : ranks
             updates = own.counting == nil ? own.steps.total : nil

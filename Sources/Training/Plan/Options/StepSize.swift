@@ -39,7 +39,8 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
 
         private init(_ curve: Curve, _ floor: Double) {
             precondition((0...1).contains(floor), "the floor is \(floor)")
-            (self.curve, self.floor) = (curve, floor)
+            self.curve = curve
+            self.floor = floor
         }
 
         /// Reads `cosine`, `linear`, or either with its floor in parentheses.

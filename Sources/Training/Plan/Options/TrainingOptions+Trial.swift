@@ -18,7 +18,8 @@ extension TrainingOptions {
         trial.targetLoss = nil
         trial.targetAccuracy = nil
         trial.patience = nil
-        (trial.limitsEvaluation, trial.isOnlyRun) = (false, false)
+        trial.limitsEvaluation = false
+        trial.isOnlyRun = false
         trial.trainLoss = .every
         trial.gradientNorm = .never
         trial.recordingCost = .never
@@ -34,7 +35,10 @@ extension TrainingOptions {
             trial.evaluationsPerEpoch = max(evaluationsPerEpoch, (wanted - 1) / max(1, epochs) + 1)
             trial.epochsPerEvaluation = hasTarget ? 1 : max(1, epochs / wanted)
         }
-        if trial.pausesDelayClients { (trial.evaluationsPerEpoch, trial.stepsPerEvaluation) = (0, nil) }
+        if trial.pausesDelayClients {
+            trial.evaluationsPerEpoch = 0
+            trial.stepsPerEvaluation = nil
+        }
         return trial
     }
 

@@ -19,7 +19,8 @@ struct CoreDistances {
     let cacheBytes: Int?
 
     init(_ placement: Placement) {
-        let (workers, sizes) = (placement.workers, placement.lastCacheBytes)
+        let workers = placement.workers
+        let sizes = placement.lastCacheBytes
         func sharing(_ part: (Placement.Worker) -> Int?) -> Int {
             workers.prefix { part($0) == part(workers[0]) }.count
         }

@@ -17,14 +17,18 @@ final class LayoutEstimate {
     private static let checkSampleRows = 256
     /// The seconds to fetch a cache line from memory.
     private static let memorySeconds = 100e-9
-    /// How many cache line transfers are in flight at once: during the step on one row, and during a merge.
-    private static let (overlapInStep, overlapInMerge) = (12.0, 6.0)
+    /// How many cache line transfers are in flight at once during the step on one row.
+    private static let overlapInStep = 12.0
+    /// How many cache line transfers are in flight at once during a merge.
+    private static let overlapInMerge = 6.0
     /// The seconds to merge or copy one float that is in the cache.
     private static let floatSeconds = 2.5e-10
     /// The seconds to map one feature of a row to its index in a worker's copy.
     private static let remapSeconds = 1e-9
-    /// The seconds that each worker costs the coordinator: to start its thread, and to wake it during an epoch.
-    private static let (startSeconds, epochSeconds) = (30e-6, 12e-6)
+    /// The seconds that the coordinator needs to start a worker's thread.
+    private static let startSeconds = 30e-6
+    /// The seconds that the coordinator needs to wake a worker during an epoch.
+    private static let epochSeconds = 12e-6
     /// `stepShare` for the logistic loss and the step size `auto`.
     private static let usualStepShare = 1.0 / 16
     /// `layout=auto` only uses replicas if they fit into this many bytes, or take no more memory than the rows.
@@ -34,10 +38,10 @@ final class LayoutEstimate {
     private static let minSpeedUpOfLargeCopies = 2.0
     /// Workers rarely conflict if fewer than this many of them use the most frequent feature at a time, on average.
     private static let rareConflicts = 0.1
-    /// Limits that apply if there are many replicas. The mean number of features per row has a maximum, because longer
-    /// rows damp the merges more. Each replica must also update an average parameter a minimum number of times per
-    /// epoch.
-    private static let (maxFeaturesPerRow, minUpdatesPerParameter) = (16.0, 32.0)
+    /// With many replicas, the largest mean number of features per row. Longer rows damp the merges more.
+    private static let maxFeaturesPerRow = 16.0
+    /// With many replicas, how often each of them must at least update an average parameter per epoch.
+    private static let minUpdatesPerParameter = 32.0
 
     private let problem: any InPlaceProblem
     private let distances: CoreDistances
@@ -58,8 +62,10 @@ final class LayoutEstimate {
         let perRow = Double(problem.summary.train.nonzeros) / Double(max(1, problem.rowCount))
         let seen = run.options.isCheck ? Self.checkSampleRows : FeatureSample.usualRows
         sample = FeatureSample(features, rows: problem.rowCount, entriesPerRow: perRow, mostRows: seen)
-        (self.problem, self.distances) = (problem, distances)
-        (epochs, hasDominantClass) = (run.options.epochs, problem.hasDominantClass)
+        self.problem = problem
+        self.distances = distances
+        epochs = run.options.epochs
+        hasDominantClass = problem.hasDominantClass
         let factor = run.options.stepSize.start.map {
             $0 / problem.automaticInPlaceStepSize / Double(run.options.batchSize)
         }

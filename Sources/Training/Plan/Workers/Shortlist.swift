@@ -61,7 +61,8 @@ struct Shortlist {
 
     /// Returns the candidates that were timed, with their speeds. `speed` returns nil if a candidate cannot run.
     func search(_ speed: (WorkerCandidate) -> Double?) -> [WorkerCandidate] {
-        var (tried, timed) = ([WorkerCandidate](), [WorkerCandidate]())
+        var tried = [WorkerCandidate]()
+        var timed = [WorkerCandidate]()
         func time(_ candidate: WorkerCandidate) {
             tried.append(candidate)
             guard let rate = speed(candidate) else { return }

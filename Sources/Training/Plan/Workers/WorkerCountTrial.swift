@@ -45,7 +45,8 @@ package struct WorkerCountTrial {
         self.cores = cores
         self.place = place
         choosesLayout = algorithm.choosesLayout
-        (original, self.options) = (problem, options)
+        original = problem
+        self.options = options
     }
 
     /// Whether a run with these estimated speeds takes long enough to justify a trial.
@@ -110,12 +111,14 @@ package struct WorkerCountTrial {
     /// programs and cold caches can only slow a pass down. A pass ends after one epoch or after about `passSeconds`.
     private func rowsPerSecond(_ candidate: WorkerCandidate, passSeconds: Double) throws(InputError) -> Double {
         var options = options
-        (options.isTrial, options.staleness) = (true, .off)
+        options.isTrial = true
+        options.staleness = .off
         options.chosenLayout = candidate.layout.map { ChosenLayout(layout: $0, wasTimed: false) }
         // The run will move its rows to a random order, and then read them in blocks.
         if options.order == .shuffleOnce { options.order = .blocks }
         let trial = try ResolvedPlan.resolve(original, workers: candidate.workers, options)
-        let (team, stop) = (try WorkerTeam(placement: place(candidate.workers)), StopRequest())
+        let team = try WorkerTeam(placement: place(candidate.workers))
+        let stop = StopRequest()
         guard let runner = try trial.layOut(team: team, ranks: nil, stop: stop).runner as? InPlaceRunner else {
             preconditionFailure("\(options.algorithm) does not share memory")
         }

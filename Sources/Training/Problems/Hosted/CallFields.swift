@@ -29,7 +29,8 @@ package struct CallFields: Sendable {
     package var factor = 0.0
     package var seconds = 0.0
     /// Storage for `values` and `bytes`, for calls whose data are not in the run's own buffers.
-    private var (ownValues, ownBytes) = ([Float](), [UInt8]())
+    private var ownValues = [Float]()
+    private var ownBytes = [UInt8]()
 
     init(_ call: HostCall) {
         switch call {
@@ -78,9 +79,15 @@ package struct CallFields: Sendable {
             first = task
             seconds = now
             show(result)
-        case .point(let json): (kind, ownBytes) = (.point, Array(json.utf8))
-        case .shapes(let shapes): (kind, ownBytes) = (.shapes, Array("\(shapes)".utf8))
-        case .plan(let json): (kind, ownBytes) = (.plan, Array(json.utf8))
+        case .point(let json):
+            kind = .point
+            ownBytes = Array(json.utf8)
+        case .shapes(let shapes):
+            kind = .shapes
+            ownBytes = Array("\(shapes)".utf8)
+        case .plan(let json):
+            kind = .plan
+            ownBytes = Array(json.utf8)
         case .finished(let run, let json, let x):
             kind = .finished
             number = run
@@ -96,7 +103,9 @@ package struct CallFields: Sendable {
             rank = own
             number = Int(round)
         case .exportState: kind = .exportState
-        case .importState(let state): (kind, ownBytes) = (.importState, state)
+        case .importState(let state):
+            kind = .importState
+            ownBytes = state
         case .apply(let message, let sender, let window, let tau, let size):
             kind = .apply
             rank = sender
@@ -114,14 +123,22 @@ package struct CallFields: Sendable {
         switch result {
         case .done: break
         case .absent: number = -1
-        case .step(let t, let size): (number, stepSize) = (Int(t), Double(size))
-        case .vector(let vector): (values, count) = (vector.address, vector.count)
+        case .step(let t, let size):
+            number = Int(t)
+            stepSize = Double(size)
+        case .vector(let vector):
+            values = vector.address
+            count = vector.count
         case .neighbours(let targets, let sources, let weights):
             show(.numbers(targets + sources))
-            (number, ownValues) = (targets.count, ownValues + weights.map { Float($0) })
+            number = targets.count
+            ownValues = ownValues + weights.map { Float($0) }
         case .numbers(let ranks):
-            (ownValues, ownBytes) = (ranks.map { Float($0) }, unsafe ranks.withUnsafeBytes { unsafe Array($0) })
-        case .message(let sender, let content): (number, ownBytes) = (sender, content)
+            ownValues = ranks.map { Float($0) }
+            ownBytes = unsafe ranks.withUnsafeBytes { unsafe Array($0) }
+        case .message(let sender, let content):
+            number = sender
+            ownBytes = content
         case .task(let value): number = value
         case .version(let value), .pushed(let value): number = Int(value)
         case .arrival(let window, let tau, let size):
@@ -138,10 +155,12 @@ package struct CallFields: Sendable {
             unsafe ownBytes.withUnsafeBytes { bytes in
                 var fields = self
                 if !ownValues.isEmpty {
-                    (fields.values, fields.count) = (UInt(bitPattern: values.baseAddress), values.count)
+                    fields.values = UInt(bitPattern: values.baseAddress)
+                    fields.count = values.count
                 }
                 if fields.bytes == 0 {
-                    (fields.bytes, fields.length) = (UInt(bitPattern: bytes.baseAddress), bytes.count)
+                    fields.bytes = UInt(bitPattern: bytes.baseAddress)
+                    fields.length = bytes.count
                 }
                 return body(fields)
             }
@@ -158,7 +177,8 @@ extension HostAnswer {
         self.init(text: nil)
         self.content = content
         let peer = number < 0 ? nil : number
-        let (fixedSize, withoutStepSize) = (256, 512)
+        let fixedSize = 256
+        let withoutStepSize = 512
         ignoresStepSize = code & withoutStepSize != 0
         hasFixedSize = code & fixedSize != 0
         messageBytes = length

@@ -11,9 +11,13 @@ package enum HostCall {
 
         init<Element>(_ buffer: UnsafeMutableBufferPointer<Element>) { unsafe self.init(UnsafeBufferPointer(buffer)) }
         init<Element>(_ buffer: UnsafeBufferPointer<Element>) {
-            (address, count) = (UInt(bitPattern: buffer.baseAddress), buffer.count)
+            address = UInt(bitPattern: buffer.baseAddress)
+            count = buffer.count
         }
-        init(bytes: UnsafeRawBufferPointer) { (address, count) = (UInt(bitPattern: bytes.baseAddress), bytes.count) }
+        init(bytes: UnsafeRawBufferPointer) {
+            address = UInt(bitPattern: bytes.baseAddress)
+            count = bytes.count
+        }
     }
 
     /// How the workers use their optimizers: each makes its own steps, all make the same steps, or they are federated

@@ -42,7 +42,8 @@ final class HostedEvaluator: ProblemEvaluator {
     }
 
     private func fullGradient(at parameters: Span<Float>, into sum: inout [Double]) throws(InputError) {
-        let (count, most) = (problem.rowCount, problem.facts.mostRows)
+        let count = problem.rowCount
+        let most = problem.facts.mostRows
         let block = min(count, most == .max ? Self.blockRows : most)
         let source = try HostedGradients(problem, batchSize: block)
         var part = [Float](repeating: 0, count: sum.count)

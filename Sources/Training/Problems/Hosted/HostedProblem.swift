@@ -54,7 +54,10 @@ package final class HostedProblem: MinibatchProblem {
     /// Whether the host wants to be told when a round begins. Relaxed ordering suffices, as for `serial`.
     private let followsRounds = Atomic(false)
 
-    package init(_ facts: Facts, queue: RequestQueue) { (self.facts, self.queue) = (facts, queue) }
+    package init(_ facts: Facts, queue: RequestQueue) {
+        self.facts = facts
+        self.queue = queue
+    }
 
     /// The number of runs that have begun. Relaxed ordering suffices, because it only changes before a run's threads
     /// start.
@@ -158,7 +161,8 @@ final class HostedGradients: MinibatchGradients, @unchecked Sendable {
         defer { announced = nil }
         let x = unsafe parameters.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) }
         return unsafe gradient.withUnsafeMutableBufferPointer { gradient in
-            let (sum, count) = (gradient.baseAddress!, gradient.count)
+            let sum = gradient.baseAddress!
+            let count = gradient.count
             if part.count == 0 {
                 guard unsafe ask(x, chosen, into: sum) else { return false }
             } else {

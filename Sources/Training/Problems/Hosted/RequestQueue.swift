@@ -201,7 +201,8 @@ package final class RequestQueue: Sendable {
     package func cancel(releasing thread: UInt? = nil) -> Int {
         let (askers, left) = state.withLock { state in
             let askers = state.waiting.map(\.asker) + state.taken.filter { $0.thread == thread }.map(\.asker)
-            (state.isCancelled, state.waiting) = (true, [])
+            state.isCancelled = true
+            state.waiting = []
             state.taken.removeAll { $0.thread == thread }
             return (askers, state.taken.count)
         }

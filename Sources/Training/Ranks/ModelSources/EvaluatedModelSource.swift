@@ -46,5 +46,8 @@ struct OwnModels {
     }
 
     /// Frees the workers' models, and keeps only their mean.
-    mutating func dropModels() { (all, present) = ([], []) }
+    mutating func dropModels() {
+        all = []
+        present = []
+    }
 }

@@ -25,7 +25,8 @@ struct ModelMean {
 
     /// The consensus distance (1/N) sum_n norm(x_n - mean)^2. Returns 0 if the models differ only by float32 rounding.
     func consensusDistance(of models: [[Float]], team: WorkerTeam) -> Double {
-        var (distances, squares) = ([Double](repeating: 0, count: models.count), 0.0)
+        var distances = [Double](repeating: 0, count: models.count)
+        var squares = 0.0
         for block in Self.blocks(of: models) {
             let mean = mean(of: models, in: block, team)
             squares = mean.reduce(squares) { $0 + $1 * $1 }

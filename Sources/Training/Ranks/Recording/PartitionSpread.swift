@@ -56,7 +56,8 @@ struct PartitionSpread {
     /// Computes varsigma^2 = (1/N) sum_n norm(f_n'(x) - f'(x))^2. This takes two passes over all rows: one for the
     /// workers' gradients f_n', and one for the full gradient f'.
     private func varsigmaSquared(at x: [Float], _ group: any RankGroup) throws(InputError) -> Double {
-        let (mean, counts) = (try group.evaluate(x, .gradient).gradient, partitions.counts)
+        let mean = try group.evaluate(x, .gradient).gradient
+        let counts = partitions.counts
         let distances = Locked([Double](repeating: 0, count: counts.count))
         evaluators.run { [sources, partitions] thread in
             guard thread < sources.count else { return }

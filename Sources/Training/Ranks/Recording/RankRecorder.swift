@@ -30,8 +30,10 @@ final class RankRecorder {
 
     /// The part of the result that is known in every pause.
     func result(_ state: TrainingState, kept: [Float], own: OwnModels?) -> RunnerResult {
-        let (ranks, plan) = (group.local, group.local.plan)
-        let (figures, batchSize) = (exchange.record(of: state, models: own?.all ?? []), plan.run.options.batchSize)
+        let ranks = group.local
+        let plan = group.local.plan
+        let figures = exchange.record(of: state, models: own?.all ?? [])
+        let batchSize = plan.run.options.batchSize
         let (variesBy, hasExactTime) = plan.variation(figures)
         let policy = (ranks.threads ?? ranks.evaluators).placement.rule
         let skipped = ranks.workers.reduce(0) { $0 + $1.stoppedSteps } * UInt64(batchSize)
@@ -48,7 +50,8 @@ final class RankRecorder {
     func finalResult(
         _ state: TrainingState, _ status: RunStatus, start: [Float], kept: [Float], own: OwnModels?
     ) throws(InputError) -> RunnerResult {
-        let (workers, plan) = (group.local.workers, group.local.plan)
+        let workers = group.local.workers
+        let plan = group.local.plan
         var result = result(state, kept: kept, own: own)
         result.figures = plan.algorithm.figures(of: workers)
         let evaluation = monotonicNanoseconds()

@@ -16,7 +16,8 @@ struct SampledSpread {
     /// Samples about `rows` rows in total, and at least four from each worker. Returns nil if the sample would contain
     /// all rows.
     init?(_ partitions: RowPartitions, rows: Int, seed: UInt64) {
-        let (counts, half) = (partitions.counts, max(2, rows / partitions.counts.count / 2))
+        let counts = partitions.counts
+        let half = max(2, rows / partitions.counts.count / 2)
         guard counts.reduce(0, +) > rows, counts.contains(where: { $0 > 2 * half }) else { return nil }
         self.partitions = partitions
         var stream = RandomStream(seed: seed)
@@ -33,7 +34,8 @@ struct SampledSpread {
     /// The estimate of varsigma^2 at x. A negative estimate is raised to 0.
     func varsigmaSquared(at x: [Float], by source: any MinibatchGradients) -> Double {
         let share = 1 / Double(samples.count)
-        var (mean, squares) = ([Double](repeating: 0, count: x.count), 0.0)
+        var mean = [Double](repeating: 0, count: x.count)
+        var squares = 0.0
         for (worker, parts) in samples.enumerated() {
             let gradients = parts.map { rows in
                 var gradient = [Float](repeating: 0, count: x.count)
@@ -48,7 +50,8 @@ struct SampledSpread {
             // without replacement.
             let noise = 0.25 - 0.5 * Double(parts[0].count) / Double(partitions.counts[worker])
             for i in mean.indices {
-                let (own, difference) = (weight * Double(a[i] + b[i]) / 2, weight * Double(a[i] - b[i]))
+                let own = weight * Double(a[i] + b[i]) / 2
+                let difference = weight * Double(a[i] - b[i])
                 mean[i] += share * own
                 squares += share * (own * own - (1 - share) * noise * difference * difference)
             }

@@ -37,7 +37,8 @@ final class StalenessTally {
 
     /// Appends the segment's updates, in the order in which they reached the first window.
     private func append(to order: AppliedOrder) {
-        let (traces, end) = (computing.compactMap { $0.observers[0].trace }, ranks.version(ofChunk: 0))
+        let traces = computing.compactMap { $0.observers[0].trace }
+        let end = ranks.version(ofChunk: 0)
         order.append(traces, end: end, withStaleness: ranks.plan.gradientServer?.delayed.isConstant == false)
         order.droppedMinibatches = computing.map { $0.recorder.droppedMinibatches ?? [] }
         // `UpdateOrder.merge` begins the traces' next segment, if there is such an order.
@@ -48,7 +49,8 @@ final class StalenessTally {
     /// run evaluates their mean.
     func summary(updates: UInt64, isMean: Bool) -> StalenessSummary {
         if recording.unused != nil { return .serial(updates: updates) }
-        let (exchange, steps) = (ranks.plan.exchange, ranks.plan.steps)
+        let exchange = ranks.plan.exchange
+        let steps = ranks.plan.steps
         let recorders = computing.map { worker in StalenessRecorder(all: worker.observers.map(\.staleness)) }
         let sawNone = recorders.allSatisfy { $0.count == 0 }
         let isKnown = ranks.plan.counting == nil

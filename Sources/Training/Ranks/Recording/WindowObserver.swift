@@ -31,7 +31,8 @@ final class WindowObserver: @unchecked Sendable {
     static func capacity(steps: Int, workers: Int, windows: Int, needsAll: Bool = false) -> Int {
         // If possible, give each worker room for all updates, because a few workers may make nearly all of them. Unused
         // room takes no memory.
-        let (room, all) = (UpdateOrder.mostBytes / 8 / windows, steps + 2 * workers + 64)
+        let room = UpdateOrder.mostBytes / 8 / windows
+        let all = steps + 2 * workers + 64
         if needsAll { return min(all, (1 << 31) / workers / windows) }
         guard workers <= UpdateOrder.mostWorkers else { return 0 }
         return all <= room ? all : room / workers

@@ -119,7 +119,8 @@ final class LocalRanks: RankGroup {
     private func measuredComputeSeconds() throws(InputError) -> Double {
         let sampler = try plan.run.sampler(partitions, worker: 0)
         let times = Locked<[Double]>([])
-        let (first, d) = (workers[0], plan.run.problem.parameterCount)
+        let first = workers[0]
+        let d = plan.run.problem.parameterCount
         // A federated client has no buffers of its own, so allocate them for this measurement.
         let x = plan.federation == nil ? first.x : try Vector(count: d)
         let gradient = plan.federation == nil ? first.gradient : try Vector(count: d)

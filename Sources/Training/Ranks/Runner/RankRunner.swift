@@ -24,7 +24,8 @@ final class RankRunner: Runner {
     private var isAtProbe = false
 
     init(_ group: any RankGroup) throws(InputError) {
-        (self.group, plan) = (group, group.local.plan)
+        self.group = group
+        plan = group.local.plan
         recorder = try RankRecorder(group)
         modelSource = try plan.modelSource.init(group.local)
         for window in plan.algorithm.ownWindows {
@@ -72,7 +73,8 @@ final class RankRunner: Runner {
             return .goesOn
         }
         if !schedule.standsStill(atEndOf: segment) { return .goesOn }
-        let (begin, start) = (state.seconds, monotonicNanoseconds())
+        let begin = state.seconds
+        let start = monotonicNanoseconds()
         func proceed(_ order: Advance) throws -> PauseReason {
             let standstill = try group.advance(order) {
                 let done = schedule.done.value.load(ordering: .relaxed)
@@ -133,7 +135,8 @@ final class RankRunner: Runner {
     func keep() { kept = parameters }
 
     var hasChanged: Bool {
-        let (parameters, start) = (parameters, start)
+        let parameters = parameters
+        let start = start
         guard parameters.count == start.count else { return true }
         return !Blocks.allSatisfy(of: start.count) { parameters[$0] == start[$0] }
     }

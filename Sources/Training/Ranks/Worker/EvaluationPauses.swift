@@ -84,7 +84,8 @@ final class EvaluationPauses: @unchecked Sendable {
             if schedule.arrivals(atEndOf: segment) == schedule.workers { return true }
             // This worker continues without a pause. Save its x, so that the evaluation gets all workers' models after
             // the same step.
-            (models[segment], absences[segment]) = (parameters, absence)
+            models[segment] = parameters
+            absences[segment] = absence
             return false
         // Only the first worker to arrive pauses, because it has made the segment's last update. When the others
         // arrive, the evaluation is over.

@@ -65,7 +65,8 @@ final class SparseDescent {
             changes?.scale(by: Float(scale))
             scale = 1
         }
-        let (floats, factor) = unsafe (x.floats.baseAddress!, Float(-Double(stepSize) * Double(share) / scale))
+        let floats = unsafe x.floats.baseAddress!
+        let factor = Float(-Double(stepSize) * Double(share) / scale)
         guard let changes else { return unsafe gradient.entries.add(to: floats, scaledBy: factor) }
         unsafe changes.record(adding: gradient.entries, to: floats, scaledBy: factor)
     }

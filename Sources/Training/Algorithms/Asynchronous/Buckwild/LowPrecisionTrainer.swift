@@ -52,7 +52,8 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
         self.bits = bits
         self.rounding = rounding
         largestStep = problem.largestFirstStep
-        let (count, seed) = (run.model.count, run.plan.options.seed)
+        let count = run.model.count
+        let seed = run.plan.options.seed
         codes =
             bits == 8
             ? .bits8(try LowPrecisionParameters(count: count, seed: seed))
@@ -65,7 +66,8 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
     override func train(
         _ segment: Segment, whileWaiting: () -> Void
     ) throws(InputError) -> (seconds: Double, isFinite: Bool) {
-        var (seconds, isFinite) = (0.0, true)
+        var seconds = 0.0
+        var isFinite = true
         func train(_ index: Int, of count: Int) throws(InputError) {
             if !isFinite || segment.isOver { return }
             let part = Segment(

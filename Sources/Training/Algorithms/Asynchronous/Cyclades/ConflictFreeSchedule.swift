@@ -48,7 +48,8 @@ internal import Platform
             haveAllInCommon
             ? .allInOne : try unsafe BatchLength(data, order: serial.pointer, count: count, workers: team.count)
         workers = length.speedup > 1 ? team.count : 1
-        let (workers, rowsPerBatch) = (workers, length.speedup > 1 ? length.rows : Self.rowsAlone)
+        let workers = workers
+        let rowsPerBatch = length.speedup > 1 ? length.rows : Self.rowsAlone
         batches = (count + rowsPerBatch - 1) / rowsPerBatch
         visits = try PageBuffer(count: count)
         starts = try PageBuffer(count: batches * workers + 1)
@@ -182,7 +183,8 @@ struct BatchLength {
         rowsBefore += UInt32(parents.count)
         parents.removeAll(keepingCapacity: true)
         weights.removeAll(keepingCapacity: true)
-        (heaviest, total) = (0, 0)
+        heaviest = 0
+        total = 0
     }
 
     /// Adds the next row of the batch.
@@ -203,7 +205,8 @@ struct BatchLength {
             let other = self.first(Int(last - rowsBefore) - 1)
             if other == first { continue }
             // The earlier row remains the first of the merged component.
-            let (earlier, later) = (min(other, first), max(other, first))
+            let earlier = min(other, first)
+            let later = max(other, first)
             parents[later] = Int32(earlier)
             weight += weights[other]
             weights[other] = 0

@@ -61,7 +61,8 @@ private final class CycladesTrainer: SharedTrainer {
     }
 
     func fill() throws(InputError) {
-        let (options, start) = (run.plan.options, monotonicNanoseconds())
+        let options = run.plan.options
+        let start = monotonicNanoseconds()
         let order = try RowSchedule(options.order, rowCount: problem.rowCount, rank: 0, workers: 1, seed: options.seed)
         order.prepare(epoch: 0)
         schedule = try ConflictFreeSchedule(
@@ -108,7 +109,8 @@ private final class CycladesTrainer: SharedTrainer {
             let visits = unsafe schedule.visits(of: worker, in: batch)
             for k in visits.indices {
                 let visit = unsafe visits[k]
-                let (row, t) = (Int(visit.row), t &+ UInt64(visit.place))
+                let row = Int(visit.row)
+                let t = t &+ UInt64(visit.place)
                 // Derive the random bits for rounding the penalty from the update's number, so that they do not depend
                 // on which worker makes it.
                 if let dither = unsafe step.dither { unsafe dither.pointee = t &* 0x9E37_79B9_7F4A_7C15 }

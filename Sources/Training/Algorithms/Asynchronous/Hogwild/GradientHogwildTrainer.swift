@@ -59,7 +59,8 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
                 probe.look(at: clock.now(), completed: worker.updates, interrupted: update.wasInterrupted)
                 continue
             }
-            var (window, begin) = (probe.window(), clock.now())
+            var window = probe.window()
+            var begin = clock.now()
             while window.isOpen(at: begin) {
                 guard let update = nextUpdate() else {
                     hasRows = false
@@ -96,7 +97,8 @@ private final class GradientLoop {
     /// The facts about one update that the measurement of staleness needs. Times are in ticks of `StampClock`.
     struct Update {
         let rows: Int
-        let (readEnd, write): (UInt64, UInt64)
+        let readEnd: UInt64
+        let write: UInt64
         /// Whether the operating system took the worker off its core between the read and the write; nil if unknown.
         let wasInterrupted: Bool?
     }
@@ -111,8 +113,10 @@ private final class GradientLoop {
     /// A copy of the model, taken just before a sampled update is written. Empty unless the run measures the gradient
     /// error.
     private let xAtWrite: PageBuffer<Float>
-    /// The blocks of rows that the worker has not started yet, and the remaining rows of the current block.
-    private var (blocks, rows) = (0..<0, 0..<0)
+    /// The blocks of rows that the worker has not started yet.
+    private var blocks = 0..<0
+    /// The remaining rows of the current block.
+    private var rows = 0..<0
     private let isAtomic: Bool
     /// For a host program's model: the writes that were watched, and how many of them overwrote another worker's.
     private(set) var watched: (writes: UInt64, lost: UInt64) = (0, 0)
@@ -129,7 +133,10 @@ private final class GradientLoop {
         gradient = try PageBuffer(count: run.model.count)
     }
 
-    func begin(_ range: Range<Int>) { (blocks, rows) = (range, 0..<0) }
+    func begin(_ range: Range<Int>) {
+        blocks = range
+        rows = 0..<0
+    }
 
     /// Makes the next update. Returns nil if the remaining blocks do not fill a minibatch.
     func update(_ stepSize: EpochStepSize, _ clock: StampClock, _ interruption: InterruptionMark?) -> Update? {
@@ -142,7 +149,8 @@ private final class GradientLoop {
         let readEnd = clock.now()
         let isFinite = computeGradient(rows: count)
         worker.slowdown?.stall(step: worker.updates)
-        let (wasInterrupted, write) = (interruption.map { $0.bits == 0 }, clock.now())
+        let wasInterrupted = interruption.map { $0.bits == 0 }
+        let write = clock.now()
         // The step size depends on the global update count t. To avoid a shared counter, approximate t by this worker's
         // count times the number of workers.
         let gamma = stepSize.value(worker.updates &* UInt64(worker.workers))

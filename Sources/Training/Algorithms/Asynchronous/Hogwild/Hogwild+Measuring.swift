@@ -51,7 +51,8 @@ func runMeasuringStaleness(
     var begin = clock.now()
     while window.isOpen(at: begin) {
         let gamma = stepSize.value(updates &* workers)
-        let (readEnd, write): (UInt64, UInt64)
+        let readEnd: UInt64
+        let write: UInt64
         var interruptionBits: UInt64?
         if step.isSingleRowOnly || isSingleRow {
             guard let row = cursor.next(step) else {
@@ -102,7 +103,8 @@ func runMeasuringStaleness(
     _ worker: SharedWorker, _ step: some RowStep, _ cursor: inout RowCursor, _ stepSize: EpochStepSize,
     _ probe: GradientProbe
 ) {
-    let (rows, atWrite) = unsafe (worker.batchRows.pointer, worker.derivativesAtWrite.pointer)
+    let rows = unsafe worker.batchRows.pointer
+    let atWrite = unsafe worker.derivativesAtWrite.pointer
     var untilSample: Int { probe.updatesUntilSample(after: worker.updates, rank: worker.rank) }
     while runUpdates(worker, step, &cursor, stepSize, atMost: untilSample) {
         let count = readBatch(worker, step, &cursor)

@@ -54,10 +54,12 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
                 layout.reason = "replicas would have to merge after nearly every row"
                 return seconds
             }
-            (layout.name, layout.replicas) = (name.rawValue, plan.replicas)
+            layout.name = name.rawValue
+            layout.replicas = plan.replicas
             return try seconds + use(replicas)
         case .frequent(let features):
-            (layout.name, layout.replicas) = (HogwildLayout.frequent.rawValue, workers.count)
+            layout.name = HogwildLayout.frequent.rawValue
+            layout.replicas = workers.count
             layout.frequentFeatures = features.features.count
             // In this layout only the rare features are stale, and their curvature is small. So choose the step size
             // for a staleness of 0.

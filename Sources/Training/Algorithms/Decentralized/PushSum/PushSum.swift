@@ -83,7 +83,8 @@ public struct PushSum: StatefulAlgorithm {
             graph, rank: communicator.rank, own: { share(communicator.rank, $0) },
             weights: { round in graph.sources(of: communicator.rank, round: round).map { share($0, round) } })
         let d = worker.x.count
-        let (sum, mixed) = (state.sum, state.mixed)
+        let sum = state.sum
+        let mixed = state.mixed
         sum.copy(at: 0, from: worker.x)
         sum[d] = 1
         var running =

@@ -45,7 +45,8 @@ struct RunningSums {
         self.count = count
         let zeros = [Double](repeating: 0, count: count)
         rounds = (0..<graph.period).map { round in
-            let (targets, sources) = (graph.targets(of: rank, round: round), graph.sources(of: rank, round: round))
+            let targets = graph.targets(of: rank, round: round)
+            let sources = graph.sources(of: rank, round: round)
             return Round(
                 peers: NeighbourRound(
                     targets: graph.slots(of: rank, round: round), sources: sources,
@@ -62,7 +63,8 @@ struct RunningSums {
         let index = Int(t % UInt64(rounds.count))
         let count = count
         let period = UInt64(rounds.count)
-        let (rank, peers) = (communicator.rank, rounds[index].peers)
+        let rank = communicator.rank
+        let peers = rounds[index].peers
         let targets = rounds[index].targets
         let reached = targets.indices.filter { faults.passage(from: rank, to: targets[$0], round: t) != .missing }
         let kept = 1 / Float(1 + reached.count)

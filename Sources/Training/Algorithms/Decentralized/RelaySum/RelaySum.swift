@@ -57,7 +57,8 @@ public struct RelaySum: StatefulAlgorithm {
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        let (links, count) = (tree.neighbours[worker.rank].count, worker.x.count + 1)
+        let links = tree.neighbours[worker.rank].count
+        let count = worker.x.count + 1
         return try State(
             outgoing: worker.makeVectors(links, count: count), incoming: worker.makeVectors(links, count: count))
     }
@@ -65,7 +66,8 @@ public struct RelaySum: StatefulAlgorithm {
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let round = tree.round(of: communicator.rank)
         let d = worker.x.count
-        let (outgoing, incoming) = (state.outgoing, state.incoming)
+        let outgoing = state.outgoing
+        let incoming = state.incoming
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             worker.descend(step.size)

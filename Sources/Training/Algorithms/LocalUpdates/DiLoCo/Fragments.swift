@@ -51,7 +51,8 @@ struct Fragments: Sendable {
         let parts = max(1, count)
         ranges = (0..<parts).map { d * $0 / parts..<d * ($0 + 1) / parts }
         reducers = ranges.map { average.reducer.resized(to: $0.count) }
-        (period, self.delay) = (UInt64(average.period), UInt64(max(0, delay)))
+        period = UInt64(average.period)
+        self.delay = UInt64(max(0, delay))
         self.mix = mix ?? (delay > 0 ? 0.5 : 0)
         isStreaming = parts > 1 || delay > 0
     }
@@ -73,11 +74,13 @@ struct Fragments: Sendable {
         fileprivate init(_ range: Range<Int>, _ reducer: any Reducer, _ outer: OuterStep, for worker: RankWorker)
             throws(InputError)
         {
-            (self.range, self.reducer) = (range, reducer)
+            self.range = range
+            self.reducer = reducer
             worker.earlierCoded += [worker.coded].compactMap(\.self)
             reduction = try reducer.makeReduction(for: worker)
             optimizer = try outer.makeOptimizer(for: range)
-            (start, mean) = try (worker.makeVector(count: range.count), worker.makeVector(count: range.count))
+            start = try worker.makeVector(count: range.count)
+            mean = try worker.makeVector(count: range.count)
         }
     }
 
@@ -106,7 +109,8 @@ struct Fragments: Sendable {
         func merge(_ part: Part) {
             guard let (steps, arrival) = part.travelling else { return }
             lead = min(lead, communicator.modelledSeconds - arrival)
-            (part.travelling, part.mergedSteps) = (nil, steps)
+            part.travelling = nil
+            part.mergedSteps = steps
             take(part, outer, into: worker)
         }
         while let step = try worker.nextStep() {
@@ -132,7 +136,8 @@ struct Fragments: Sendable {
     private func average(_ part: Part, _ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator)
         throws
     {
-        let (mean, isExact) = (part.mean, part.reducer.isExact)
+        let mean = part.mean
+        let isExact = part.reducer.isExact
         mean.copy(from: worker.x, at: part.range.lowerBound)
         if !isExact { mean.add(-1, times: part.start) }
         worker.weigh(mean)
@@ -142,7 +147,8 @@ struct Fragments: Sendable {
     }
 
     private func take(_ part: Part, _ outer: OuterStep, into worker: RankWorker) {
-        let (mean, place) = (part.mean, part.range.lowerBound)
+        let mean = part.mean
+        let place = part.range.lowerBound
         part.optimizer.move(from: part.start, towards: mean, outer.size, unit: 1)
         part.start.copy(from: mean)
         if worker.pauses.model !== worker.x { worker.pauses.model.copy(at: place, from: mean) }

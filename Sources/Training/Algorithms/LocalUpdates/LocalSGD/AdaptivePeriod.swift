@@ -16,10 +16,15 @@ struct AdaptivePeriod: Sendable {
     /// The number of averages so far.
     private(set) var averages = 0
     private var firstNorm: Double?
-    /// The number of steps since G was last measured, and the sum of their step sizes.
-    private var (taken, length) = (0, 0.0)
+    /// The number of steps since G was last measured.
+    private var taken = 0
+    /// The sum of the step sizes of those steps.
+    private var length = 0.0
 
-    init(first: Int) { (self.first, steps) = (first, first) }
+    init(first: Int) {
+        self.first = first
+        steps = first
+    }
 
     mutating func note(step size: Float) {
         taken += 1
@@ -35,7 +40,8 @@ struct AdaptivePeriod: Sendable {
         anchor.add(-1, times: x)
         let norm = anchor.sumOfSquares.squareRoot() / length
         anchor.copy(from: x)
-        (taken, length) = (0, 0)
+        taken = 0
+        length = 0
         firstNorm = firstNorm ?? norm
         let wanted = (Double(first) * (norm / firstNorm!)).rounded(.up)
         if wanted < Double(steps) { steps = max(1, Int(wanted)) }

@@ -31,7 +31,8 @@ final class DelayProbe: @unchecked Sendable {
 
     /// Prepares to measure at `count` of the run's `steps`. `read` returns D(t), the version that step t reads.
     init(count: Int, steps: Int, read: @escaping (UInt64) -> UInt64, _ plan: RunPlan) throws(InputError) {
-        let (d, count) = (plan.problem.parameterCount, min(count, steps))
+        let d = plan.problem.parameterCount
+        let count = min(count, steps)
         probed = (0..<count).map { UInt64(steps - 1 - $0 * (steps / count)) }
         self.read = read
         self.plan = plan
@@ -68,12 +69,15 @@ final class DelayProbe: @unchecked Sendable {
     var sides: DelayedSGD.Report? {
         let reached = probed.filter { $0 < steps }
         if reached.isEmpty { return nil }
-        var (error, sum) = (0.0, 0.0)
+        var error = 0.0
+        var sum = 0.0
         for t in reached {
             error += squaredDistance(gradient(at: models[t]!), gradient(at: models[read(t)]!))
             for s in read(t)..<t {
-                let (full, gamma) = (gradient(at: models[read(s)]!), stepSizes[s]!)
-                let (before, after) = (models[s]!, models[s + 1]!)
+                let full = gradient(at: models[read(s)]!)
+                let gamma = stepSizes[s]!
+                let before = models[s]!
+                let after = models[s + 1]!
                 for j in full.indices {
                     let exact = gamma * full[j]
                     let noise = Double(before[j]) - Double(after[j]) - exact
@@ -82,7 +86,8 @@ final class DelayProbe: @unchecked Sendable {
             }
         }
         let lipschitz = curvature(at: models[0]!)
-        let (mean, bound) = (error / Double(reached.count), 2 * lipschitz * lipschitz * sum / Double(reached.count))
+        let mean = error / Double(reached.count)
+        let bound = 2 * lipschitz * lipschitz * sum / Double(reached.count)
         return mean.isFinite && bound.isFinite ? (mean, bound, lipschitz, reached.count) : nil
     }
 
@@ -120,10 +125,12 @@ final class DelayProbe: @unchecked Sendable {
         var stream = RandomStream(seed: plan.options.seed, for: .theory)
         var direction = base.map { _ in stream.nextNormal() }
         var norm = direction.reduce(0) { $0 + $1 * $1 }.squareRoot()
-        var (iterations, previous) = (0, 0.0)
+        var iterations = 0
+        var previous = 0.0
         // The estimate grows towards the eigenvalue and never exceeds it, so this loop ends.
         while norm > 0 && (iterations < 30 || norm > 1.001 * previous) {
-            (iterations, previous) = (iterations + 1, norm)
+            iterations = iterations + 1
+            previous = norm
             for j in direction.indices { point[j] = x[j] + Float(length * direction[j] / norm) }
             direction = zip(gradient(at: point), base).map { ($0 - $1) / length }
             norm = direction.reduce(0) { $0 + $1 * $1 }.squareRoot()

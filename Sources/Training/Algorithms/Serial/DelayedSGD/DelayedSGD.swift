@@ -152,7 +152,8 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
         // `pending` and `rows` are ring buffers. `now` is the slot of step t, and `last` is the slot of the next step
         // whose rows will be chosen.
         var pending = [Pending](repeating: Pending(), count: history)
-        var (now, last) = (0, 0)
+        var now = 0
+        var last = 0
         func next(_ place: Int) -> Int { place + 1 == pending.count ? 0 : place + 1 }
         func place(_ place: Int, minus delay: Int) -> Int { place - delay + (place < delay ? pending.count : 0) }
         let end = UInt64(plan.steps(of: self).total)

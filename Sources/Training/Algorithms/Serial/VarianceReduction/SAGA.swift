@@ -107,7 +107,8 @@ private final class GradientTable: @unchecked Sendable {
         reader.writePenalty(at: x, to: &g)
         for j in g.indices { g[j] += Float(weight * mean[j]) }
         for (i, index) in chosen.enumerated() {
-            let (row, first) = (reader.load(index), place(of: index) * outputs)
+            let row = reader.load(index)
+            let first = place(of: index) * outputs
             guard reader.differentiate(index, row, at: x) else { return false }
             for k in 0..<outputs {
                 latest[i * outputs + k] = reader.outputs[k]
@@ -117,7 +118,8 @@ private final class GradientTable: @unchecked Sendable {
         }
         // Update the table in a second loop, because a minibatch can contain the same row twice.
         for (i, index) in chosen.enumerated() {
-            let (row, first) = (reader.load(index), place(of: index) * outputs)
+            let row = reader.load(index)
+            let first = place(of: index) * outputs
             for k in 0..<outputs {
                 let share = table.replace(at: first + k, by: latest[i * outputs + k]) / Double(count)
                 for n in 0..<row.count { mean[reader.rows.parameter(row.column(n), k)] += share * row.value(n) }

@@ -99,7 +99,8 @@ private final class Snapshot: @unchecked Sendable {
     private let sums: AtomicDoubles
 
     init(_ plan: RunPlan, _ sampler: RowSampler) throws(InputError) {
-        let (count, own) = (plan.problem.parameterCount, sampler.partition.rowCount)
+        let count = plan.problem.parameterCount
+        let own = sampler.partition.rowCount
         let block = max(plan.options.batchSize, min(64, own))
         try MemoryCount.add(MemoryLayout<Int>.stride, times: own)
         self.sampler = sampler

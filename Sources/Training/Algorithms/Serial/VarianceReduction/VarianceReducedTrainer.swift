@@ -123,7 +123,8 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
     /// Plans the next steps, and returns their number. A stretch ends before `scale` can underflow.
     private func planStretch(atMost most: Int, _ stepSize: EpochStepSize) -> Int {
         first = updates
-        var (step, count) = (Planned(), 0)
+        var step = Planned()
+        var count = 0
         while count < most && step.scale > 1e-100 {
             step.row = sampler.nextRow()
             step.stepSize = Double(stepSize.value(first + UInt64(count)))
@@ -149,7 +150,8 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
 
     /// Stores the derivatives of a row in the table, between stretches. Returns whether they are finite.
     private func remember(_ index: Int, _ reader: RowReader) -> Bool {
-        let (row, outputs) = (reader.load(index), rows.outputs)
+        let row = reader.load(index)
+        let outputs = rows.outputs
         for k in 0..<outputs {
             var score = 0.0
             for n in 0..<row.count { score += base[row.column(n) &* outputs &+ k] * row.value(n) }
@@ -171,9 +173,11 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
         let row = reader.load(index)
         let t = read(row, reader, rank: rank)
         guard reader.differentiate(index) else { return false }
-        let (gamma, next) = (planned(t).stepSize, planned(t + 1))
+        let gamma = planned(t).stepSize
+        let next = planned(t + 1)
         for k in 0..<outputs {
-            let (slot, derivative) = (index * outputs + k, reader.outputs[k])
+            let slot = index * outputs + k
+            let derivative = reader.outputs[k]
             let change = refresh == .inStep ? table.replace(at: slot, by: derivative) : derivative - table[slot]
             // A change of `mean` must affect only later steps. So adjust `base` to cancel the effect that it would have
             // on earlier ones.
@@ -193,13 +197,15 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
 
     /// Writes the scores of a row at x_t to the reader's outputs, and returns t, counted from the start of the stretch.
     @inline(__always) private func read(_ row: LinearRow, _ reader: RowReader, rank: Int) -> Int {
-        let (outputs, weights) = (rows.outputs, rows.weightCount)
+        let outputs = rows.outputs
+        let weights = rows.weightCount
         var own: UInt64?
         while true {
             let seen = workers.updates
             let interceptDrift = planned(Int(seen - first)).interceptDrift
             for k in 0..<outputs {
-                var (alongBase, alongMean) = (0.0, 0.0)
+                var alongBase = 0.0
+                var alongMean = 0.0
                 for n in 0..<row.featureCount {
                     let place = row.column(n) &* outputs &+ k
                     alongBase += base[place] * row.value(n)

@@ -97,8 +97,10 @@ public struct GradientCoding: StatefulAlgorithm {
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let sum = worker.gradient
         let sums = state.sums
-        /// `groups` are the groups that have delivered a sum. `owners` are the workers whose sums await decoding.
-        var (groups, owners): (Set<Int>, [Int]) = ([], [])
+        /// The groups that have delivered a sum.
+        var groups: Set<Int> = []
+        /// The workers whose sums await decoding.
+        var owners: [Int] = []
         /// Counts of the answers in this step, of the partitions that `sum` covers, and of the partitions that all
         /// steps so far covered.
         var answers = 0

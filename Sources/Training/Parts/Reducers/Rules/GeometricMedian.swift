@@ -50,7 +50,8 @@ struct GeometricMedian {
 
     private func pull(at point: [Double]) -> Pull {
         var pull = Pull(sum: Array(repeating: 0, count: point.count))
-        var (equal, least) = (0.0, Double.infinity)
+        var equal = 0.0
+        var least = Double.infinity
         for (index, vector) in vectors.enumerated() {
             vector.withSpan { values in
                 var squares = 0.0
@@ -64,7 +65,10 @@ struct GeometricMedian {
                 let weight = 1 / distance
                 for j in point.indices { pull.sum[j] += weight * (Double(values[j]) - point[j]) }
                 pull.weight += weight
-                if distance < least { (least, pull.nearest) = (distance, index) }
+                if distance < least {
+                    least = distance
+                    pull.nearest = index
+                }
             }
         }
         pull.length = pull.sum.reduce(0) { $0 + $1 * $1 }.squareRoot()
