@@ -58,7 +58,8 @@ public struct BenchmarkRequest: Sendable {
     }
 
     private func timeCodecs(in harness: inout BenchHarness) throws -> BenchmarkResult {
-        let (workers, largest) = (workers ?? 1, sizes.max() ?? 0)
+        let workers = workers ?? 1
+        let largest = sizes.max() ?? 0
         try BenchHarness.requireMemory(largest * CodecBench.vectorsPerWorker * workers, at: largest, for: "sizes")
         let placement = try Placement(.physicalFirst, workers: workers, on: .ofThisMachine())
         let bench = try CodecBench(count: largest / 4, team: WorkerTeam(placement: placement))
@@ -75,7 +76,8 @@ public struct BenchmarkRequest: Sendable {
     }
 
     private func timeCollectives(in harness: inout BenchHarness) throws -> BenchmarkResult {
-        let (machine, place) = (try Topology.ofThisMachine(), "collectives")
+        let machine = try Topology.ofThisMachine()
+        let place = "collectives"
         let workers = workers ?? machine.defaultWorkerCount
         let own = ownCollectives.sorted { $0.key < $1.key }.map { SweptCollective.own(.init(name: $0, sum: $1)) }
         let named = try SweptCollective.all(named: collectives, codecs: codecs, at: place)

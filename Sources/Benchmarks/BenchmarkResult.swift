@@ -44,7 +44,8 @@ public struct BenchmarkResult: Sendable, CustomStringConvertible {
 
 extension BenchmarkResult.Row {
     init(_ outcome: CodecSweep.Outcome) {
-        let (speed, accuracy) = (outcome.speed, outcome.accuracy)
+        let speed = outcome.speed
+        let accuracy = outcome.accuracy
         self.init(
             name: outcome.configuration.description, bytes: 4 * outcome.count,
             seconds: speed.encode.p50Seconds + speed.decode.p50Seconds,

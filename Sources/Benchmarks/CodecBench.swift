@@ -51,7 +51,8 @@ package struct CodecBench: Sendable {
     ///
     /// If an element is not finite, this returns an error that names the element, and the input is unusable.
     package func load(_ tensor: StoredTensor, from file: TensorFile) throws -> InputError? {
-        let (input, count) = (unsafe arenas[0].input.pointer, tensor.count)
+        let input = unsafe arenas[0].input.pointer
+        let count = tensor.count
         var values = unsafe MutableSpan(_unsafeStart: input, count: count)
         if let fault = try file.convert(tensor, into: &values) { return fault }
         for i in 0..<CodecArena.margin { unsafe input[count + i] = input[i] }
@@ -66,8 +67,10 @@ package struct CodecBench: Sendable {
         _ sweeps: [CodecSweep], of input: CodecInput? = nil, in harness: inout BenchHarness,
         guarding: (CodecConfiguration, () throws -> Void) throws -> Void = { try $1() }
     ) throws -> [CodecSweep.Outcome?] {
-        let (rounds, stop) = (harness.rounds, harness.stop)
-        var (stream, filled) = (RandomStream(seed: sweeps.first?.seed ?? 0), 0)
+        let rounds = harness.rounds
+        let stop = harness.stop
+        var stream = RandomStream(seed: sweeps.first?.seed ?? 0)
+        var filled = 0
         let found = try harness.measure(sweeps, on: team.placement, label: \.label) { whole, round in
             // Drawing a long input takes seconds, so it grows with the sweeps, and can be stopped.
             while let input, filled < whole.count + CodecArena.margin {
@@ -105,7 +108,8 @@ package struct CodecBench: Sendable {
     /// Copies some elements of worker 0's input to the other workers.
     private func share(_ range: Range<Int>) {
         team.run { rank in
-            let (own, first) = unsafe (arenas[rank].input.pointer, arenas[0].input.pointer)
+            let own = unsafe arenas[rank].input.pointer
+            let first = unsafe arenas[0].input.pointer
             if rank > 0 { unsafe (own + range.lowerBound).update(from: first + range.lowerBound, count: range.count) }
         }
     }

@@ -179,7 +179,8 @@ package struct CodecSweep: Sendable {
         }
         var errors: [Double] = []
         var products: [Double] = []
-        let (first, second) = unsafe (arena.target.pointer, arena.other.pointer)
+        let first = unsafe arena.target.pointer
+        let second = unsafe arena.other.pointer
         for step in stride(from: 0, to: effort.draws, by: 2) {
             try unsafe draw(step, into: first)
             try unsafe draw(step + 1, into: second)
@@ -211,7 +212,8 @@ package struct CodecSweep: Sendable {
     /// The check uses new instances, because a codec may remember vectors that it encoded before.
     private func check(_ arena: CodecArena, message: UnsafeMutablePointer<UInt8>) throws -> Int {
         let input = unsafe UnsafePointer(arena.input.pointer)
-        let (decoded, other) = unsafe (arena.target.pointer, arena.other.pointer)
+        let decoded = unsafe arena.target.pointer
+        let other = unsafe arena.other.pointer
         // The first codec instance is freed after this call, so that only one instance holds large buffers at a time.
         let length = try unsafe configuration.makeCodec(shape: shape).encode(input, step: 0, seed: seed, into: message)
         let codec = try configuration.makeCodec(shape: shape)

@@ -90,7 +90,8 @@ package enum MailboxContest: String, CaseIterable, Sendable {
     }
 
     private func send(_ vector: Vector, _ count: Int, over communicator: Communicator) throws -> Int {
-        let (peer, byteCount) = (1 - communicator.rank, 4 * vector.count)
+        let peer = 1 - communicator.rank
+        let byteCount = 4 * vector.count
         var wrong = 0
         for i in 1...count {
             for sender in 0...(self == .roundTrip ? 1 : 0) {

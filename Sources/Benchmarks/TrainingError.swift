@@ -35,14 +35,16 @@ package final class TrainingError {
             return ($0, total - $0.count..<total)
         }
         chunks = (0..<workers).map { total * $0 / workers..<total * ($0 + 1) / workers }
-        (self.file, self.seed) = (file, seed)
+        self.file = file
+        self.seed = seed
     }
 
     /// Returns |step - y|^2 / |y|^2, where y is the exact gradient and `step` the result of the compressed exchange.
     /// Throws if the codec refuses the length or the values of a chunk.
     package func relativeError(of configuration: CodecConfiguration) throws -> Double {
         let isLayered = try tensors.contains { try configuration.layered([$0.tensor.shape]) != nil }
-        var (error, norm) = (0.0, 0.0)
+        var error = 0.0
+        var norm = 0.0
         for (site, range) in (isLayered ? tensors.map(\.range) : chunks).enumerated() where !range.isEmpty {
             try load(range)
             if isLayered {
@@ -51,7 +53,8 @@ package final class TrainingError {
                 try passChunk(site, configuration)
             }
             for i in 0..<range.count {
-                let (exact, found) = unsafe (Double(input.pointer[i]), Double(output.pointer[i]))
+                let exact = unsafe Double(input.pointer[i])
+                let found = unsafe Double(output.pointer[i])
                 error += (found - exact) * (found - exact)
                 norm += exact * exact
             }
@@ -83,7 +86,8 @@ package final class TrainingError {
     }
 
     private func passChunk(_ site: Int, _ configuration: CodecConfiguration) throws {
-        let (workers, count) = (chunks.count, chunks[site].count)
+        let workers = chunks.count
+        let count = chunks[site].count
         var codec = try configuration.makeCodec(count: count)
         let message = try PageBuffer<UInt8>(count: codec.maximumEncodedBytes)
         unsafe output.pointer.update(repeating: 0, count: count)

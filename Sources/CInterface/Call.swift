@@ -12,7 +12,10 @@ struct CallError: Error {
     let result: relaxed_result
     let message: String
 
-    init(_ result: relaxed_result, _ message: String) { (self.result, self.message) = (result, message) }
+    init(_ result: relaxed_result, _ message: String) {
+        self.result = result
+        self.message = message
+    }
 }
 
 private let processorRefusal: InputError? = {

@@ -53,7 +53,8 @@ public func encodeArray(
     _ length: UnsafeMutablePointer<Int>?
 ) -> Int32 {
     OpenCodec.with(handle) { coder in
-        let (shape, length) = unsafe try (extents(shape, dimensions), checked(length, "length"))
+        let shape = unsafe try extents(shape, dimensions)
+        let length = unsafe try checked(length, "length")
         guard stepSize > 0, stepSize.isFinite else {
             throw InputError(at: "step_size", found: "\(stepSize)", expected: "a positive number")
         }
@@ -109,7 +110,8 @@ private func byteBuffer(
     _ bytes: UnsafeRawPointer?, _ count: Int, apartFrom values: UnsafeBufferPointer<Float>? = nil
 ) throws(InputError) -> UnsafeRawBufferPointer {
     let bytes = unsafe try buffer(bytes?.assumingMemoryBound(to: UInt8.self), count: UInt(bitPattern: count), "bytes")
-    let (first, other) = unsafe (Int(bitPattern: bytes.baseAddress), Int(bitPattern: values?.baseAddress))
+    let first = Int(bitPattern: bytes.baseAddress)
+    let other = unsafe Int(bitPattern: values?.baseAddress)
     if unsafe first < other &+ 4 * (values?.count ?? 0) && other < first &+ count {
         throw InputError(at: "bytes", "must not overlap the values")
     }

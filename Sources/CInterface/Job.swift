@@ -32,7 +32,8 @@ final class Job: Sendable {
     private func start() throws(CallError) {
         // The new thread inherits a mask that blocks signals. The host's signals then reach only the host's threads,
         // and a write to a closed pipe fails instead of killing the process. Signals for faults must stay unblocked.
-        var (blocked, before) = (sigset_t(), sigset_t())
+        var blocked = sigset_t()
+        var before = sigset_t()
         unsafe sigfillset(&blocked)
         for fault in [SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP, SIGABRT] { unsafe sigdelset(&blocked, fault) }
         unsafe pthread_sigmask(SIG_BLOCK, &blocked, &before)

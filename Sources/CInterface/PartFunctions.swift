@@ -94,7 +94,8 @@ private func optionalText(_ pointer: UnsafePointer<CChar>?, _ name: String) thro
 /// Decodes tensor shapes. Each shape is stored as its number of dimensions, followed by the size of each dimension. The
 /// tensors must have `count` elements in total.
 private func shapes(_ numbers: [Int64], of count: Int) throws(InputError) -> [[Int]] {
-    var (rest, shapes) = (numbers[...], [[Int]]())
+    var rest = numbers[...]
+    var shapes = [[Int]]()
     while let first = rest.popFirst() {
         let extents = rest.prefix(try checked(first, in: 0...rest.count, "shapes"))
         shapes.append(try extents.map { extent throws(InputError) in try checked(extent, in: 1...count, "shapes") })
@@ -113,7 +114,8 @@ extension HostedPart {
         guard unsafe details.settings != nil else { return }
         let given = unsafe try buffer(details.settings, count: details.setting_count, "settings")
         settings = try (0..<given.count).map { index throws(InputError) in
-            let (key, value) = unsafe try (Self.word(given[index].key, "key"), text(given[index].value, "value"))
+            let key = unsafe try Self.word(given[index].key, "key")
+            let value = unsafe try text(given[index].value, "value")
             let typed =
                 unsafe given[index].is_text != 0
                 ? .text(value) : SettingValue(parsing: value, Algorithm.syntax.parts[key])
@@ -137,7 +139,8 @@ extension HostedPart {
             self.init(name, .optimizer(stepSize: step, isAdaptive: unsafe given.is_adaptive != 0, stateBytes: bytes))
         case RELAXED_CODEC:
             let error = unsafe try checked(given.largest_error, "largest_error")
-            let (isUnbiased, hasMemory) = unsafe (given.is_unbiased != 0, given.has_memory != 0)
+            let isUnbiased = unsafe given.is_unbiased != 0
+            let hasMemory = unsafe given.has_memory != 0
             self.init(name, .codec(isUnbiased: isUnbiased, hasMemory: hasMemory, largestError: error > 0 ? error : nil))
         case RELAXED_SCHEDULE: self.init(name, .schedule)
         case RELAXED_ALGORITHM:

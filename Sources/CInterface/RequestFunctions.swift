@@ -42,10 +42,10 @@ public func replyWithFigures(
     _ values: UnsafePointer<Double>?
 ) -> Int32 {
     perform {
-        let (queue, count) = try (Job.open[handle].queue, checked(count, in: 1...64, "the number of figures"))
-        let (names, values) = unsafe try (
-            texts(names, count: count, "names"), Array(buffer(values, count: count, "values"))
-        )
+        let queue = try Job.open[handle].queue
+        let count = try checked(count, in: 1...64, "the number of figures")
+        let names = unsafe try texts(names, count: count, "names")
+        let values = unsafe try Array(buffer(values, count: count, "values"))
         var figures: [String: Double] = [:]
         for (name, value) in zip(names, values) {
             let place = "the figure \"\(name)\""

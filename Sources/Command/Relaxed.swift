@@ -182,7 +182,8 @@ struct UnknownOption {
         let texts = words.flatMap { $0.hasPrefix("-") ? $0.split(separator: "=", maxSplits: 1).map(String.init) : [$0] }
         value = texts.drop { $0 != typed }.dropFirst().first.flatMap { $0.hasPrefix("--") ? nil : $0 }
         named = Set(texts.flatMap { $0.split { ",;:".contains($0) } })
-        (self.typed, self.verb) = (typed, verb)
+        self.typed = typed
+        self.verb = verb
     }
 
     /// An error message that helps the user. It suggests the option that was probably meant, or else lists the verbs
@@ -200,7 +201,8 @@ struct UnknownOption {
 
     /// Shows how to write `name` if it is a setting of an algorithm or a codec; nil otherwise.
     private func asSetting(_ name: String) -> String? {
-        let (algorithm, codec) = (Options.run.algorithm.facts, Options.exchange.codec.facts)
+        let algorithm = Options.run.algorithm.facts
+        let codec = Options.exchange.codec.facts
         let owners =
             Algorithm.builtIn.map { (algorithm, $0.facts.name, $0.facts.settings) }
             + CodecFacts.all.map { (codec, $0.name, $0.settings) }

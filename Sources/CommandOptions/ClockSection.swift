@@ -128,7 +128,8 @@ public final class ClockSection: OptionSection {
             latency.facts, bandwidth.facts, compute.facts, transferPerMb.facts, ports.facts,
             codecTime.facts, asParameters.facts, network.facts, overlap.facts, fetchTime.facts, updateTime.facts,
         ]
-        let (tools, exchange) = (Options.tools, Options.exchange)
+        let tools = Options.tools
+        let exchange = Options.exchange
         let exclusions: [(OptionFacts, [OptionFacts])] = [
             (network.facts, [latency.facts, bandwidth.facts, transferPerMb.facts]),
             (overlap.facts, [layerwise.facts, fetchTime.facts, updateTime.facts, Options.run.clipGradient.facts]),

@@ -11,7 +11,8 @@ public final class DeclaredOption<Value: Sendable>: Sendable, CustomStringConver
     let read: @Sendable (_ text: String, _ place: String) throws(InputError) -> Value
 
     init(facts: OptionFacts, read: @escaping @Sendable (_ text: String, _ place: String) throws(InputError) -> Value) {
-        (self.facts, self.read) = (facts, read)
+        self.facts = facts
+        self.read = read
     }
 
     /// The option as users type it, such as `--step-size`.
@@ -138,7 +139,8 @@ func search(_ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: Optio
         var settings = try NamedSettings(parsing: text, at: place)
         guard choices.contains(settings.name) else { throw InputError(at: place, unknown: text, expected: choices) }
         let trials = try settings.integer("trials", default: 0, in: 1...80)
-        let (judge, judges) = (settings.take("by") ?? "training", ["training", "held-out"])
+        let judge = settings.take("by") ?? "training"
+        let judges = ["training", "held-out"]
         guard judges.contains(judge) else { throw InputError(at: place, unknown: judge, expected: judges) }
         try settings.finish()
         return StepSearch(trials: trials == 0 ? nil : trials, byHeldOutRows: judge == judges[1])

@@ -35,7 +35,8 @@ public final class Experiment {
     /// Each element of `series` holds the runs of one request, one per seed. Runs with the same placement as `team`
     /// reuse its threads.
     package init(_ series: [[PreparedRun]], on machine: Topology, team: WorkerTeam) {
-        (scheduler, mostAtOnce) = (RunScheduler(series, on: machine, team: team), machine.defaultWorkerCount)
+        scheduler = RunScheduler(series, on: machine, team: team)
+        mostAtOnce = machine.defaultWorkerCount
     }
 
     /// All runs, by request and seed.
@@ -108,7 +109,8 @@ public final class Experiment {
 
     /// Executes the runs. Saves to `file` periodically, and when a run fails. The caller must do the final save.
     package func run(savingTo file: RecordFile?, stop: StopRequest, _ observer: ExperimentObserver) throws {
-        var (isSaved, missing) = (true, records.count { $0 == nil || $0?.status == .interrupted })
+        var isSaved = true
+        var missing = records.count { $0 == nil || $0?.status == .interrupted }
         func saveSoFar() {
             if let file, !isSaved, missing > 0 { isSaved = file.saveIfCheap(series.map(\.records)) }
         }
@@ -118,7 +120,8 @@ public final class Experiment {
             saveSoFar()
         }
         saving.finished = { index, result, team in
-            (isSaved, missing) = (false, missing - 1)
+            isSaved = false
+            missing = missing - 1
             saveSoFar()
             observer.finished(index, result, team)
         }

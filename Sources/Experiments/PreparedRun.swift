@@ -163,10 +163,12 @@ public struct PreparedRun: Sendable {
         self.needs = needs
         placement = team
         isTuned = request.tunesStepSize
-        (safeStepSize, pilotsMomentum) = (options.stepSize.start, request.pilotsMomentum)
+        safeStepSize = options.stepSize.start
+        pilotsMomentum = request.pilotsMomentum
         pilotStepFactor = request.pilotStepFactor
         label = request.label ?? options.algorithm.description
-        (swept, varied) = (request.swept, request.swept.merging(request.ownOptions) { swept, _ in swept })
+        swept = request.swept
+        varied = request.swept.merging(request.ownOptions) { swept, _ in swept }
     }
 
     /// Gives the run its final number of workers and its layout.
@@ -179,8 +181,10 @@ public struct PreparedRun: Sendable {
     }
 
     private func makeTuner(for request: RunRequest) throws -> StepSizeTuner {
-        var (own, annealed) = (options.stepSize, options)
-        (own.start, annealed.stepSize) = (nil, StepSize(needs.stepSize, annealing: .cosine()))
+        var own = options.stepSize
+        var annealed = options
+        own.start = nil
+        annealed.stepSize = StepSize(needs.stepSize, annealing: .cosine())
         let other = try? RunNeeds(
             problem: problem, workers: workers, evaluators: placement.workers.count, options: annealed)
         // Some algorithms switch from shared memory to messages to follow a schedule. They may then need threads that
@@ -203,7 +207,8 @@ public struct PreparedRun: Sendable {
     func trial(with stepSize: StepSize) -> PreparedRun {
         var trial = self
         trial.problem = tuner?.heldOut ?? problem
-        (trial.options, trial.tuner) = (options.forTuningTrial(on: trial.problem), nil)
+        trial.options = options.forTuningTrial(on: trial.problem)
+        trial.tuner = nil
         trial.options.stepSize = stepSize
         trial.study = nil
         return trial
@@ -222,7 +227,8 @@ public struct PreparedRun: Sendable {
         var run = self
         run.options.stepSize.start = stepSize
         if pilotsMomentum {
-            (run.options.stepRule.momentum, run.options.stepRule.isNesterov) = (momentum ?? 0, momentum != nil)
+            run.options.stepRule.momentum = momentum ?? 0
+            run.options.stepRule.isNesterov = momentum != nil
         }
         return run
     }
@@ -244,7 +250,8 @@ public struct PreparedRun: Sendable {
 
     mutating func use(_ result: PilotResult) {
         self = starting(at: firstStepSize(piloted: result.stepSize), momentum: result.momentum)
-        (pilot, awaitsPilot) = (result, false)
+        pilot = result
+        awaitsPilot = false
         pilot?.wasDiscarded = nil
     }
 
@@ -329,7 +336,8 @@ public struct PreparedRun: Sendable {
     /// Returns `record` with the notes and with the choices that were made before the run.
     private func completed(_ record: RunRecord) -> RunRecord {
         var record = labelled(record)
-        (record.theory, record.defaults) = (theory, origin.defaults)
+        record.theory = theory
+        record.defaults = origin.defaults
         var repeating = ([(Setting.stepSize, "'\(record.settings.stepSize)'")] + origin.pilotOnlyDefaults).map {
             "\($0.0) \($0.1)"
         }
@@ -369,7 +377,8 @@ public struct PreparedRun: Sendable {
     /// Returns `record` with the run's identity, swept values and origin.
     package func labelled(_ record: RunRecord) -> RunRecord {
         var record = record
-        (record.identity, record.varied) = (identity, varied.isEmpty ? nil : varied)
+        record.identity = identity
+        record.varied = varied.isEmpty ? nil : varied
         record.settings.options = origin.options
         record.modelIn = origin.modelIn
         record.network = origin.network

@@ -66,7 +66,8 @@ final class RunScheduler {
             let first = ranges.last?.upperBound ?? 0
             ranges.append(first..<first + seeds.count)
         }
-        (self.series, seeds) = (ranges, ranges.flatMap { repeatElement($0, count: $0.count) })
+        self.series = ranges
+        seeds = ranges.flatMap { repeatElement($0, count: $0.count) }
     }
 
     /// Adopts the records of an earlier process. The remaining seeds of a series get the worker count and the step size
@@ -242,7 +243,8 @@ final class RunScheduler {
         if run.options.clock.kind.isModel, run.options.clock.computeSeconds == nil,
             let seconds = computeSeconds[minibatch(job.index)]
         {
-            (run.options.clock.computeSeconds, run.options.clock.computeWasMeasured) = (seconds, true)
+            run.options.clock.computeSeconds = seconds
+            run.options.clock.computeWasMeasured = true
         }
         return run
     }

@@ -14,7 +14,8 @@ struct WorkerChooser {
         let sizes: [Int]
 
         init(_ run: PreparedRun, cores: Int) {
-            (algorithm, placement) = (run.options.algorithm.description, run.placement.rule.description)
+            algorithm = run.options.algorithm.description
+            placement = run.placement.rule.description
             let problem = run.problem
             sizes = [
                 problem.rowCount, problem.summary.train.nonzeros, problem.parameterCount, run.options.batchSize, cores,

@@ -23,7 +23,8 @@ import Synchronization
         var seconds = [[Double]](repeating: [Double](repeating: 0, count: team.count), count: team.count)
         for partners in tournament(team.count) {
             for (rank, time) in measure(partners, on: team) {
-                (seconds[rank][partners[rank]], seconds[partners[rank]][rank]) = (time, time)
+                seconds[rank][partners[rank]] = time
+                seconds[partners[rank]][rank] = time
             }
         }
         return seconds
@@ -87,7 +88,8 @@ import Synchronization
         while turn < end {
             // Relaxed: the counter publishes nothing.
             if counter.value.compareExchange(expected: turn, desired: turn + 1, ordering: .relaxed).exchanged {
-                (turn, tries) = (turn + 2, 0)
+                turn = turn + 2
+                tries = 0
             } else {
                 tries += 1
                 // Backing off would count as latency, so a worker only does it when its partner seems to have been

@@ -48,12 +48,14 @@ struct LoggedDelays: Sendable {
         var absences: [(from: UInt64, to: UInt64, place: UpdateStamps.Absence)] = []
         for index in 1...last {
             guard let place = ownLog[index].absence else { continue }
-            let (before, after) = (ownLog[index - 1], ownLog[index])
+            let before = ownLog[index - 1]
+            let after = ownLog[index]
             // The worker also made updates between the two log entries. Assume that half of this work came before the
             // absence, and half after it.
             let work = Double(after.completed &- before.completed) * ownLog.usualUpdateTicks
             let margin = UInt64(min(work, Double(after.begin &- before.begin)) / 2)
-            let (from, to) = (max(time.lowerBound, before.begin &+ margin), min(time.upperBound, after.begin &- margin))
+            let from = max(time.lowerBound, before.begin &+ margin)
+            let to = min(time.upperBound, after.begin &- margin)
             if from <= to { absences.append((from, to, place)) }
         }
         var missed = [UInt64](repeating: 0, count: absences.count)

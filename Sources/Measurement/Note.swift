@@ -8,8 +8,14 @@ public struct Note: Codable, Sendable, Hashable, CustomStringConvertible {
     /// other front ends.
     public let text: String
 
-    public init(_ text: String) { (self.text, isWarning) = (text, false) }
-    public init(warning text: String) { (self.text, isWarning) = (text, true) }
+    public init(_ text: String) {
+        self.text = text
+        isWarning = false
+    }
+    public init(warning text: String) {
+        self.text = text
+        isWarning = true
+    }
 
     public var description: String { (isWarning ? "warning: " : "note: ") + text }
 }

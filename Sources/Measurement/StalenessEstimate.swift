@@ -65,7 +65,8 @@ public struct StalenessEstimate: Sendable {
         func sum(_ figure: (LoggedDelays) -> [UInt64]) -> Double {
             logs.reduce(0) { $0 + Double(figure($1).reduce(0, +)) }
         }
-        let (inUpdate, atUnknownPlace) = (sum(\.missedInUpdate), sum(\.missedAtUnknownPlace))
+        let inUpdate = sum(\.missedInUpdate)
+        let atUnknownPlace = sum(\.missedAtUnknownPlace)
         let missed = inUpdate + atUnknownPlace + sum(\.missedBetweenUpdates)
         let peerUpdatesPerUpdate = (sum(\.peerUpdates) - missed) / updates
         let concurrency = (updateShare.value ?? f) * peerUpdatesPerUpdate
@@ -100,7 +101,8 @@ public struct StalenessEstimate: Sendable {
     /// Estimates the distribution of staleness over all updates of one worker. The worker's log gives the staleness of
     /// its interrupted updates. All other updates are assumed to have the same distribution as `stamped`.
     public func distribution(_ stamped: StalenessRecorder, _ result: UpdateMerge.Result) -> StalenessRecorder {
-        let (all, logged) = (StalenessRecorder(), result.logged)
+        let all = StalenessRecorder()
+        let logged = result.logged
         all.merge(logged.stalenessInUpdate)
         all.merge(
             logged.stalenessAtUnknownPlace,

@@ -55,7 +55,8 @@ internal import Platform
 
     /// The number of recorded updates, and the sum of their staleness.
     public var total: (count: UInt64, sum: UInt64) {
-        var (count, sum) = (large.values.reduce(0, &+), largeSum)
+        var count = large.values.reduce(0, &+)
+        var sum = largeSum
         for tau in 0..<Int(Self.exactValues) {
             let times = unsafe cells[tau]
             count &+= times
@@ -119,7 +120,8 @@ internal import Platform
     public func merge(_ other: StalenessRecorder, as count: UInt64) {
         let share = Double(count) / Double(max(1, other.count))
         // Rounding cumulative counts makes the added updates sum up to `count`.
-        var (seen, added) = (UInt64(0), UInt64(0))
+        var seen = UInt64(0)
+        var added = UInt64(0)
         func add(_ tau: UInt64, _ times: UInt64) {
             seen += times
             let next = seen == other.count ? count : UInt64((Double(seen) * share).rounded())
@@ -142,7 +144,8 @@ internal import Platform
             for index in stride(from: 2, to: newValue.count, by: 2) {
                 record(newValue[index], count: newValue[index + 1])
             }
-            (largeSum, largest) = (newValue[0], newValue[1])
+            largeSum = newValue[0]
+            largest = newValue[1]
         }
     }
 

@@ -417,8 +417,12 @@ public struct StalenessOverTime: Sendable {
 
     /// Ends a stretch. The run has made `updates` updates so far, and `recorders` hold all staleness recorded so far.
     public mutating func note(updates: UInt64, _ recorders: [StalenessRecorder]) {
-        var (count, sum) = (UInt64(0), UInt64(0))
-        for total in recorders.map(\.total) { (count, sum) = (count &+ total.count, sum &+ total.sum) }
+        var count = UInt64(0)
+        var sum = UInt64(0)
+        for total in recorders.map(\.total) {
+            count = count &+ total.count
+            sum = sum &+ total.sum
+        }
         note(updates: updates, count: count, sum: sum)
     }
 

@@ -175,7 +175,8 @@ struct UpdateCountCursor {
         let between = next.completed &- entry.completed
         if between <= 1 { return entry.completed }
         let length = Double(next.begin &- entry.begin)
-        var (since, work) = (Double(time &- entry.begin), length)
+        var since = Double(time &- entry.begin)
+        var work = length
         if next.absence != nil {
             work = min(length, Double(between) * updateTicks)
             since = min(since, work / 2) + max(0, since - (length - work / 2))

@@ -79,7 +79,8 @@ public final class UpdateOrder {
             return
         }
         var taken = Array(repeating: 0, count: traces.count)
-        var (begin, additions) = (start, 0)
+        var begin = start
+        var additions = 0
         while begin < known {
             let next = min(known, begin + UInt64(Self.partLength))
             let parts = zip(traces, taken).map { $0.part(from: $1, before: Int(next - start)) }
@@ -106,7 +107,8 @@ public final class UpdateOrder {
     }
 
     private func note(_ rank: Int, _ part: TracePart) {
-        let (offset, writer) = (Int(part.start) - Int(first), UInt8(rank))
+        let offset = Int(part.start) - Int(first)
+        let writer = UInt8(rank)
         unsafe writers.withUnsafeMutableBufferPointer { writers in
             for index in 0..<part.count {
                 let place = unsafe offset &+ part.place(of: part.entries[index])
@@ -150,7 +152,8 @@ public final class UpdateOrder {
 
         /// Adds the number of updates by rank j in `versions` to row[j]. Returns the number of additions.
         func add(_ versions: Range<Int>, to row: UnsafeMutablePointer<UInt64>) -> Int {
-            var (single, additions) = (versions, 0)
+            var single = versions
+            var additions = 0
             let here = unsafe max(versions.lowerBound, begin)..<max(versions.upperBound, begin)
             if unsafe here.count > 64 * parts.count && !parts.isEmpty {
                 for (rank, part) in unsafe parts.enumerated() {
@@ -173,7 +176,8 @@ public final class UpdateOrder {
         _ rank: Int, _ part: TracePart, _ order: PartOrder, _ steps: UnsafeMutablePointer<Int32>,
         row: UnsafeMutablePointer<UInt64>, _ sums: inout Sums
     ) {
-        let (entries, offset) = unsafe (part.entries, order.offset)
+        let entries = unsafe part.entries
+        let offset = unsafe order.offset
         let isOneEach = unsafe !order.parts.isEmpty
         // These describe the current sequence: its first read, its last update, and the number of updates between the
         // two. `last` is -1 before the first sequence.
@@ -352,7 +356,8 @@ struct SteadyOrder {
             changes[stretch.read, default: 0] += 1
             changes[last + 1, default: 0] -= 1
         }
-        var (sum, most) = (0, 0)
+        var sum = 0
+        var most = 0
         for (_, change) in changes.sorted(by: { $0.key < $1.key }) {
             sum += change
             most = max(most, sum)

@@ -123,7 +123,8 @@ public import Platform
         guard let entries = unsafe entries.baseAddress else { return 0 }
         /// 0 if the read of the entry at `index` began right after the update of the entry before it.
         func apart(_ index: Int) -> UInt32 {
-            let (entry, before) = unsafe (entries[index], entries[index &- 1])
+            let entry = unsafe entries[index]
+            let before = unsafe entries[index &- 1]
             return UInt32(truncatingIfNeeded: entry &>> 32 &- entry &- before &>> 32 &- 1)
         }
         var next = first

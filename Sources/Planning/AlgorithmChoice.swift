@@ -13,7 +13,10 @@ package struct AlgorithmChoice {
         /// The settings that were swept, or given to this algorithm alone. They always apply to this algorithm.
         let own: Set<Setting>
 
-        package init(index: Int, own: Set<Setting>) { (self.index, self.own) = (index, own) }
+        package init(index: Int, own: Set<Setting>) {
+            self.index = index
+            self.own = own
+        }
     }
 
     /// The algorithms that the user named; nil to use the default algorithms.

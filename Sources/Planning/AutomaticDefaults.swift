@@ -20,7 +20,8 @@ struct AutomaticDefaults {
 
     /// `rows` is the total over all processes.
     init(_ problem: any MinibatchProblem, rows: Int, hasGlobalBatch: Bool) {
-        (self.rows, operationsPerRow) = (rows, problem.operationsPerRow)
+        self.rows = rows
+        operationsPerRow = problem.operationsPerRow
         // Aim for about 300 updates per epoch. A multiple of 64 divides evenly among many worker counts.
         globalBatchSize = hasGlobalBatch ? min(rows, 4_096, max(64, rows / 300 / 64 * 64)) : nil
     }
@@ -30,9 +31,8 @@ struct AutomaticDefaults {
     func workers(cores: Int, batchSize: Int?) -> Int? {
         guard let globalBatchSize else { return nil }
         return (1...cores).last { workers in
-            let (workerBatch, costFactor) = (
-                batchSize ?? globalBatchSize / workers, workers > Self.workersPerCache ? 4 : 1
-            )
+            let workerBatch = batchSize ?? globalBatchSize / workers
+            let costFactor = workers > Self.workersPerCache ? 4 : 1
             return
                 (batchSize == nil ? workerBatch * workers == globalBatchSize : workerBatch * workers <= globalBatchSize)
                 && workerBatch >= costFactor * Self.minimum.batchSize

@@ -44,7 +44,8 @@ struct DefaultsBasis {
     static func candidates(for stored: [RunRecord], cpus: Int?, purpose: RunPurpose, on machine: Topology)
         -> [DefaultsBasis]
     {
-        let (own, possible) = (machine.defaultWorkerCount, 1...65_536)
+        let own = machine.defaultWorkerCount
+        let possible = 1...65_536
         guard stored.contains(where: { $0.defaults == nil }) else {
             let defaults = stored.compactMap(\.defaults)
             let shortening = defaults.compactMap(\.shortening).first { $0.epochs > 0 }

@@ -11,7 +11,8 @@ extension LoadedVariant {
     /// data option or in the loss, which decides how labels are read.
     static func all(of requests: [VariantRequest], on machine: Topology, team: WorkerTeam) throws -> [LoadedVariant] {
         // The latest variant for each set of data options, and for each set of data and model options.
-        var (byRows, byModel) = ([AnyHashable: LoadedVariant](), [AnyHashable: LoadedVariant]())
+        var byRows = [AnyHashable: LoadedVariant]()
+        var byModel = [AnyHashable: LoadedVariant]()
         return try requests.enumerated().map { number, request in
             let (rows, model) = request.keys
             var loaded: LoadedVariant
@@ -26,7 +27,8 @@ extension LoadedVariant {
                 loaded = try LoadedVariant(request, on: machine, team: team)
             }
             loaded.number = number
-            (byRows[rows], byModel[model]) = (loaded, loaded)
+            byRows[rows] = loaded
+            byModel[model] = loaded
             guard loaded.kind == .sparse, let changed = request.withWeightDecayAsPenalty else { return loaded }
             return try LoadedVariant(changed, sharing: loaded, isSameModel: false, team: team)
         }

@@ -25,7 +25,8 @@ package struct ExperimentPlan {
 
     /// Reads the data and checks all runs. If `resumed` names a record, the runs get the same defaults as its runs had.
     package init(_ requests: [VariantRequest], resuming resumed: String?) throws {
-        let (first, machine) = (requests[0], try Topology.ofThisMachine())
+        let first = requests[0]
+        let machine = try Topology.ofThisMachine()
         if first.clock == .mpi { Blocks.limitThreads(to: WorkerCount.usual) }
         let stored = try resumed.map { try RunRecords.contents(of: $0) }
         var bases = DefaultsBasis.candidates(
@@ -47,7 +48,8 @@ package struct ExperimentPlan {
             requests[index].data.hasVersion05Defaults = isVersion05
             requests[index].resemblesVersion04 = resemblesVersion04
         }
-        (self.machine, team) = (machine, try WorkerTeam(placement: Self.readerPlacement(of: first, on: machine)))
+        self.machine = machine
+        team = try WorkerTeam(placement: Self.readerPlacement(of: first, on: machine))
         variants = try LoadedVariant.all(of: requests, on: machine, team: team)
         let finished = stored?.runs.filter { $0.status != .interrupted }.compactMap(\.identity) ?? []
         let matching = try bases.first { basis in
@@ -94,7 +96,8 @@ package struct ExperimentPlan {
         var lines: [String] = []
         var rowNotes: [AnyHashable: [String]] = [:]
         for loaded in variants {
-            let (request, first) = (loaded.request, series.count)
+            let request = loaded.request
+            let first = series.count
             let dataNotes = rowNotes[request.keys.rows] ?? loaded.rows.notes
             rowNotes[request.keys.rows] = dataNotes
             let runNotes =
@@ -152,7 +155,8 @@ package struct ExperimentPlan {
 
     /// Adds the runs of `staleness`, by algorithm, number of workers and seed. Returns the notes on them.
     private mutating func addStalenessRuns(of variant: LoadedVariant) throws -> [String] {
-        var (loaded, notes) = (variant, variant.request.algorithms.omissionNotes)
+        var loaded = variant
+        var notes = variant.request.algorithms.omissionNotes
         let request = variant.request
         var counts = request.workers ?? loaded.groups.map { [$0.count] } ?? WorkerCount.doubling(upTo: loaded.cores)
         if request.workers == nil, loaded.groups == nil, let most = try request.processes.map(loaded.mostWorkers) {
@@ -161,7 +165,8 @@ package struct ExperimentPlan {
         if request.clock == .native { loaded.largestWorkerCount = counts.max() }
         // A serial algorithm runs only once, because its result does not depend on the number of workers.
         if loaded.algorithms.allSatisfy(\.facts.isSerial) { counts = [counts[0]] }
-        var (byCount, failures) = ([Int: [[PreparedRun]]](), [(count: Int, error: InputError)]())
+        var byCount = [Int: [[PreparedRun]]]()
+        var failures = [(count: Int, error: InputError)]()
         // The largest run is the most likely to be impossible, so it is checked first.
         for count in counts.sorted(by: >) {
             do { byCount[count] = try runs(of: loaded, workers: count) } catch let error as InputError
@@ -193,9 +198,11 @@ package struct ExperimentPlan {
 
     /// Removes the points of a sweep that repeat an earlier one, such as `1e-2` after `0.01`, and adds a note on each.
     private mutating func removeDuplicateRuns() {
-        var (firstSwept, notes) = ([String: [RunIdentity: [String: String]]](), [String]())
+        var firstSwept = [String: [RunIdentity: [String: String]]]()
+        var notes = [String]()
         series.removeAll { _, runs in
-            let (run, name) = (runs[0], "\(runs[0].label) \(runs[0].workers)")
+            let run = runs[0]
+            let name = "\(runs[0].label) \(runs[0].workers)"
             let first = firstSwept[name]?[run.identity] ?? run.swept
             firstSwept[name, default: [:]][run.identity] = first
             for (key, value) in run.swept.sorted(by: <) where first[key] != value {
@@ -233,7 +240,8 @@ package struct ExperimentPlan {
     /// The main loop of MPI processes other than process 0: joins each run that process 0 starts, until there are no
     /// more.
     package func follow(stop: StopRequest) throws {
-        var (known, key) = ([PreparedRun](), (0, 0))
+        var known = [PreparedRun]()
+        var key = (0, 0)
         // Errors are ignored here: either process 0 has ended, or it reports the error itself.
         while var message = try? variants[0].request.processes?.group.receive(from: 0),
             let next = message.take(PreparedRun.Place?.self)
@@ -243,7 +251,8 @@ package struct ExperimentPlan {
                 known = try variants[next.variant].series(workers: next.workers, team: team.placement).flatMap(\.self)
             }
             let run = known[next.number]
-            let (stepSize, momentum) = (message.take(Double?.self), message.take(Double?.self))
+            let stepSize = message.take(Double?.self)
+            let momentum = message.take(Double?.self)
             try run.starting(at: stepSize ?? run.options.stepSize.start, momentum: momentum).follow(
                 team: team, stop: stop)
         }

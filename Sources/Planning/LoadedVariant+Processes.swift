@@ -14,7 +14,8 @@ extension LoadedVariant {
     /// sizes of all files.
     func checkDataOfProcesses() throws(InputError) -> [ProblemSummary.Rows]? {
         guard let group = request.processes?.group else { return nil }
-        let (problem, train) = (rows.problem, rows.problem.summary.train)
+        let problem = rows.problem
+        let train = rows.problem.summary.train
         let model = (
             "model", "a model of \(Quantity.plural(problem.parameterCount, "parameter")) (\(problem.summary.objective))"
         )

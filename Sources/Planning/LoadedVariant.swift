@@ -59,7 +59,8 @@ package struct LoadedVariant {
         let rows = try request.data.read(input, like: start, team: team)
         try start?.check(rows)
         self.init(request, machine, rows, try rows.groups(of: request.data))
-        (self.start, rowsByProcess) = (start, try checkDataOfProcesses())
+        self.start = start
+        rowsByProcess = try checkDataOfProcesses()
         try prepareStepSizeInputs(team: team)
     }
 
@@ -220,10 +221,14 @@ package struct LoadedVariant {
             && !request.hasOtherVariants
         run.problemIdentity = problemIdentity
         run.problemIdentity?["code"] = request.parts.fingerprint(of: options)
-        (run.namedPlacement, run.placeOwnRanks) = (request.placement, request.placeOwnRanks)
-        (run.team, run.coresForWorkerTrial) = (team, coresForWorkerTrial)
-        (run.tunesStepSize, run.tuningTrials) = (request.tuning != nil, request.tuning?.trials)
-        (run.tunesByHeldOutRows, run.heldOut) = (request.tuning?.byHeldOutRows == true, heldOut)
+        run.namedPlacement = request.placement
+        run.placeOwnRanks = request.placeOwnRanks
+        run.team = team
+        run.coresForWorkerTrial = coresForWorkerTrial
+        run.tunesStepSize = request.tuning != nil
+        run.tuningTrials = request.tuning?.trials
+        run.tunesByHeldOutRows = request.tuning?.byHeldOutRows == true
+        run.heldOut = heldOut
         run.namesSchedule = request.stepSizeChoice != nil
         run.pilotsStepSize = hasPilot
         run.pilotsMomentum = pilotsMomentum
@@ -243,7 +248,8 @@ package struct LoadedVariant {
 
     /// Fills in `run.origin`, which the record stores: the saved model, the data name and the defaults.
     private func recordOrigin(_ run: inout PreparedRun) {
-        (run.origin.modelIn, run.origin.network) = (start?.path, rows.networkRecord)
+        run.origin.modelIn = start?.path
+        run.origin.network = rows.networkRecord
         run.origin.dataName = rowsByProcess == nil ? nil : request.data.path
         if basis.isVersion03 { return }
         run.origin.defaults = ChosenDefaults(

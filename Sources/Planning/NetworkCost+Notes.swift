@@ -14,7 +14,8 @@ extension NetworkCost {
         guard let links else { return others }
         let within = text(links.within.latencySeconds, links.within.secondsPerMegabyte)
         func rates(_ transfers: [Double]) -> String {
-            let (slowest, fastest) = (transfers.max() ?? 0, transfers.min() ?? 0)
+            let slowest = transfers.max() ?? 0
+            let fastest = transfers.min() ?? 0
             return Quantity.bitRate(8e6 / slowest)
                 + (slowest == fastest ? "" : " to \(Quantity.bitRate(8e6 / fastest))")
         }

@@ -109,7 +109,8 @@ extension LoadedVariant {
 
     /// The worker counts to try if `preferred` is invalid: smaller ones, then larger ones, and finally one per core.
     private func alternatives(to preferred: Int) -> [Int] {
-        let (most, first) = (256, checkError(workers: preferred))
+        let most = 256
+        let first = checkError(workers: preferred)
         // More workers cannot help if memory is short, or if the error does not depend on N.
         let needsMore = first != nil && first != checkError(workers: most)
         let others =

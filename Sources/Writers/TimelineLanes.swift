@@ -66,7 +66,8 @@ struct TimelineLanes {
             return
         }
         for (index, passage) in timeline.passages.enumerated() {
-            let (send, link) = (lane(passage.from, .send), cost.between(passage.from, passage.to))
+            let send = lane(passage.from, .send)
+            let link = cost.between(passage.from, passage.to)
             let arrival = passage.start + link.latencySeconds
             lanes[send].append(.waiting, from: passage.at, to: passage.start, index: index)
             switch cost.ports {
@@ -161,7 +162,8 @@ package struct TimelineAxis {
         let largest = max(abs(start), abs(end))
         let units = [("ns", 1e-9, 1e-6), ("us", 1e-6, 1e-3), ("ms", 1e-3, 1)]
         let chosen = units.first { largest > 0 && largest < $0.2 } ?? ("s", 1, .infinity)
-        (unit, secondsPerUnit) = (chosen.0, chosen.1)
+        unit = chosen.0
+        secondsPerUnit = chosen.1
         let span = end - start
         guard span > 0 else {
             marks = [start]

@@ -95,16 +95,21 @@ extension Timeline {
                 \(names[lane.rank]) \(lane.place == .processor ? "" : "\(lane.place)")</text>
 
                 """
-            let (blockTop, blockHeight) = (place(y + 2), place(height - 4))
+            let blockTop = place(y + 2)
+            let blockHeight = place(height - 4)
             // Stages without duration are drawn last, as marks on top of their neighbours.
             for segment in lane.segments.filter({ $0.start < $0.end }) + lane.segments.filter({ $0.start == $0.end }) {
-                var (start, width) = (x(segment.start), x(segment.end) - x(segment.start))
+                var start = x(segment.start)
+                var width = x(segment.end) - x(segment.start)
                 var style = segment.kind.rawValue
                 var tooltip = ""
                 var label = String?.none
                 if lane.place == .stages {
                     let stage = stages[segment.index]
-                    if stage.start == stage.end { (start, width) = (stage.kind == .fetch ? start : start - 4, 4) }
+                    if stage.start == stage.end {
+                        start = stage.kind == .fetch ? start : start - 4
+                        width = 4
+                    }
                     style = stage.kind.rawValue
                     tooltip = "\(HTML.escaped(stage.name)), start \(stage.start) s, end \(stage.end) s"
                     // If the full name of a communication stage does not fit, use its last word, such as "gradients" or

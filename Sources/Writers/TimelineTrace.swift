@@ -20,7 +20,8 @@ extension Timeline {
 
         for lane in TimelineLanes(of: self).lanes where !lane.segments.isEmpty {
             // Numbers start at 1, because Perfetto takes process 0 and thread 0 for the idle task of Linux.
-            let (process, thread) = (lane.rank + 1, [4, 3, 1, 2][lane.place.rawValue])
+            let process = lane.rank + 1
+            let thread = [4, 3, 1, 2][lane.place.rawValue]
             let place = "\"pid\": \(process), \"tid\": \(thread)"
             add("\"ph\": \"M\", \"name\": \"process_name\", \(place), \"args\": {\"name\": \"\(name(lane.rank))\"}")
             add("\"ph\": \"M\", \"name\": \"process_sort_index\", \(place), \"args\": {\"sort_index\": \(process)}")

@@ -61,18 +61,22 @@ package struct CollectiveRow: Sendable {
         workers = sweep.workers
         mixing = sweep.gossip?.figures
         groups = sweep.hierarchy?.groups.count
-        (self.bytes, self.predictedSeconds) = (bytes, predictedSeconds)
+        self.bytes = bytes
+        self.predictedSeconds = predictedSeconds
         let times = rounds.flatMap(\.seconds)
-        (iterations, seconds) = (times.count, Samples(times))
+        iterations = times.count
+        seconds = Samples(times)
         let sent = rounds.reduce(0) { $0 + $1.sentBytes }
         sentBytes = sent > 0 ? Double(sent) / Double(times.count) : nil
         roundSeconds = rounds.map { Samples($0.seconds).p50Seconds }
         let ranks = rounds[0].rankSeconds.indices.map { rank in
             (rank: rank, seconds: Samples(rounds.map { $0.rankSeconds[rank] }).p50Seconds)
         }
-        (fastest, slowest) = (ranks.min { $0.seconds < $1.seconds }!, ranks.max { $0.seconds < $1.seconds }!)
+        fastest = ranks.min { $0.seconds < $1.seconds }!
+        slowest = ranks.max { $0.seconds < $1.seconds }!
         lateSeconds = rounds.flatMap(\.lateSeconds)
-        (wrong, relativeSquaredError) = (rounds[0].check?.wrong, rounds[0].check?.relativeSquaredError)
+        wrong = rounds[0].check?.wrong
+        relativeSquaredError = rounds[0].check?.relativeSquaredError
         compressionRatio = rounds[0].compressionRatio
         let copy = Samples(rounds.map(\.copySeconds)).p50Seconds
         copyBytesPerSecond = bytes > 0 && copy > 0 ? Double(bytes) / copy : nil

@@ -52,7 +52,8 @@ package struct CollectiveSweep: Sendable {
         self.computeSeconds = computeSeconds
         self.straggler = straggler
         self.sizes = sizes
-        (self.warmups, self.keptEvents) = (warmups, keptEvents)
+        self.warmups = warmups
+        self.keptEvents = keptEvents
     }
 
     /// The iterations at which the time limits ended the warm-up and the timing of one size. Iterations are counted

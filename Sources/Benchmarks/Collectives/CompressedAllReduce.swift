@@ -35,18 +35,21 @@ final class CompressedAllReduce: TimedCollective {
 
     /// Counts the elements that are not finite or that differ from rank 0's result.
     func check() throws -> CollectiveCheck {
-        let (vector, spare) = unsafe (vector.floats, spare.floats)
+        let vector = unsafe vector.floats
+        let spare = unsafe spare.floats
         // Without the residuals of error feedback, the error is that of a single step.
         average.reset()
         prepare(iteration: 0)
         _ = unsafe spare.update(fromContentsOf: vector)
         try unsafe communicator.allReduce(spare, by: .tree)
         _ = try perform(from: 0, iteration: 0)
-        var (error, norm) = (0.0, 0.0)
+        var error = 0.0
+        var norm = 0.0
         for i in 0..<vector.count {
             let mean = unsafe Double(spare[i]) / Double(average.workers)
             let difference = unsafe Double(vector[i]) - mean
-            (error, norm) = (error + difference * difference, norm + mean * mean)
+            error = error + difference * difference
+            norm = norm + mean * mean
         }
         _ = unsafe spare.update(fromContentsOf: vector)
         try unsafe communicator.broadcast(spare)

@@ -69,7 +69,8 @@ import SwitchModel
 
     /// Checks the result on inputs of whole numbers, which differ by rank and by element.
     func check() throws -> CollectiveCheck {
-        let (rank, vector) = unsafe (communicator.rank, vector)
+        let rank = communicator.rank
+        let vector = unsafe vector
         let own = factor(rank)
         for i in 0..<vector.count { unsafe vector[i] = Float(own * (1 + i % 31)) }
         try communicator.barrier()

@@ -22,11 +22,13 @@ struct HeavyTailedInput {
     /// codec's branches.
     func fill(_ vector: Vector, iteration: Int) {
         unsafe numbers.withUnsafeBufferPointer { numbers in
-            var (from, to) = (61 * (iteration & 15), 0)
+            var from = 61 * (iteration & 15)
+            var to = 0
             while to < vector.count {
                 let count = min(numbers.count - from, vector.count - to)
                 unsafe copy(into: vector.floats.baseAddress! + to, from: numbers.baseAddress! + from, count: count)
-                (from, to) = (0, to + count)
+                from = 0
+                to = to + count
             }
         }
     }

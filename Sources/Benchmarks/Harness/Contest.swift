@@ -83,7 +83,8 @@ package struct Contest {
 
     private func span(of rivals: [Entry]) -> Span {
         let ranked = rivals.sorted { $0.seconds < $1.seconds }
-        let (best, bytes) = (ranked[0], rivals[0].bytes)
+        let best = ranked[0]
+        let bytes = rivals[0].bytes
         let tied = ranked.dropFirst().filter { !isClearlySlower($0, than: best) }.map(\.name)
         return Span(
             sizes: bytes...bytes, leaders: [best.name] + tied,

@@ -40,7 +40,8 @@ package struct CoreLoad {
     package static func ofOthers(on team: WorkerTeam, seconds: Double) -> Double {
         let shares = Locked<[Double]>([])
         team.run { _ in
-            let (start, used) = (monotonicNanoseconds(), threadSeconds())
+            let start = monotonicNanoseconds()
+            let used = threadSeconds()
             let end = monotonicNanoseconds(in: seconds)
             while monotonicNanoseconds() < end { for _ in 0..<32 { relaxed_pause() } }
             let own = (threadSeconds() - used) / (Double(max(1, monotonicNanoseconds() - start)) / 1e9)

@@ -72,7 +72,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
 
         /// The speed-up in `secondsPerGradient` over the fastest synchronous candidate.
         var speedUp: Double {
-            let (exact, seconds) = (row.exactSecondsPerGradient, row.price.secondsPerGradient)
+            let exact = row.exactSecondsPerGradient
+            let seconds = row.price.secondsPerGradient
             // Avoids 0 / 0 if neither takes any time.
             return exact == seconds ? 1 : exact / seconds
         }
@@ -94,7 +95,9 @@ struct AdviceRecord: AdviceText, JSONRecord {
         var withoutTarget: String { givenUp == nil ? "not reached" : "slower" }
 
         var json: JSONObject {
-            var (below, above, pays): (Double?, Double?, String?)
+            var below: Double?
+            var above: Double?
+            var pays: String?
             switch row.breakEven {
             case .belowBytesPerSecond(let rate): below = 8 * rate
             case .aboveLatencySeconds(let latency): above = latency
@@ -137,9 +140,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
         self.asked = asked
         self.workers = workers
         bitsPerSecond = cost.bitsPerSecond
-        (lines, self.further) = (
-            rows.map { Line(row: $0, workers: workers) }, further.map { Line(row: $0, workers: workers) }
-        )
+        lines = rows.map { Line(row: $0, workers: workers) }
+        self.further = further.map { Line(row: $0, workers: workers) }
         let all = lines + self.further
         tiers = Tier.allCases.compactMap { TierAdvice($0, among: all, isWithData: asked.isWithData) }
         // If candidates ran on the modelled network, their measured times decide.
@@ -193,7 +195,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
 
     /// The advice with data: the candidate that reaches the loss first.
     private func advice(target: Double) -> String {
-        let (chosen, loss) = (lines[advised], Quantity.number(target))
+        let chosen = lines[advised]
+        let loss = Quantity.number(target)
         let seconds = chosen.secondsToTarget
         let name = (chosen.isSynchronous ? "stay synchronous: " : "") + chosen.title
         var text =

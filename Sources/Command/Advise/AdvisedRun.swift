@@ -40,7 +40,8 @@ struct AdvisedRun {
         let output = Options.output.options.map(\.facts.name)
         texts = texts.filter { !output.contains($0.key) }
         func set(_ option: DeclaredOption<some Sendable>, _ text: String?) { texts[option.facts.name] = text }
-        let (run, candidate) = (Options.run, row.candidate)
+        let run = Options.run
+        let candidate = row.candidate
         set(run.algorithm, candidate.algorithm.description)
         set(Options.exchange.collective, candidate.collective)
         set(Options.exchange.codec, candidate.codec?.description)

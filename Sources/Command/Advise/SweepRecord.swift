@@ -31,7 +31,8 @@ struct SweepRecord: AdviceText {
     }
 
     init(_ asked: AdviceHeader, _ places: [Advisor.Place]) {
-        (self.asked, self.places) = (asked, places.map { Place(place: $0) })
+        self.asked = asked
+        self.places = places.map { Place(place: $0) }
     }
 
     var lines: [Place] { places }
@@ -75,7 +76,8 @@ struct SweepRecord: AdviceText {
             ? "is the fastest to reach a loss of \(Quantity.number(asked.targetLoss ?? 0, digits: 5))"
             : "is closest to synchronous SGD, among those that are at most 25% slower than the fastest"
         let caveat = asked.isWithData ? "" : AdviceHeader.onlySeconds + "\n"
-        let (head, foot) = (asked.line("") + caveat, "\(legend)\nEach cell names the method that \(rule).\n")
+        let head = asked.line("") + caveat
+        let foot = "\(legend)\nEach cell names the method that \(rule).\n"
         return width == nil
             ? head + "\n" + map.rendered(width: nil) + foot
             : head.wrapped() + "\n" + map.rendered(width: width) + foot.wrapped()
@@ -100,7 +102,8 @@ struct SweepRecord: AdviceText {
                 guard let winner = place.winner else { return "no candidate reaches that loss" }
                 return winner.algorithm.description + (winner.exchange.isEmpty ? "" : " \(winner.exchange)")
             }
-            let (name, isLast) = (title(place), i == line.count - 1)
+            let name = title(place)
+            let isLast = i == line.count - 1
             if !isLast, title(line[i + 1]) == name { continue }
             text += isLast ? name : "\(name) up to \(Quantity.bitRate(place.bitsPerSecond)); "
         }

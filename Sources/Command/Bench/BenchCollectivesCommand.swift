@@ -74,7 +74,8 @@ struct BenchCollectivesCommand: VerbCommand {
                 "\(row.algorithm.name) at \(Quantity.bytes(row.bytes)): measured times are too long, "
                     + "because the machine is too slow for the modelled delays")
         }
-        let (cost, isModel) = (plan.cost, given.clockKind.isModel)
+        let cost = plan.cost
+        let isModel = given.clockKind.isModel
         let network: JSONObject = [
             "latencySeconds": cost.latencySeconds, "secondsPerMegabyte": cost.secondsPerMegabyte, "ports": cost.ports,
         ]
@@ -114,7 +115,8 @@ struct BenchCollectivesCommand: VerbCommand {
     }
 
     private func table(of sweeps: [[CollectiveRow]], _ plan: CollectivePlan, isDetailed: Bool) -> String {
-        let (rows, namesWorkers) = (sweeps.flatMap(\.self), plan.workerCounts.count > 1)
+        let rows = sweeps.flatMap(\.self)
+        let namesWorkers = plan.workerCounts.count > 1
         if rows.isEmpty { return "" }
         guard isDetailed else {
             let entries = rows.compactMap { $0.entry(namingWorkers: namesWorkers) }

@@ -85,7 +85,8 @@ struct BenchMailboxesCommand: VerbCommand {
         _ cases: [(contest: MailboxContest, bytes: Int)], on placements: [Placement], single: Placement?,
         _ harness: inout BenchHarness
     ) throws -> [MailboxRow] {
-        let (stop, rounds) = (harness.stop, harness.rounds)
+        let stop = harness.stop
+        let rounds = harness.rounds
         let all = placements.flatMap { placement in cases.map { (placement: placement, contest: $0, bytes: $1) } }
         let found = try harness.measure(all, on: placements.last, timesCacheLine: single != nil, label: \.contest.name)
         { one, _ in

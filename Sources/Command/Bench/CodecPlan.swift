@@ -52,8 +52,10 @@ struct CodecPlan {
         var effort = usual
         // Give the timed rounds a quarter of the time limit. The rest is for warm-ups, error estimates and checks.
         if let limit = given.maxSeconds { effort.shorten(to: limit * share / Double(4 * configurations.count)) }
-        (effort.rounds, effort.isChecked) = (given.n, given.checksResults)
-        (effort.warmups, effort.draws) = (given.w ?? usual.warmups, given.draws ?? usual.draws)
+        effort.rounds = given.n
+        effort.isChecked = given.checksResults
+        effort.warmups = given.w ?? usual.warmups
+        effort.draws = given.draws ?? usual.draws
         return CodecSweep(configuration: configuration, shape: shape, seed: seed, effort: effort)
     }
 }

@@ -37,7 +37,8 @@ struct CodecRow: BenchRow {
     private func relative(_ value: Double) -> Double { value == 0 ? 0 : value / accuracy.squaredNorm }
 
     var json: JSONObject {
-        let (error, bias) = (accuracy.squaredError, accuracy.squaredBias)
+        let error = accuracy.squaredError
+        let bias = accuracy.squaredBias
         let rounds = outcome.roundSeconds.count > 1 ? outcome.roundSeconds : nil
         let subject: JSONObject = [
             "codec": outcome.name, "givenCodec": outcome.configuration.description, "tensor": tensor?.name,

@@ -34,7 +34,8 @@ struct CodecTotal: JSONRecord {
     init(_ rows: [CodecRow]) {
         let outcomes = rows.map(\.outcome)
         func sum(_ value: (CodecSweep.Outcome) -> Double) -> Double { outcomes.reduce(0) { $0 + value($1) } }
-        (configuration, workers) = (outcomes[0].configuration, outcomes[0].workers)
+        configuration = outcomes[0].configuration
+        workers = outcomes[0].workers
         name = Set(outcomes.map(\.name)).count == 1 ? outcomes[0].name : configuration.description
         tensorCount = rows.count
         isUnbiased = outcomes.allSatisfy(\.isUnbiased)

@@ -54,7 +54,8 @@ struct CollectivePlan {
         let counts = try Self.workerCounts(given, collectives)
         let placed = try variants.map { variant throws(InputError) in try variant.place(workers: counts?.last) }
         let most = placed[0].placement.workers.count
-        (placements, workerCounts) = (placed.map(\.placement), counts ?? [most])
+        placements = placed.map(\.placement)
+        workerCounts = counts ?? [most]
         sizes = given.e == nil ? Self.affordable(asked, workers: most, given) : asked
         hasRandomDelays = try Self.straggler(given, workers: most).isDrawn
         if given.seed != nil, !hasRandomDelays, !collectives.contains(where: \.acceptsSeed) {
@@ -155,7 +156,8 @@ struct CollectivePlan {
             collective: collective, workers: workers, clock: try given.fabricClock(workers: workers),
             computeSeconds: given.compute ?? 0, straggler: straggler, sizes: collective == .barrier ? [0] : sizes,
             warmups: isModel ? min(given.warmUps, 1) : given.warmUps, keptEvents: keptEvents)
-        (sweep.processes, sweep.seed) = (given.processes, given.seed ?? 1)
+        sweep.processes = given.processes
+        sweep.seed = given.seed ?? 1
         sweep.codecTime = try given.codingTime() ?? .measured
         if case .hierarchical(let groups) = collective {
             sweep.hierarchy = try hierarchy(groups: groups, workers: workers, placement)
@@ -171,7 +173,8 @@ struct CollectivePlan {
             sweep.planIterations(rounds: rounds, seconds: (given.maxSeconds ?? .infinity) / Double(2 * cases))
             if let n = given.n {
                 sweep.iterations = sweep.sizes.map { _ in n }
-                (sweep.secondsPerSize, sweep.warmupSeconds) = (.infinity, .infinity)
+                sweep.secondsPerSize = .infinity
+                sweep.warmupSeconds = .infinity
             }
             if given.w != nil { sweep.warmupSeconds = .infinity }
         }

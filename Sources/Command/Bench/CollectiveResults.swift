@@ -137,16 +137,19 @@ struct CollectiveFit: Encodable {
 
     /// Fits the rows of one algorithm. In shared memory, `direct` counts as one message of the vector's size.
     init(of rows: [CollectiveRow], ports: PortSemantics, isOverMPI: Bool = false) {
-        let (algorithm, workers) = (rows[0].algorithm, rows[0].workers)
+        let algorithm = rows[0].algorithm
+        let workers = rows[0].workers
         // Over MPI, fit only the smallest and largest sizes. On real networks, buffers and protocol switches make the
         // middle sizes deviate from any straight line.
         let ends = rows.filter { $0.bytes <= max(256, rows[0].bytes) || 16 * $0.bytes >= rows[rows.count - 1].bytes }
         let rows = isOverMPI ? ends : rows
         let samples = (algorithm.hasClosedForm ? rows : []).compactMap { row -> NetworkFit.Sample? in
-            let (seconds, megabytes) = (row.seconds.p50Seconds, Double(row.bytes) / 1e6)
+            let seconds = row.seconds.p50Seconds
+            let megabytes = Double(row.bytes) / 1e6
             if let groups = row.groups {
                 // The rings within and between the groups together move as many bytes as a single ring.
-                let (rounds, share) = (2 * (workers / groups + groups - 2), algorithm.busFactor(workers: workers))
+                let rounds = 2 * (workers / groups + groups - 2)
+                let share = algorithm.busFactor(workers: workers)
                 return NetworkFit.Sample(seconds: seconds, latencies: Double(rounds), megabytes: share * megabytes)
             }
             guard let pattern = algorithm.pattern ?? (isOverMPI && algorithm != .pairs ? .multiServer : nil) else {
@@ -155,7 +158,8 @@ struct CollectiveFit: Encodable {
             return NetworkFit.Sample(
                 seconds: seconds, pattern: pattern, workers: workers, megabytes: megabytes, ports: ports)
         }
-        (self.algorithm, self.workers) = (algorithm, workers)
+        self.algorithm = algorithm
+        self.workers = workers
         distance = rows.first?.distance
         fit = NetworkFit(samples)
         reason =

@@ -66,7 +66,8 @@ struct EncodedFile: JSONRecord {
     /// Decodes the tensors that `--tensors` selects from the container at `path`, and writes them to `out`. If `out`
     /// names an index file, the tensors go to shard files in the same folder.
     init(decoding path: String, to out: String, _ given: GivenOptions) throws {
-        let (option, suffix) = ("\(Options.output.out)", CheckpointLayout.indexSuffix)
+        let option = "\(Options.output.out)"
+        let suffix = CheckpointLayout.indexSuffix
         let hasShards = out.hasSuffix(suffix)
         guard let format = hasShards ? .safetensors : TensorFormat.allCases.first(where: { out.hasSuffix($0.rawValue) })
         else {
@@ -100,7 +101,8 @@ struct EncodedFile: JSONRecord {
         let buffer = try PageBuffer<Float>(count: largest?.count ?? 0, hugePages: true)
         var line = ProgressLine(isQuiet: given.quiet != nil)
         let tensors = targets.flatMap(\.tensors)
-        var (done, files) = (0, FileSet())
+        var done = 0
+        var files = FileSet()
         for target in targets {
             let header = try format.header(of: target.tensors, metadata: target.metadata, at: option)
             var written = try Self.create(target.path)

@@ -36,7 +36,8 @@ struct DataInfoCommand: VerbCommand {
         let output = try OutputPlan(given, inputs: [data])
         let team = try WorkerTeam(
             placement: output.placement(workers: given.workerCount() ?? plan.readers(on: .ofThisMachine())))
-        let (workers, top) = (team.count, given.top ?? 10)
+        let workers = team.count
+        let top = given.top ?? 10
         let input = try plan.open()
         let reader = DataReader(plan, team: team)
         let info: DataInfo

@@ -68,7 +68,8 @@ struct GenerateRatingsCommand: VerbCommand {
         let users = given.users ?? 2_000
         let items = given.items ?? 500
         let ratings = given.ratings ?? 100_000
-        let (factors, noise) = (given.factors ?? 4, given.noise ?? 0.3)
+        let factors = given.factors ?? 4
+        let noise = given.noise ?? 0.3
         let tools = Options.tools
         var estimate = MemoryEstimate()
         estimate.add(8 * (users + items), times: factors + 1)

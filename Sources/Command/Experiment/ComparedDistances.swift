@@ -57,7 +57,8 @@ struct ComparedDistances {
     static func take(from texts: inout [String: String], for verb: Verb, beside axes: [SweepAxis]) throws(InputError)
         -> ComparedDistances?
     {
-        let (placement, workers) = (Options.run.placement.facts, Options.run.workers.facts)
+        let placement = Options.run.placement.facts
+        let workers = Options.run.workers.facts
         guard verbs.contains(verb), texts[placement.name] == name else { return nil }
         if let clock = texts[Options.clock.clock.facts.name], ["virtual", "mpi"].contains(clock) {
             throw InputError(at: place, "cannot be combined with \(Options.clock.clock) \(clock)")

@@ -151,7 +151,8 @@ final class ExperimentRun {
         let count = experiment.runs.count
         let done = count > 1 ? "\(kept + made) of \(count) runs done" : nil
         let trials = experiment.trialCount > 0 ? Quantity.plural(experiment.trialCount, "trial") : nil
-        var (label, share) = ([trials.map { "tuning: " + $0 }, done].compactMap(\.self).joined(separator: ", "), 0.0)
+        var label = [trials.map { "tuning: " + $0 }, done].compactMap(\.self).joined(separator: ", ")
+        var share = 0.0
         if let (index, progress) = alone {
             let run = experiment.runs[index]
             label = (done.map { $0 + ", " } ?? "") + run.label
@@ -170,7 +171,8 @@ final class ExperimentRun {
     func handOver(_ completed: [RunRecord], abandoned: (index: Int, record: RunRecord)? = nil) throws {
         guard let host, !completed.isEmpty || abandoned != nil else { return }
         let indices = experiment.records.indices.filter { experiment.records[$0] != nil }
-        var (runs, groups) = (Array(zip(indices, completed)), experiment.series.map(\.records))
+        var runs = Array(zip(indices, completed))
+        var groups = experiment.series.map(\.records)
         if let abandoned {
             runs.append((abandoned.index, abandoned.record))
             groups.append([abandoned.record])
@@ -206,7 +208,8 @@ extension OutputPlan {
 extension CheckedVariant {
     /// Adds to the run's record the options that would repeat this run alone.
     fileprivate func withTypedOptions(_ run: PreparedRun) -> PreparedRun {
-        var (run, texts) = (run, given.texts(without: [Options.run.jobs.facts, Options.output.resume.facts]))
+        var run = run
+        var texts = given.texts(without: [Options.run.jobs.facts, Options.output.resume.facts])
         if request.hasOtherVariants {
             // If the algorithm was chosen automatically, leave it out. Naming it would change the other defaults.
             texts[Setting.algorithm.name] =

@@ -43,7 +43,8 @@ struct SweepAxis {
                 throw InputError(at: place, found: "\(value) twice", expected: "different values")
             }
         }
-        (self.key, self.values) = (key, values)
+        self.key = key
+        self.values = values
     }
 
     /// Removes all sweeps from `texts`, which maps option names to values. Returns the sweeps.

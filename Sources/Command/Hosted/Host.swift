@@ -125,7 +125,8 @@ package final class Host: Console {
 
     func show(_ state: ProgressLine.State) {
         reported.withLock {
-            ($0.activity, $0.loss) = (state.label, state.loss)
+            $0.activity = state.label
+            $0.loss = state.loss
             // Never move the progress backwards. A step size search, or a run that ends early, can lower the reported
             // fraction.
             $0.fraction = max($0.fraction, min(1, state.fraction))
@@ -159,7 +160,10 @@ package final class Host: Console {
             return run
         }
         let text = try JSONOutput.text(of: HeadedRecord(environment: environment, body: file))
-        reported.withLock { ($0.runs, $0.records) = (runs, text) }
+        reported.withLock {
+            $0.runs = runs
+            $0.records = text
+        }
     }
 }
 

@@ -38,7 +38,8 @@ struct MachineCommand: VerbCommand {
 
     /// Throws unless there are at least two workers, each pinned to a CPU of its own.
     private func latencies(_ placement: Placement) throws(InputError) -> CoreLatencies {
-        let (workers, cpus) = (placement.workers.count, Set(placement.workers.compactMap(\.cpu)).count)
+        let workers = placement.workers.count
+        let cpus = Set(placement.workers.compactMap(\.cpu)).count
         guard workers > 1, cpus == workers else {
             throw InputError(
                 at: "\(Options.tools.measureLatency)",

@@ -104,7 +104,8 @@ extension GivenOptions {
         options.processes = processes
         options.isStrict = true
         options.computeSeconds = self.compute
-        (options.fetchSeconds, options.updateSeconds) = (self.fetchTime ?? 0, self.updateTime ?? 0)
+        options.fetchSeconds = self.fetchTime ?? 0
+        options.updateSeconds = self.updateTime ?? 0
         options.straggler = try stragglers(workers: workers, computing: computing, seed: seed)
         if options.straggler.isTrace && self.compute != nil {
             throw InputError(

@@ -36,9 +36,12 @@ extension DataPlan {
         scalesAsNeeded =
             hasAutomaticAlgorithm && given.stepSize?.hasPrefix("pilot") != false && given.l2 == nil
             && given.weightDecay == nil
-        (format, header) = try (Self.choice(given.format, .format), Self.choice(given.header, .header))
-        (decimal, scaling) = try (Self.choice(given.decimal, .decimal), Self.choice(given.standardise, .standardise))
-        (loss, activation) = try (Self.choice(given.objective, .objective), Self.choice(given.activation, .activation))
+        format = try Self.choice(given.format, .format)
+        header = try Self.choice(given.header, .header)
+        decimal = try Self.choice(given.decimal, .decimal)
+        scaling = try Self.choice(given.standardise, .standardise)
+        loss = try Self.choice(given.objective, .objective)
+        activation = try Self.choice(given.activation, .activation)
         positive = given.positive?.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         partition = try given.partition.map { text throws(InputError) in try PartitionRule(parsing: text) }
         hidden = try given.hidden.map { text throws(InputError) in try Self.widths(text) }
@@ -59,7 +62,8 @@ extension DataPlan {
             throw InputError(
                 at: "\(Options.data.separator)", found: "\"\(text)\"", expected: "one character, tab or space")
         }
-        (processes, hasOwnFile) = (given.processes?.group, given.clockKind == .mpi && path?.contains("%d") == true)
+        processes = given.processes?.group
+        hasOwnFile = given.clockKind == .mpi && path?.contains("%d") == true
         try check()
         if let partition, partition.hasUnequalSizes, given.stepSize == "theory" {
             throw Self.lacksTheorem(for: partition)

@@ -17,7 +17,8 @@ struct OutputPlan {
 
     /// Options that name an output file.
     fileprivate static let outputs: [DeclaredOption<String>] = {
-        let (files, output) = (Options.files, Options.output)
+        let files = Options.files
+        let output = Options.output
         return [
             output.json, output.csv, output.out, files.svg, files.trace, files.modelOut, files.gradientOut,
             files.updateLog, files.stalenessOut, files.recordOrder, files.computeTrace,

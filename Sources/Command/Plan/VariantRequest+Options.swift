@@ -23,7 +23,8 @@ extension VariantRequest {
         if given.earlyStop != nil && problem == nil && !data.hasTestRows {
             throw InputError(at: .earlyStop, "needs test rows: \(Options.data.test) or \(Options.data.holdOut)")
         }
-        (stepSizeChoice, tuning) = (try Self.stepSizeChoice(given), given.tune.map { ($0.trials, $0.byHeldOutRows) })
+        stepSizeChoice = try Self.stepSizeChoice(given)
+        tuning = given.tune.map { ($0.trials, $0.byHeldOutRows) }
         commonOptions = try Self.options(given, isQuiet: output.isQuiet, keptEvents: output.keptEvents)
         batchSize = given.batchSize
         epochs = given.epochs
@@ -31,7 +32,8 @@ extension VariantRequest {
         pairs = given.pairs
         order = given.order.flatMap(RowOrder.init)
         hasGivenOptimizer = given.optimizer != nil || given.momentum != nil
-        (modelIn, replay) = (given.modelIn, given.replay)
+        modelIn = given.modelIn
+        replay = given.replay
         try fillWorkers(from: given)
         needsDataChecksum = given.json != nil || console.host != nil || hasOtherVariants
         let texts = given.texts(without: [])
@@ -103,7 +105,8 @@ extension VariantRequest {
         options.searchesLine = given.lineSearch != nil
         options.startSpread = try given.start.flatMap(TrainingOptions.startSpread(parsing:))
         options.rounds = given.rounds
-        (options.steps, options.stepsPerEvaluation) = (given.steps, given.evaluateEvery)
+        options.steps = given.steps
+        options.stepsPerEvaluation = given.evaluateEvery
         options.orderVariant = given.order.flatMap(OrderVariant.init)
         options.evaluationsPerEpoch = given.evaluationsPerEpoch ?? 1
         options.trainLoss = given.trainLoss.flatMap(EvaluationTimes.init) ?? options.trainLoss

@@ -22,8 +22,10 @@ extension PredictCommand {
             given.note("\(file.rows.name): features count from 0, \(remark)")
         }
         let labelled = try targets(of: file, for: model, preparation, positive: reader.plan.positive)
-        let (hasTargets, team) = (labelled != nil, reader.team)
-        var (scorer, rows) = (model, labelled ?? file.rows)
+        let hasTargets = labelled != nil
+        let team = reader.team
+        var scorer = model
+        var rows = labelled ?? file.rows
         if let scaled = model.onScaledRows, let sparse = rows.sparse {
             scorer = scaled.model
             rows = .sparse(try scaled.scales.applied(to: sparse))
@@ -108,7 +110,8 @@ extension PredictCommand {
     private func score(_ raw: DenseDataset, _ hasTargets: Bool, by model: DenseModel, _ team: WorkerTeam) throws
         -> Prediction
     {
-        let (isSoftmax, outputs) = (model.network.loss == .softmax, model.network.outputs)
+        let isSoftmax = model.network.loss == .softmax
+        let outputs = model.network.outputs
         let rows = try model.standardised(raw)
         let evaluation = hasTargets ? try model.evaluate(rows, team: team) : nil
         // The loss is half the squared error of the standardised targets.

@@ -31,7 +31,8 @@ struct ReportCommand: VerbCommand {
     @OptionGroup var arguments: VerbArguments<Self>
 
     func run() throws {
-        let (figure, theme) = (given.figure, given.theme.flatMap(FigureTheme.init))
+        let figure = given.figure
+        let theme = given.theme.flatMap(FigureTheme.init)
         let out = given.out ?? (figure == nil ? "report.html" : "-")
         let place = "\(Options.output.out) \(out)"
         try AtomicFile.check(out, option: "\(Options.output.out)")
@@ -62,7 +63,8 @@ struct ReportCommand: VerbCommand {
         if given.out == nil {
             try OutputTargets.requireOwn(out, mark: ReportFigures.originTitle, option: "\(Options.output.out)")
         }
-        let (isLaTeX, isMarkdown) = (out.lowercased().hasSuffix(".tex"), out.lowercased().hasSuffix(".md"))
+        let isLaTeX = out.lowercased().hasSuffix(".tex")
+        let isMarkdown = out.lowercased().hasSuffix(".md")
         if !isMarkdown { try FigureFile.refuseOtherFormats(out) }
         given.noteIfNamedAsCompressed(out)
         var figures = try ReportFigures(

@@ -25,7 +25,8 @@ struct CompoundExchange {
 
     /// The exchange that the options describe; nil for a single `Pattern` and for unknown names.
     static func named(_ name: String, _ given: GivenOptions, over cost: NetworkCost) throws(InputError) -> Self? {
-        let (tools, clock) = (Options.tools, Options.clock)
+        let tools = Options.tools
+        let clock = Options.clock
         let implementation = Implementation(rawValue: name)
         if given.vectorSizes != nil, implementation == nil {
             let names = Implementation.allCases.map(\.rawValue).listed("or")
@@ -59,7 +60,8 @@ struct CompoundExchange {
             programs: { hierarchy.programs(VectorChunks(megabytes: sent.model, count: workers)) },
             closed: hierarchy.closedForm(megabytes: sent.model, over: cost), size: "\(Quantity.plain(sizes.model)) MB",
             findings: {
-                let (count, size) = (hierarchy.groups.count, hierarchy.groups[0].count)
+                let count = hierarchy.groups.count
+                let size = hierarchy.groups[0].count
                 return (["megabytes": sizes.model, "groups": count], "G = \(count) groups of K = \(size) workers\n")
             })
     }
@@ -92,7 +94,8 @@ struct CompoundExchange {
         let closed = whole.map {
             isWhole ? $0 : layers.closedForm(computeSeconds: compute, overlaps: overlaps) { sum.seconds($0) ?? .nan }
         }
-        var (saved, text) = (Double?.none, "")
+        var saved = Double?.none
+        var text = ""
         if let whole, let closed, !isWhole {
             let seconds = whole.seconds - closed.seconds
             saved = seconds

@@ -244,7 +244,8 @@ struct SimulateCommand: VerbCommand {
 
     /// The lines above the timeline, each with a newline at its end.
     private func lines(on timeline: Timeline, _ closed: ClosedForm?, title: String) -> String {
-        let (cost, messages) = (timeline.cost, timeline.messageCount)
+        let cost = timeline.cost
+        let messages = timeline.messageCount
         let uniform =
             "t_latency \(Quantity.seconds(cost.latencySeconds)), t_transfer \(Quantity.seconds(cost.secondsPerMegabyte)) per MB"
         return title + (compression == 1 ? "" : " compressed \(Quantity.plain(compression)) times")

@@ -14,7 +14,10 @@ final class PartConsole: Console {
     private let notes = Locked<[Note]>([])
     private let record = FileManager.default.temporaryDirectory.appending(path: "relaxed-\(UUID()).json").path
 
-    private init(_ words: [String], stop: StopRequest) { (commandLine, self.stop) = (["relaxed"] + words, stop) }
+    private init(_ words: [String], stop: StopRequest) {
+        commandLine = ["relaxed"] + words
+        self.stop = stop
+    }
 
     /// Runs the command `words` with `--json`. Runs that diverge or are interrupted still have a record.
     static func run(_ words: [String], isQuiet: Bool, stop: StopRequest) throws -> (json: [UInt8], notes: [Note]) {

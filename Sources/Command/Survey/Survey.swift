@@ -35,7 +35,8 @@ struct Survey {
     init(_ given: GivenOptions, data: String?, stop: StopRequest) throws(InputError) {
         let machine = try Topology.ofThisMachine()
         let (placement, notices) = try given.place(workers: given.workerCount(), on: machine)
-        let (budget, most) = (given.budget ?? 300, placement.workers.count)
+        let budget = given.budget ?? 300
+        let most = placement.workers.count
         let counts = WorkerCount.doubling(upTo: most)
         let workers = ["--workers", "\(max(2, most))"]
         let own =
@@ -81,9 +82,8 @@ struct Survey {
         var loads: [Double] = []
         func completed(_ soFar: SurveyRecord, warnings: [String] = []) -> SurveyRecord {
             var whole = soFar
-            (whole.facts.seconds, whole.facts.loadOfOthers) = (
-                elapsed(), loads.reduce(0, +) / Double(max(1, loads.count))
-            )
+            whole.facts.seconds = elapsed()
+            whole.facts.loadOfOthers = loads.reduce(0, +) / Double(max(1, loads.count))
             whole.warnings += warnings
             return whole
         }
@@ -94,9 +94,11 @@ struct Survey {
             }
             loads.append(CoreLoad.ofOthers(on: team, seconds: min(0.2, budget / 200)))
             let later = parts[index...].map(\.share).reduce(0, +)
-            let (begin, seconds) = (elapsed(), max(0, budget * (1 - Self.reserve) - elapsed()) * part.share / later)
+            let begin = elapsed()
+            let seconds = max(0, budget * (1 - Self.reserve) - elapsed()) * part.share / later
             for round in 0..<part.rounds {
-                let (before, words) = (elapsed(), part.words(seconds, round))
+                let before = elapsed()
+                let words = part.words(seconds, round)
                 do {
                     let result = try PartConsole.run(words, isQuiet: output.isQuiet, stop: stop)
                     let command = ShellCommand(["relaxed"] + words, [:]).description

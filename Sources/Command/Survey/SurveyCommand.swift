@@ -54,7 +54,8 @@ struct SurveyCommand: VerbCommand {
 
     /// The paths of the page and of the record. Throws unless both can be written.
     private func files() throws(InputError) -> (page: String, record: String) {
-        let (out, json) = ("\(Options.output.out)", "\(Options.output.json)")
+        let out = "\(Options.output.out)"
+        let json = "\(Options.output.json)"
         let page = given.out ?? "survey.html"
         if page != "-", FigureFile(named: page) != nil || [".json", ".tex"].contains(where: page.hasSuffix) {
             throw InputError(at: out, found: page, expected: "the name of a page, such as survey.html")

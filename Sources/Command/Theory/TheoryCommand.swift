@@ -38,7 +38,8 @@ struct TheoryCommand: VerbCommand {
         let algorithms = try Algorithm.list(parsing: given.algorithm ?? standard)
         try check(algorithms)
         let workers = try given.workerCount(in: 1...4_096) ?? WorkerCount.usual
-        let (epochs, seed) = (given.epochs ?? 5, given.seed ?? 1)
+        let epochs = given.epochs ?? 5
+        let seed = given.seed ?? 1
         let plan = try DataPlan(given, path: data)
         if let partition = plan.partition, partition.hasUnequalSizes { throw DataPlan.lacksTheorem(for: partition) }
         let output = try OutputPlan(given, inputs: plan.inputs)

@@ -50,7 +50,8 @@ struct TheoryRecord: JSONRecord {
     }
 
     private var algorithms: [Row] {
-        let (accuracy, operations) = (accuracy, data.problem.operationsPerRow)
+        let accuracy = accuracy
+        let operations = data.problem.operationsPerRow
         return forecasts.flatMap { forecast in
             [Row(forecast, operations, accuracy: accuracy)]
                 + (forecast.byMeanDelay.map { [Row($0, operations, accuracy: accuracy, byMeanDelay: true)] } ?? [])
@@ -75,7 +76,8 @@ struct TheoryRecord: JSONRecord {
             self.operationsPerRow = operationsPerRow
             self.byMeanDelay = byMeanDelay
             let (needed, dominant) = accuracy > 0 ? forecast.reaching(accuracy) : (.infinity, forecast.bound.dominant)
-            (iterationsToAccuracy, dominantTerm) = (needed, dominant.rawValue)
+            iterationsToAccuracy = needed
+            dominantTerm = dominant.rawValue
         }
 
         var name: String { forecast.algorithm.description + (byMeanDelay ? ", mean delay" : "") }
@@ -119,7 +121,8 @@ struct TheoryRecord: JSONRecord {
     /// The short output: the constants, and for each algorithm the step size and the theorem's bound on iterations and
     /// time.
     var outline: String {
-        let (constants, accuracy) = (constants, accuracy)
+        let constants = constants
+        let accuracy = accuracy
         let start = constants.places[0]
         let known: [String] = [
             ("L", start.lipschitz), ("sigma^2", start.noiseVariance), ("varsigma^2", start.spreadVariance),

@@ -44,7 +44,8 @@ struct GraphFigures: JSONRecord {
     private var diameter: Int? { mixing.isConnected ? mixing.graph.diameter : nil }
 
     var json: JSONObject {
-        let (values, period) = (spectrum.eigenvalues, mixing.period)
+        let values = spectrum.eigenvalues
+        let period = mixing.period
         return [
             "graph": name, "workers": mixing.workers, "weights": mixing.rule.rawValue, "period": period,
             "degree": mixing.graph.degree, "diameter": diameter, "symmetric": spectrum.isSymmetric,

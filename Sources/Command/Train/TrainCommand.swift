@@ -34,7 +34,8 @@ struct TrainCommand: VerbCommand {
     func run() throws {
         let grid = try arguments.grid()
         let plans = try CheckedVariant.all(of: grid, data: data, purpose: .training)
-        let (output, seeds) = (plans[0].output, plans[0].request.seeds)
+        let output = plans[0].output
+        let seeds = plans[0].request.seeds
         let environment = console.environment(seed: seeds[0])
         var plan = try Stage.preparing.time {
             try ExperimentPlan(plans.map(\.request), resuming: output.resumedRecord())

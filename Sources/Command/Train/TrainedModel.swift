@@ -26,7 +26,8 @@ struct TrainedModel {
 
     /// Writes the requested files. If one cannot be written, the others still are. Returns the errors.
     func write(_ output: OutputPlan) -> [any Error] {
-        let (given, names) = (output.given, Options.files)
+        let given = output.given
+        let names = Options.files
         func write(_ option: DeclaredOption<String>, _ body: (_ path: String, _ option: String) throws -> Void) throws {
             guard let path = given.text(of: option.facts) else { return }
             try Stage.writing.time { try body(console.file(path), "\(option)") }

@@ -51,7 +51,8 @@ final class TrainingDisplay {
         self.isDetailed = isDetailed
         swept = grid.swept
         given = grid.given
-        (runs, seeds) = (series.map { $0[0] }, series[0].count)
+        runs = series.map { $0[0] }
+        seeds = series[0].count
         algorithms = runs.map(\.label)
         let isUntunedSingleVariant = grid.isSingleVariant && given.tune == nil
         isOneTable = !swept.isEmpty || algorithms.count > 1 && !(isDetailed && isUntunedSingleVariant)

@@ -25,12 +25,14 @@ struct CautiousRule: PilotRule {
         let share = problem.usualShare(within: Self.sampleRows, atLeast: 8 * Double(rowsPerUpdate))
         setup.request.options.steps = steps.map { max(min($0, 20), Int(share * Double($0))) }
         guard let sample = try problem.sample(share: share) else { return PilotResult() }
-        var (result, lossToBeat) = (PilotResult(), Double.infinity)
+        var result = PilotResult()
+        var lossToBeat = Double.infinity
         for momentum in setup.request.pilotsMomentum ? [nil, Self.momentum] : [nil] {
             guard let ladder = StepLadder(setup, on: sample, momentum: momentum) else { return PilotResult() }
             let found = try Self.climb(ladder, hasAllRows: share == 1)
             if found.loss <= lossToBeat {
-                (result, lossToBeat) = (ladder.result(choosing: found.rung), found.lossToBeat)
+                result = ladder.result(choosing: found.rung)
+                lossToBeat = found.lossToBeat
             }
         }
         return result

@@ -22,7 +22,8 @@ package struct Pilot {
     /// The step size for `run`. Nil if a stop is requested before the end.
     package mutating func search(for run: PreparedRun, mostAtOnce: Int, stop: StopRequest) throws -> PilotResult? {
         guard let problem = run.problem as? any SampledProblem else { return PilotResult() }
-        let (start, key) = (monotonicNanoseconds(), ObjectIdentifier(problem as AnyObject))
+        let start = monotonicNanoseconds()
+        let key = ObjectIdentifier(problem as AnyObject)
         var request = try Self.trial(of: run)
         let identity = request.identity(hasChosenWorkers: false)
         if let result = known[key]?[identity] { return result }

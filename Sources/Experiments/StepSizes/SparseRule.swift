@@ -67,7 +67,8 @@ struct SparseRule: PilotRule {
 
     /// Shortens the trials to two epochs. Runs with a slow decay overfit more, so their trials keep the full length.
     private static func shortened(_ setup: StepLadder.Setup) -> StepLadder.Setup {
-        var (short, options) = (setup, setup.request.options)
+        var short = setup
+        var options = setup.request.options
         guard options.epochs > 2, options.stepSize.decay <= usualDecay else { return setup }
         options.stepRule.warmUpEpochs *= 2 / Double(options.epochs)
         options.epochs = 2

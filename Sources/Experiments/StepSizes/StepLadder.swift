@@ -81,10 +81,14 @@ final class StepLadder {
 
     /// Walks from rung 0 along `rungs` until the loss is clearly above the lowest, and returns the best rung.
     func best(along rungs: some Sequence<Int>) throws -> Int {
-        var (best, least) = (0, try loss(at: 0) ?? .greatestFiniteMagnitude)
+        var best = 0
+        var least = try loss(at: 0) ?? .greatestFiniteMagnitude
         for rung in rungs {
             guard let loss = try loss(at: rung), loss <= least + Self.clearLoss * constantLoss else { break }
-            if loss < least - Self.leastGain * constantLoss { (best, least) = (rung, loss) }
+            if loss < least - Self.leastGain * constantLoss {
+                best = rung
+                least = loss
+            }
         }
         return best
     }

@@ -68,7 +68,8 @@ struct StepSizeTuner {
             return [-1, 1].map { (ranked[0].moved(by: $0), 0) }
         }
         guard stage == .refining else { return [] }
-        (stage, finalists) = (.finals, Array(ranked.prefix(Self.finalistCount)))
+        stage = .finals
+        finalists = Array(ranked.prefix(Self.finalistCount))
         return finalists.flatMap { candidate in seeds.indices.dropFirst().map { (candidate, $0) } }
     }
 

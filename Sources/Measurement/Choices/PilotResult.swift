@@ -10,7 +10,8 @@ package struct PilotResult: Codable, Sendable, Equatable {
         package let heldOutLoss: Double?
 
         package init(stepSize: Double, heldOutLoss: Double?) {
-            (self.stepSize, self.heldOutLoss) = (stepSize, heldOutLoss)
+            self.stepSize = stepSize
+            self.heldOutLoss = heldOutLoss
         }
     }
 

@@ -27,7 +27,8 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
             isTarget: (TrainingPoint) -> Bool
         ) {
             func value(_ point: TrainingPoint) -> Double? { byHeldOutRows ? point.loss : point.objective }
-            let (values, all) = (record.points.compactMap(value), record.evaluations)
+            let values = record.points.compactMap(value)
+            let all = record.evaluations
             let kept = record.status == .diverged ? nil : record.points[record.keptPoint]
             let last = kept.flatMap(value).map { values.suffix(endsByChance ? values.count / 3 : 0).reduce($0, max) }
             testLoss = record.test == nil || byHeldOutRows ? nil : kept?.loss

@@ -98,7 +98,8 @@ struct DelayColumns {
             throw refusal(LogLine.shown(fields[place]), "a whole number from 0")
         }
         for place in places where !LogLine.isMissing(fields[place]) {
-            let (worker, tau) = (try workerPlace.map(number) ?? place, try number(place))
+            let worker = try workerPlace.map(number) ?? place
+            let tau = try number(place)
             if let count = try countPlace.map(number) {
                 if count == 0 { continue }
                 weightedSum += Double(count) * (Double(tau) + 1)

@@ -29,7 +29,8 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
         guard parameters.count == family.parameterCount,
             (0...Double(Self.longest)).contains(parameters[0])
         else { return nil }
-        (self.family, self.parameters) = (family, parameters)
+        self.family = family
+        self.parameters = parameters
         let isValid =
             switch family {
             case .constant: parameters[0] == parameters[0].rounded()
@@ -71,7 +72,8 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
 
     /// P(tau).
     package func probability(of tau: Int) -> Double {
-        let (k, first) = (Double(tau), parameters[0])
+        let k = Double(tau)
+        let first = parameters[0]
         if tau < 0 { return 0 }
         if first == 0 { return tau == 0 ? 1 : 0 }
         switch family {

@@ -35,7 +35,8 @@ struct DelayEstimator {
             return 0
         }
         self.cells = cells
-        (median, spread) = (quantile(0.5), quantile(0.75) - quantile(0.25))
+        median = quantile(0.5)
+        spread = quantile(0.75) - quantile(0.25)
     }
 
     /// The estimate, from a compass search that multiplies and divides both parameters by ever smaller factors.
@@ -43,7 +44,8 @@ struct DelayEstimator {
         let starts = [1, 0.99, 0.9, 0.5].map { start(family, ofLowest: $0) }.map {
             (point: $0, value: divergence(family, $0))
         }
-        var (best, factor) = (starts.min { $0.value < $1.value } ?? starts[0], 1.5)
+        var best = starts.min { $0.value < $1.value } ?? starts[0]
+        var factor = 1.5
         for _ in 0..<200 where factor > 1 + 1e-5 {
             let moves = [Point(factor, 1), Point(1 / factor, 1), Point(1, factor), Point(1, 1 / factor)]
             let before = best.value
@@ -75,7 +77,8 @@ struct DelayEstimator {
         let determinant = xx * yy - xy * xy
         let laws = [moved(1, 0), moved(-1, 0), moved(0, 1), moved(0, -1)].compactMap { Self.law(family, $0) }
         guard laws.count == 4, xx > 0, determinant > 0, determinant.isFinite else { return nil }
-        var (sum, squares) = (Point.zero, Point.zero)
+        var sum = Point.zero
+        var squares = Point.zero
         for cell in cells {
             let roots = laws.map { $0.probability(of: cell.middle).squareRoot() }
             let slope = 3 * Point(roots[0] - roots[1], roots[2] - roots[3]) / (2 * h)
@@ -94,7 +97,8 @@ struct DelayEstimator {
     /// Infinite if the parameters are out of range.
     private func divergence(_ family: Family, _ point: Point) -> Double {
         guard let law = Self.law(family, point) else { return .infinity }
-        var (sum, tau) = (0.0, 0)
+        var sum = 0.0
+        var tau = 0
         while tau < DelayDistribution.longest {
             // Where P changes slowly, evaluate it only once for `width` neighbouring values. The width is odd, so that
             // it has a middle.
@@ -114,7 +118,8 @@ struct DelayEstimator {
         var sum = 0.0
         var squares = 0.0
         for cell in cells where left > 0 {
-            let (weight, tau) = (min(left, cell.share) / share, Double(cell.middle))
+            let weight = min(left, cell.share) / share
+            let tau = Double(cell.middle)
             left = left - cell.share
             sum = sum + weight * tau
             squares = squares + weight * tau * tau
@@ -122,7 +127,8 @@ struct DelayEstimator {
         let excess = squares - sum * sum - sum
         // The search multiplies the parameters, so it would be stuck at a mean of 0, or at a second parameter too large
         // to have any effect.
-        let (mean, most) = (max(sum, 1e-3), 100 * (1 + sum))
+        let mean = max(sum, 1e-3)
+        let most = 100 * (1 + sum)
         if family == .binomial {
             let trials = min(excess < 0 ? sum * sum / -excess : most, most, Double(DelayDistribution.longest - 1))
             return Point(mean, max(trials.rounded(), mean.rounded(.up)))

@@ -21,7 +21,8 @@ struct StoredDelays {
     /// The runs of a record, or of the JSON of `--staleness-out`.
     static func all(json bytes: ArraySlice<UInt8>, name: String) throws(InputError) -> [StoredDelays] {
         try TextLines.requireMemory(TextLines.memoryPerByteOfJSON * bytes.count, toRead: name)
-        let (decoder, data) = (JSONDecoder(), Data(bytes))
+        let decoder = JSONDecoder()
+        let data = Data(bytes)
         let top = try? decoder.decode(Stored.self, from: data)
         let runs = top.map { $0.runs ?? [$0] } ?? (try? decoder.decode([Stored].self, from: data)) ?? []
         var all = runs.compactMap(\.delays)
@@ -36,7 +37,8 @@ struct StoredDelays {
 
     /// The runs in the CSV of `--staleness-out`. The lines of the table `all` come first in each run.
     static func all(csv bytes: ArraySlice<UInt8>, name: String) throws(InputError) -> [StoredDelays] {
-        var (runs, isInRun) = ([StoredDelays](), false)
+        var runs = [StoredDelays]()
+        var isInRun = false
         let hasLines = bytes.prefix { $0 != 10 && $0 != 13 }.suffix(9).elementsEqual("tableLine".utf8)
         for line in LogLine.all(in: bytes) {
             let fields = line.fields(separator: UInt8(ascii: ","))
@@ -93,7 +95,8 @@ private final class Stored: Decodable {
     let histogram: [[UInt64]]?
 
     var delays: StoredDelays? {
-        let (run, summary) = (settings ?? self, staleness ?? self)
+        let run = settings ?? self
+        let summary = staleness ?? self
         guard let histogram = summary.histogram, histogram.allSatisfy({ $0.count == 2 }) else { return nil }
         // Older records lack `counts`. If they have several replicas, their histogram is of merge delay, not of tau.
         let isTau = summary.counts != .mergeDelay && layout?.replicas ?? 1 == 1

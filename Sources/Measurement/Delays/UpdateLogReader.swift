@@ -59,7 +59,8 @@ struct UpdateLogReader {
 
     private mutating func read(_ line: LogLine) throws(InputError) -> LoggedUpdate? {
         lineNumber = line.number
-        let (isComment, mark) = (line.isComment, separator ?? line.separator)
+        let isComment = line.isComment
+        let mark = separator ?? line.separator
         let fields = line.fields(separator: mark)
         if fields.allSatisfy(\.isEmpty) { return nil }
         let numbers = !isComment && fields.count == header.count ? places.map { LogLine.number(fields[$0]) } : []

@@ -20,7 +20,8 @@ package enum StudentT {
         let n = max(1, Int(freedom + 1e-9))
         let angle = atan(t / Double(n).squareRoot())
         let cosine = cos(angle)
-        var (sum, term) = (0.0, n.isMultiple(of: 2) ? 1 : cosine)
+        var sum = 0.0
+        var term = n.isMultiple(of: 2) ? 1 : cosine
         for k in stride(from: n % 2, to: n - 1, by: 2) {
             sum += term
             term *= cosine * cosine * Double(k + 1) / Double(k + 2)

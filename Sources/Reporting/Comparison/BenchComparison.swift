@@ -95,7 +95,8 @@ package struct BenchComparison: Sendable {
     ///
     /// Throws unless both are records of `relaxed bench` on the same clock, with at least one row in common.
     package init(old oldRecord: StoredRecord, new newRecord: StoredRecord, threshold: Double) throws(InputError) {
-        let (old, new) = (try Self.times(of: oldRecord), try Self.times(of: newRecord))
+        let old = try Self.times(of: oldRecord)
+        let new = try Self.times(of: newRecord)
         guard old.clock == new.clock else {
             throw InputError(
                 at: newRecord.path, found: "times of the \(new.clock) clock",
@@ -139,7 +140,8 @@ package struct BenchComparison: Sendable {
         let doubtful = rows.filter { $0.verdict == .unclear && $0.timeRatio > 1 }.max { $0.timeRatio < $1.timeRatio }
         let isBlind = limit.ratio > 1 + threshold + 1e-9 && shift != .faster
         if verdicts.contains(.slower) {
-            (conclusion, reason) = (.slower, nil)
+            conclusion = .slower
+            reason = nil
         } else if isBlind || doubtful != nil {
             let (ratio, source) = isBlind ? limit : (doubtful?.noiseRatio ?? 1, doubtful?.noiseSource)
             conclusion = .inconclusive
@@ -147,10 +149,13 @@ package struct BenchComparison: Sendable {
                 "noise could hide a factor of \(Quantity.number(ratio, digits: 3)) in \(isBlind ? "all rows" : "a row"), "
                 + "because " + Self.explanation(source ?? .floor)
         } else {
-            (conclusion, reason) = (verdicts.contains(.faster) ? .faster : .same, nil)
+            conclusion = verdicts.contains(.faster) ? .faster : .same
+            reason = nil
         }
-        (onlyOld, onlyNew) = (old.timings.count - pairs.count, new.timings.count - pairs.count)
-        (copyTimeRatio, latencyRatio) = (noise.copyTimeRatio, noise.latencyRatio)
+        onlyOld = old.timings.count - pairs.count
+        onlyNew = new.timings.count - pairs.count
+        copyTimeRatio = noise.copyTimeRatio
+        latencyRatio = noise.latencyRatio
         differences = zip(old.settings, new.settings).filter { $0.value != $1.value }.map {
             "\($0.name): \($0.value ?? "none"), then \($1.value ?? "none")"
         }

@@ -129,7 +129,8 @@ struct BenchNoise {
     /// The result is at most 10 times the scatter, because such disturbances are unlikely if all other rows agree
     /// closely.
     private func outlier(_ row: Int) -> Double {
-        let ((old, new), change) = (pairs[row], changes[row])
+        let (old, new) = pairs[row]
+        let change = changes[row]
         let shape = Self.ratio(new.minimumSeconds, old.minimumSeconds).map { abs(change - log($0)) / 2 } ?? 0
         guard let scatter else { return shape }
         let support = relatives[row].map { change > 0 ? changes[$0] : -changes[$0] }.max().map { max($0, 0) }
@@ -141,14 +142,16 @@ struct BenchNoise {
     /// The error of the difference between the medians of two runs. `runs` has the logarithms of each run's round
     /// times. The degrees of freedom come from Welch's formula.
     private static func error(ofRounds runs: [[Double]]) -> RatioError.Part {
-        var (sum, squares) = (0.0, 0.0)
+        var sum = 0.0
+        var squares = 0.0
         for run in runs where run.count > 1 {
             var rounds = run.sorted()
             // Drop one round if it is far slower than all others. It was disturbed, and it has not moved the median.
             let last = rounds.count - 1
             if last >= 4, rounds[last] - rounds[last - 1] > 3 * (rounds[last - 1] - rounds[0]) { rounds.removeLast() }
             let part = medianFactor * medianFactor * variance(rounds) / Double(rounds.count)
-            (sum, squares) = (sum + part, squares + part * part / Double(rounds.count - 1))
+            sum = sum + part
+            squares = squares + part * part / Double(rounds.count - 1)
         }
         return .init(
             source: .rounds, standardError: sum.squareRoot(), freedom: squares > 0 ? sum * sum / squares : .infinity)

@@ -79,7 +79,8 @@ struct BenchTimes: Decodable, Sendable {
                 $0.timing("decode", $0.decodeSeconds, rate: $0.decodeBytesPerSecond, rounds: $0.decodeRoundSeconds)
             }
         clock = record.clock ?? "native"
-        (cacheLineSeconds, pingPongSeconds) = (Row.usable(record.cacheLineSeconds), Row.usable(record.pingPongSeconds))
+        cacheLineSeconds = Row.usable(record.cacheLineSeconds)
+        pingPongSeconds = Row.usable(record.pingPongSeconds)
         settings = [
             ("processor", record.machine?.processor), ("placement", record.placement?.policy),
             ("number of CPUs", record.machine.map { "\($0.onlineCPUs)" }),

@@ -68,7 +68,8 @@ package struct RunVerdict: Encodable, Sendable {
             text = result + "; a tie with \(names.joined(separator: " and ")), within \(noise)" + remark
         } else {
             let reason = scores.isEmpty ? "as the only one to get there" : "by more than the noise of the seeds"
-            (text, winner) = (result + "; it wins " + reason + remark, best.label)
+            text = result + "; it wins " + reason + remark
+            winner = best.label
         }
     }
 
@@ -113,7 +114,8 @@ package struct RunVerdict: Encodable, Sendable {
 
     /// Whether the mean of `a` is below that of `b` by more than chance. Both have at least two values.
     private static func leads(_ a: [Double], _ b: [Double]) -> Bool {
-        let (first, second) = (Estimate(a), Estimate(b))
+        let first = Estimate(a)
+        let second = Estimate(b)
         let lead = second.mean - first.mean
         // Runs without any noise still differ by rounding.
         guard lead > 1e-5 * abs(first.mean) else { return false }

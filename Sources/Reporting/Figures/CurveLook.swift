@@ -14,7 +14,8 @@ struct CurveLook {
 
     func curve(_ label: String, _ points: [Figure.Point], style: Figure.Curve.Style = .line) -> Figure.Curve {
         var curve = Figure.Curve(label, points, style: style, color: color)
-        (curve.dash, curve.shade) = (dash, shade)
+        curve.dash = dash
+        curve.shade = shade
         return curve
     }
 }

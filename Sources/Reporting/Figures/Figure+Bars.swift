@@ -71,7 +71,8 @@ extension Figure.Curve {
         let ground = 1e-100
         var corners: [(x: Double, y: Double)] = []
         for (point, width) in zip(points, barWidths) {
-            let (left, right) = (point.x - width / 2, point.x + width / 2)
+            let left = point.x - width / 2
+            let right = point.x + width / 2
             if corners.last?.x == left { corners.removeLast() } else { corners.append((left, ground)) }
             corners += [(left, point.y), (right, point.y), (right, ground)]
         }

@@ -16,7 +16,8 @@ extension Figure {
             curves.append(
                 Curve("target \(Quantity.shortest(target, digits: 5))" + dots, line, color: 7, isDashed: true))
             figure.content = .curves(curves, marks: marks)
-            (figure.y.least, figure.y.most) = (y.least.map { min($0, target) }, y.most.map { max($0, target) })
+            figure.y.least = y.least.map { min($0, target) }
+            figure.y.most = y.most.map { max($0, target) }
         }
         let heights = curves.flatMap(drawnPoints).flatMap { [$0.low ?? $0.y, $0.y, $0.high ?? $0.y] }
         // Extend the vertical range a little below the target. Otherwise the horizontal axis could hide the target
@@ -46,7 +47,8 @@ extension Figure {
     /// The size of a curve's markers. They are enlarged if a `later` curve, which is drawn on top, would hide one of
     /// them.
     func markerSize(of curve: Curve, under later: ArraySlice<Curve>) -> Double {
-        let (bottom, top) = (y.least ?? .nan, y.most ?? .nan)
+        let bottom = y.least ?? .nan
+        let top = y.most ?? .nan
         func height(_ point: Point) -> Double { y.share(of: point.y, from: bottom, to: top) }
         let others = later.filter(\.hasMarkers).flatMap(\.points)
         let isHidden = curve.points.contains { point in
@@ -64,7 +66,8 @@ extension Figure.Axis {
             high - low > max(1e-100, 1e-5 * abs(high))
         else { return }
         if !tics.isEmpty {
-            (least, most) = (tics.last { $0 <= low } ?? low, tics.first { $0 >= high } ?? high)
+            least = tics.last { $0 <= low } ?? low
+            most = tics.first { $0 >= high } ?? high
         } else if scale == .linear {
             let gap = Self.step(to: high - low, marks: 8)
             least = floor(low / gap + 1e-9) * gap
@@ -72,13 +75,15 @@ extension Figure.Axis {
             step = gap
         } else if scale == .logarithmic, low > 1e-100 {
             let gap = ceil(log10(high / low) / 8)
-            (least, most) = (pow(10, floor(log10(low) / gap) * gap), pow(10, ceil(log10(high) / gap) * gap))
+            least = pow(10, floor(log10(low) / gap) * gap)
+            most = pow(10, ceil(log10(high) / gap) * gap)
             step = pow(10, gap)
         } else if scale == .logarithmicFromZero {
             most = Self.halfDecade(above: high)
         }
         // Rounding must not push a point out of the frame.
-        (least, most) = (least.map { min($0, low) }, most.map { max($0, high) })
+        least = least.map { min($0, low) }
+        most = most.map { max($0, high) }
     }
 
     /// A round distance between the labels of an axis from 0 to `end`. It gives at most `marks` labels after the one at

@@ -41,7 +41,8 @@ extension Figure {
             guard let index = labels.firstIndex(of: curve.label), index < names.count, !names[index].isEmpty else {
                 return
             }
-            (curve.label, curve.isRenamed) = (names[index], true)
+            curve.label = names[index]
+            curve.isRenamed = true
         }
     }
 

@@ -19,17 +19,20 @@ extension Figure {
     /// its size is in pixels.
     static func dropCrowdedNames(of curves: inout [Curve], plot: (width: Double, height: Double) = (440, 300)) {
         // The size of one character, as fractions of the plot's width and height.
-        let (letter, line) = (7.5 / plot.width, 12 / plot.height)
+        let letter = 7.5 / plot.width
+        let line = 12 / plot.height
         let points = curves.filter { !$0.isDashed }.flatMap(\.points)
         func span(_ values: [Double]) -> Double { max(1, log((values.max() ?? 1) / (values.min() ?? 1))) }
-        let (width, height) = (1.2 * span(points.map(\.x)), 1.4 * span(points.map(\.y)))
+        let width = 1.2 * span(points.map(\.x))
+        let height = 1.4 * span(points.map(\.y))
         func place(_ point: Point) -> (x: Double, y: Double) { (log(point.x) / width, log(point.y) / height) }
         var taken = points.map(place).map { (x: $0.x - letter / 2..<$0.x + letter / 2, y: $0.y) }
         let edge = Curve.rightEdge(of: curves)
         for curve in curves.indices {
             for (index, name) in curves[curve].pointNames.enumerated() where !name.isEmpty {
                 let point = curves[curve].points[index]
-                let ((x, y), length) = (place(point), letter * Double(name.count))
+                let (x, y) = place(point)
+                let length = letter * Double(name.count)
                 let start = point.x < edge ? x + letter : x - letter - length
                 let box = (x: start..<start + length, y: y + line / 2)
                 if taken.contains(where: { $0.x.overlaps(box.x) && abs($0.y - box.y) < 0.8 * line }) {

@@ -33,7 +33,8 @@ extension Figure {
         if case .matrix(let rows) = content {
             return heatMap?.script(of: rows, colors, width: width) ?? Self.script(of: rows, colors)
         }
-        let (diverged, units) = (curves.filter { !$0.divergedAt.isEmpty }, units)
+        let diverged = curves.filter { !$0.divergedAt.isEmpty }
+        let units = units
         var script = ""
         // Set the range from the axis labels, so that it includes the values of x at which all runs diverged and no
         // point is drawn.

@@ -42,7 +42,8 @@ public struct Figure: Sendable {
         /// An axis of a heat map, with the name of each row or column.
         init(_ label: String, cells: [String]) {
             self.init(label)
-            (tics, ticNames) = (cells.indices.map(Double.init), cells)
+            tics = cells.indices.map(Double.init)
+            ticNames = cells
         }
     }
 

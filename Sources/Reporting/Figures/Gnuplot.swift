@@ -46,7 +46,8 @@ public enum Gnuplot {
         let figure = whole.withoutCaption
         let layout: any SheetLayout = try DotChart(figure, size: size) ?? PaperLayout(figure, size: size)
         let palette = FigurePalette.of(theme)
-        let (width, height) = (size.width, size.height ?? layout.height / Sheet.pixelsPerInch)
+        let width = size.width
+        let height = size.height ?? layout.height / Sheet.pixelsPerInch
         // The Cairo terminals draw text at 4/3 of the given size, times `fontscale`.
         let terminal =
             switch format {

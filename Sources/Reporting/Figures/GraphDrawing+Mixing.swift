@@ -4,7 +4,8 @@ package import Graphs
 
 extension GraphDrawing {
     package init(_ mixing: Mixing) {
-        let (graph, ranks) = (mixing.graph, 0..<mixing.workers)
+        let graph = mixing.graph
+        let ranks = 0..<mixing.workers
         self.init(
             ranks: mixing.workers,
             own: (0..<mixing.period).map { round in ranks.map { mixing.own($0, round: round) } },

@@ -85,9 +85,8 @@ public struct GraphDrawing: Sendable {
         let dot = ranks > 40 || grid?.gap ?? 40 < 40 ? 4.0 : 12.0
         func place(_ value: Double) -> String { "\((value * 100).rounded() / 100)" }
         for (round, edges) in rounds.enumerated() {
-            let (x0, y0) = (
-                size * (Double(round % columns) + 0.5), (top + size) * Double(round / columns) + top + size / 2
-            )
+            let x0 = size * (Double(round % columns) + 0.5)
+            let y0 = (top + size) * Double(round / columns) + top + size / 2
             func at(_ rank: Int) -> (x: Double, y: Double) {
                 if let grid {
                     let (row, column) = rank.quotientAndRemainder(dividingBy: grid.columns)
@@ -107,7 +106,8 @@ public struct GraphDrawing: Sendable {
             for edge in edges {
                 let isBothWays = pairs.contains(edge.to * ranks + edge.from)
                 if isBothWays && edge.from > edge.to { continue }
-                let (a, b) = (at(edge.from), at(edge.to))
+                let a = at(edge.from)
+                let b = at(edge.to)
                 let length = ((b.x - a.x) * (b.x - a.x) + (b.y - a.y) * (b.y - a.y)).squareRoot()
                 let tooltip =
                     "<title>\(edge.from) \(isBothWays ? "–" : "→") \(edge.to): \(Quantity.plain(edge.weight))</title>"

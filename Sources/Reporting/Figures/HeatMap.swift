@@ -15,7 +15,8 @@ struct HeatMap: Sendable {
 
     /// The ends of the colour scale for these values, and whether it is logarithmic.
     func scale(for values: [Double]) -> (low: Double, high: Double, isLogarithmic: Bool) {
-        let (low, most) = (values.min() ?? 0, values.max() ?? 1)
+        let low = values.min() ?? 0
+        let most = values.max() ?? 1
         let high = ceiling.flatMap { $0 > low ? min($0, most) : nil } ?? most
         guard high > low else { return (low, low + max(abs(low), 1e-300), false) }
         return (low, high, canSpanDecades && Figure.Axis.Scale.fitting([low, high]) == .logarithmic)

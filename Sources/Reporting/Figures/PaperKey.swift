@@ -56,7 +56,8 @@ struct PaperKey {
 
     private static func sample(of curve: Figure.Curve, on sheet: Sheet, x: Double, y: Double) -> String {
         let color = "rgb '\(curve.shadedColor(in: sheet.colors))'"
-        let (end, dash) = (x + sampleWidth - 5, "dashtype \(curve.dashes + 1)")
+        let end = x + sampleWidth - 5
+        let dash = "dashtype \(curve.dashes + 1)"
         if curve.isHistogram {
             return "set object rectangle from \(sheet.place(x + 6, y + 4)) to \(sheet.place(end, y - 4)) "
                 + "fillcolor \(color) fillstyle transparent solid 0.22 border \(color) linewidth 0.8 \(dash)\n"

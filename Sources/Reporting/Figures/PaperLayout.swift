@@ -58,7 +58,8 @@ struct PaperLayout: SheetLayout {
     func script(_ colors: FigurePalette) -> String {
         let sheet = Sheet(width: width, height: height, colors: colors)
         let keyTop = Self.margin + Sheet.lineHeight * Double(heading.count)
-        let (left, top) = (width - grid.width, keyTop + key.height)
+        let left = width - grid.width
+        let top = keyTop + key.height
         var script = "set encoding utf8\nset multiplot\n"
         script += sheet.text(heading, x: width / 2, top: Self.margin, "center") + key.script(on: sheet, top: keyTop)
         script += sheet.text(xLabel, x: left + grid.width / 2, top: top + grid.height, "center")

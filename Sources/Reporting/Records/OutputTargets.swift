@@ -78,7 +78,8 @@ private enum Target: Hashable {
     /// The absolute path of a file that may not exist yet. Its folder must exist; otherwise returns `path`.
     private static func resolved(_ path: String) -> String {
         if let whole = absolute(path) { return whole }
-        let (name, folder) = (baseName(path), folderName(path))
+        let name = baseName(path)
+        let folder = folderName(path)
         return absolute(folder).map { $0 + "/" + name } ?? path
     }
 

@@ -87,7 +87,8 @@ extension ReportFigures {
         for (index, sweep) in sweeps.enumerated() {
             // When two runs are compared, matching sweeps share a colour, and the first run is dotted.
             let series = files.count == 2 ? names.firstIndex(of: sweep.name) ?? index : index
-            let (file, color) = (files.count > 1 ? " (\(sweep.file))" : "", Figure.Curve.color(ofSeries: series))
+            let file = files.count > 1 ? " (\(sweep.file))" : ""
+            let color = Figure.Curve.color(ofSeries: series)
             var look = CurveLook(color: color, dash: files.count == 2 && sweep.file == files[0] ? 2 : 0)
             // When core distances are compared, the colour shows the operation and the dash pattern shows the distance.
             if files.count == 1, operations.count > 1, let distance = sweep.rows[0].distance {

@@ -43,7 +43,8 @@ extension ReportFigures {
         }
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
         curves.append(Figure.Curve("one worker", counts.map { Figure.Point($0, 1) }, color: 7, isDashed: true))
-        var (x, y) = (Figure.Axis("workers N", .logarithmic), Figure.Axis(label, .logarithmic))
+        var x = Figure.Axis("workers N", .logarithmic)
+        var y = Figure.Axis(label, .logarithmic)
         x.tics = counts.count <= 12 ? counts : []
         y.tics = (-3...3).flatMap { power in [1.0, 2, 5].compactMap { Double("\($0)e\(power)") } }
         let omission =
@@ -71,7 +72,8 @@ extension ReportFigures {
         let curves = breakEvenRows.enumerated().map { index, row in
             var curve = Figure.Curve(
                 row.codec, [Figure.Point(row.ratio, row.gigabits)], color: Figure.Curve.color(ofSeries: index))
-            (curve.hasMarkers, curve.dash) = (true, index % 5)
+            curve.hasMarkers = true
+            curve.dash = index % 5
             return curve
         }
         return Figure(

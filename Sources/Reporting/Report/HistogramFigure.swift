@@ -50,7 +50,8 @@ extension ReportFigures {
             let heading = String((panel + (tookTurns ? Self.turnsLabel : "")).trimmingPrefix(", "))
             let bins = TauBins(for: own.map(\.run.staleness.all), isGeometric: hasLongTail)
             for (pace, _, number, run, seed, _) in own {
-                let (name, fit) = (series[number].name, run.staleness.fit)
+                let name = series[number].name
+                let fit = run.staleness.fit
                 let shares = bins.shares(of: run.staleness.all)
                 let fitted = fit?.law.flatMap { DelayDistribution(parsing: $0) }.map(bins.shares)
                 for (index, bin) in bins.ranges.enumerated() {
@@ -83,7 +84,8 @@ extension ReportFigures {
             y: .init(
                 hasWideBins ? "share of updates per tau" : "share of updates", hasLongTail ? .logarithmic : .linear),
             .curves(curves))
-        (figure.table, figure.hasSeparatePanels) = (table, true)
+        figure.table = table
+        figure.hasSeparatePanels = true
         // Give all panels the same range, so that they are easy to compare, unless that would squeeze some of them.
         let ends = curves.grouped(by: \.panel).compactMap { $0.flatMap(\.points).map { $0.x + 1 }.max() }
         figure.sharesRanges =

@@ -9,7 +9,8 @@ extension ReportFigures {
             record.content.latency.map { (latency: $0, file: file) }
         }
         return found.enumerated().map { index, part in
-            let (cpus, seconds) = (part.latency.cpus, part.latency.seconds)
+            let cpus = part.latency.cpus
+            let seconds = part.latency.seconds
             let axis = cpus.elementsEqual(cpus.indices) ? "CPU" : "rank in the placement"
             var figure = Figure(
                 index == 0 ? "latency" : "latency-\(index + 1)",

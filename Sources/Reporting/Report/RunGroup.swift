@@ -118,7 +118,8 @@ struct RunGroup {
         let hues = AlgorithmColors.hues(of: groups.map { $0.runs[0].settings.algorithmName })
         let series = Array(groups.indices).grouped { groups[$0].algorithm }
         let seriesHues = series.map { hues[$0[0]] }
-        let (seriesLines, lines) = (CurveLook.all(hues: seriesHues), CurveLook.all(hues: hues))
+        let seriesLines = CurveLook.all(hues: seriesHues)
+        let lines = CurveLook.all(hues: hues)
         let counts = groups.map(\.workers).distinct
         let keepsHues = CurveLook.fit(hues)
         for (number, members) in series.enumerated() {

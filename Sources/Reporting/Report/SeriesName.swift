@@ -27,8 +27,10 @@ struct SeriesName {
     private static let links = [Setting.latency.name, Setting.bandwidth.name, Setting.network.name]
 
     private init(_ run: RunRecord, network: String?, options: [RunSettings.Part]) {
-        (algorithm, codec) = (run.settings.algorithm, run.exchange?.codec)
-        (self.network, self.options) = (network, options)
+        algorithm = run.settings.algorithm
+        codec = run.exchange?.codec
+        self.network = network
+        self.options = options
         // A setting's value can have nested settings, as in `codec=qsgd:levels=4,bucket=64`. The record also stores
         // each value separately. Use these values to tell the parser which keys are nested.
         let parts = (run.settings.algorithmSettings ?? [:]).mapValues { SettingTree(parsing: $0) }.filter {
@@ -95,7 +97,8 @@ struct SeriesName {
         let differing = keys.filter { key in Set(names.compactMap { $0.values[key] }).count > 1 }
         let varied = Set(runs.filter { !$0.has(.omitsZeros) }.map(\.settings.algorithm))
         for index in names.indices {
-            (names[index].differing, names[index].showsCodec) = (differing, varied.contains(names[index].algorithm))
+            names[index].differing = differing
+            names[index].showsCodec = varied.contains(names[index].algorithm)
         }
         return names
     }

@@ -134,7 +134,8 @@ extension ReportFigures {
                 guard let column = x.index(of: group), let row = y.index(of: group) else { return nil }
                 return (column, row, group)
             }
-            let (columns, rows) = (Set(cells.map(\.column)).count, Set(cells.map(\.row)).count)
+            let columns = Set(cells.map(\.column)).count
+            let rows = Set(cells.map(\.row)).count
             // Skip pairs of settings that always change together. They would fill only one line of the map.
             let isArea = min(columns, rows) > 1 && cells.count > max(columns, rows)
             let hasResult = cells.contains { $0.group.runs.contains { result.value($0) != nil } }
@@ -159,7 +160,8 @@ extension ReportFigures {
                     + (colors.ceiling == nil
                         ? "" : " Values above the initial one share the last colour."),
                 x: .init(x.label, cells: x.ticNames), y: .init(y.label, cells: y.ticNames), .matrix(rows))
-            (figure.heatMap, figure.table) = (colors, table)
+            figure.heatMap = colors
+            figure.table = table
             if maps.count > 1 { figure.heading = series }
             return figure
         }

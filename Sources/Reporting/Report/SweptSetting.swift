@@ -28,7 +28,8 @@ struct SweptSetting {
         let found = values.compactMap { Double($0.dropFirst(before.count).dropLast(after.count)) }.filter(\.isFinite)
         if found.count == values.count {
             let sorted = zip(found, values).sorted { $0 < $1 }
-            (numbers, self.values) = (sorted.map(\.0), sorted.map(\.1))
+            numbers = sorted.map(\.0)
+            self.values = sorted.map(\.1)
             let isUnit = before.isEmpty && after.hasPrefix(" ")
             let detail = isUnit ? " (\(after.dropFirst()))" : (before + after).isEmpty ? "" : " \(before)x\(after)"
             label = Self.labels[name + (before + after == "" ? "" : " " + before + after)] ?? name + detail
@@ -68,11 +69,15 @@ struct SweptSetting {
             if most < 8 * least || numbers[0] < 0 {
                 positions = numbers
             } else if numbers[0] > 0 || least >= 1 {
-                (axis, positions) = (Figure.Axis(label, numbers[0] > 0 ? .logarithmic : .logarithmicFromZero), numbers)
+                axis = Figure.Axis(label, numbers[0] > 0 ? .logarithmic : .logarithmicFromZero)
+                positions = numbers
             }
             // Values such as 0, 1e-6 and 1e-3 suit neither a linear nor a logarithmic scale, so they are spaced evenly.
         }
-        if values.count <= 12 || positions != numbers { (axis.tics, axis.ticNames) = (positions, ticNames) }
+        if values.count <= 12 || positions != numbers {
+            axis.tics = positions
+            axis.ticNames = ticNames
+        }
         return (axis, positions)
     }
 

@@ -16,13 +16,17 @@ extension ReportFigures {
         let hasBlownUp = stable.count < curves.count && stable.contains { !$0.points.isEmpty }
         let points = (hasBlownUp ? stable : curves).flatMap(\.points)
         let scale = measure.falls ? Figure.Axis.Scale.fitting(points.map(\.y)) : .linear
-        var (y, note) = (Figure.Axis(label, scale), "")
+        var y = Figure.Axis(label, scale)
+        var note = ""
         if hasBlownUp, measure.falls, let top = points.map({ $0.high ?? $0.y }).max(), top > 0 {
-            (y.most, note) = ((scale == .linear ? 1.2 : 10) * top, " Curves that diverge leave the plot.")
+            y.most = (scale == .linear ? 1.2 : 10) * top
+            note = " Curves that diverge leave the plot."
         } else if hasBlownUp, !measure.falls, let bottom = points.map({ $0.low ?? $0.y }).min() {
-            (y, note) = (Figure.Axis(label, least: bottom - 0.05), " Curves that diverge can leave the plot.")
+            y = Figure.Axis(label, least: bottom - 0.05)
+            note = " Curves that diverge can leave the plot."
         } else if measure == .loss, scale == .linear, let usual = Self.usualTop(of: curves) {
-            (y.most, note) = (usual, " Spikes leave the plot.")
+            y.most = usual
+            note = " Spikes leave the plot."
         } else if scale == .linear, let end = Self.end(of: curves, sign: measure.falls ? 1 : -1) {
             if measure.falls { y.most = end } else { y = Figure.Axis(label, least: end) }
             note = " The initial value is outside the plot."

@@ -22,7 +22,8 @@ extension ReportFigures {
             return curve
         }
         let loss = tuned.map(\.search.lossName).distinct.joined(separator: " or ")
-        var (x, y) = (Figure.Axis("step size", .logarithmic), Figure.Axis("final " + loss))
+        var x = Figure.Axis("step size", .logarithmic)
+        var y = Figure.Axis("final " + loss)
         let sizes = tuned.flatMap(\.search.trials).map(\.stepSize).filter { $0.isNormal && $0 > 0 }
         if let least = sizes.min()?.exponent, let most = sizes.max()?.nextDown.exponent {
             let gap = (most - least) / 8 + 1

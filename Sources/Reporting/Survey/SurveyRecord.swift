@@ -22,7 +22,8 @@ package struct SurveyFacts: Codable, Sendable {
 
     /// The algorithms whose staleness the survey measures: Hogwild on one shared model, and asynchronous SGD.
     package static let algorithms = [hogwild, asgd]
-    static let (hogwild, asgd) = ("hogwild", "asgd")
+    static let hogwild = "hogwild"
+    static let asgd = "asgd"
     /// If other programs take at least this share of the cores' time, they distort the results beyond the usual noise.
     package static let largeLoad = 0.1
 

@@ -26,9 +26,12 @@ extension RowTable where Row == RunRecord {
 
     /// `collectives` has the names of all collectives in the table, and determines the width of their column.
     package init(_ kind: Kind, first: RunRecord, names: [String], collectives: [String], isShort: Bool = false) {
-        let (isExchange, isLong) = (kind == .exchange, !isShort)
-        let (isLongShared, isLongExchange) = (isLong && !isExchange, isLong && isExchange)
-        let (hasTarget, isClassification) = (first.hasTarget, first.points[0].accuracy != nil)
+        let isExchange = kind == .exchange
+        let isLong = !isShort
+        let isLongShared = isLong && !isExchange
+        let isLongExchange = isLong && isExchange
+        let hasTarget = first.hasTarget
+        let isClassification = first.points[0].accuracy != nil
         let quality = QualityFields(first.points[0], hasTest: first.test != nil)
         var fields: [Field] = []
         func add(_ field: Field, if isShown: Bool = true) { if isShown { fields.append(field) } }

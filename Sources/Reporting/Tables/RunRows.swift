@@ -50,7 +50,8 @@ public struct StalenessRow: Encodable {
 
     public static func all(of records: [RunRecord]) -> [StalenessRow] {
         records.flatMap { record in
-            let (key, staleness) = (RunKey(record), record.staleness)
+            let key = RunKey(record)
+            let staleness = record.staleness
             func row(_ distribution: StalenessSummary.Distribution, _ parts: StalenessParts?) -> StalenessRow {
                 StalenessRow(
                     key: key, distribution: distribution, counts: staleness.counts, parts: parts,

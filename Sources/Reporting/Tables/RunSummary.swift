@@ -105,7 +105,8 @@ public struct RunSummary: Codable, Sendable {
         let figures: [String: Figure] = columns.reduce(into: [:]) {
             $0[$1.key] = Figure($1.pooling, of: runs, $1.value)
         }
-        (self.runs, self.columns) = (runs, figures)
+        self.runs = runs
+        self.columns = figures
         interruptedRuns = runs.count < records.count ? records.count - runs.count : nil
         algorithm = runs[0].settings.algorithm
         workers = runs[0].settings.workers

@@ -110,7 +110,8 @@ enum RunWarnings {
         }
         guard let first = risen.first else { return worseThanConstant(runs) }
         let text = QualityFields.lossText(first.kept)
-        let (last, start) = (text(first.kept.loss), text(first.points[0].loss))
+        let last = text(first.kept.loss)
+        let start = text(first.points[0].loss)
         let losses = last == start ? "both round to \(last)" : "\(last) against \(start)"
         let rise =
             runs.count == 1

@@ -116,7 +116,8 @@ extension TrainingTables {
         guard let partition = record.partition, let values = partition.values, values.count == partition.rows.count
         else { return "" }
         let rows = partition.rows
-        var (shown, rest) = (Array(rows.indices), "")
+        var shown = Array(rows.indices)
+        var rest = ""
         if rows.count > 200 {
             shown.sort { (rows[$1], $0) < (rows[$0], $1) }
             shown.removeSubrange(20..<rows.count - 5)

@@ -68,7 +68,8 @@ package struct TerminalDistributions {
     /// other bars.
     private static func lastTau(of series: [Series], workers: Int) -> UInt64 {
         let percentiles = series.map { StalenessTable.percentiles([0.9, 0.995], of: $0.histograms) }
-        let (bulk, tail) = (percentiles.map { $0[0] }.max() ?? 0, percentiles.map { $0[1] }.max() ?? 0)
+        let bulk = percentiles.map { $0[0] }.max() ?? 0
+        let tail = percentiles.map { $0[1] }.max() ?? 0
         return max(1, min(tail, 3 * min(1 << 60, max(bulk, UInt64(workers)))))
     }
 

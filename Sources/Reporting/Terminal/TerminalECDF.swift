@@ -55,7 +55,8 @@ public struct TerminalECDF: Sendable {
     /// The share of the values up to each of the increasing `limits`.
     private func shares(upTo limits: [UInt64]) -> [Double] {
         let all = counts.reduce(0.0) { $0 + Double($1.count) }
-        var (next, sum) = (0, 0.0)
+        var next = 0
+        var sum = 0.0
         return limits.map { limit in
             while next < counts.count && counts[next].value <= limit {
                 sum += Double(counts[next].count)

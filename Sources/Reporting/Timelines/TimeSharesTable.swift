@@ -14,7 +14,8 @@ package enum TimeSharesTable {
         var shown = Array(shares.indices)
         var rest = ""
         if !isDetailed && shares.count > mostWorkers {
-            let (ordered, half) = (shown.sorted { shares[$0].waiting < shares[$1].waiting }, mostWorkers / 2)
+            let ordered = shown.sorted { shares[$0].waiting < shares[$1].waiting }
+            let half = mostWorkers / 2
             shown = (ordered.prefix(half) + ordered.suffix(half)).sorted()
             rest = "the \(half) workers that wait least and the \(half) that wait most; --details shows all\n"
         }
