@@ -7,7 +7,8 @@
 // parameters of a user or item are penalised once for each of its ratings (Koren, Bell and Volinsky 2009; for least
 // squares Zhou et al. 2008). With e = y_ui - r_ui, the SGD step (equation 1.11 of the book) for rating r_ui is:
 //
-//   p_u -= gamma (e q_i + l2 p_u)     q_i -= gamma (e p_u + l2 q_i)     b_u -= gamma (e + l2 b_u)     c_i -= gamma (e + l2 c_i)
+//   p_u -= gamma (e q_i + l2 p_u)     q_i -= gamma (e p_u + l2 q_i)
+//   b_u -= gamma (e + l2 b_u)         c_i -= gamma (e + l2 c_i)
 //
 // Ratings need not be on a five-star scale. If they are s times as large, the factors grow by sqrt(s), but the biases
 // grow by s. No single step size or penalty then suits both. So the parameter vector x can hold the biases in units of

@@ -64,7 +64,7 @@ public enum StalenessFile {
     /// | `all` | | tau | updates |
     /// | `worker`, `server` | its number | tau | updates |
     /// | `readSpan` | | updates by others during a read | reads |
-    /// | `delayedBy` | the delayed worker | the delaying worker | updates by the delaying worker that updates of the delayed one missed |
+    /// | `delayedBy` | the delayed worker | the delaying worker | its updates that the delayed one's updates missed |
     /// | `overTime` | updates of the model until the end of the period | mean tau | updates |
     /// | `lockWait` | the shortest wait in seconds; the longest is twice that | mean tau | updates |
     public static func csv(_ staleness: StalenessSummary) -> String {

@@ -15,7 +15,7 @@ public import Platform
 /// | 8 | L, the length of the next part |
 /// | L | facts about the run: lines `key=value`, in UTF-8 |
 /// | 8 | G, the number of gradients: updates times gradients per update |
-/// | 20 G | for each gradient: worker (4 bytes), minibatch (8), tau = t - D(t) (4), and the step size as a float32 (4) |
+/// | 20 G | for each gradient: worker (4 bytes), minibatch (8), tau = t - D(t) (4), step size as a float32 (4) |
 /// | 8 | a checksum of all bytes before it |
 @_documentation(visibility: internal)
 public struct RecordedOrder: Sendable, Equatable {
