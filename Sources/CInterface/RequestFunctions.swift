@@ -73,7 +73,8 @@ public func releaseMemory(_ hold: UInt64) -> Int32 { perform { try holds.remove(
 
 private func lane(of rank: Int32) throws(InputError) -> RequestQueue.Lane {
     let rank = try checked(rank, in: RELAXED_ANY_RANK...Int(Int32.max), "rank")
-    return rank == RELAXED_ANY_RANK ? .all : .worker(rank == RELAXED_NO_RANK ? nil : rank)
+    if rank == RELAXED_ANY_RANK { return .all }
+    return .worker(rank == RELAXED_NO_RANK ? nil : rank)
 }
 
 extension RequestQueue {

@@ -22,6 +22,7 @@ struct ReceivedSignals: ~Copyable, Sendable {
             .exchanged
         // Relaxed ordering suffices, because the time publishes no other data.
         let first = firstNanoseconds.compareExchange(expected: 0, desired: max(1, now), ordering: .relaxed).original
-        return isFirst ? .first : first != 0 && now > first + Self.echoNanoseconds ? .later : .echo
+        if isFirst { return .first }
+        return first != 0 && now > first + Self.echoNanoseconds ? .later : .echo
     }
 }

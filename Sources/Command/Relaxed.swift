@@ -105,7 +105,8 @@ struct Relaxed: ParsableCommand {
         var path = ["relaxed"]
         for word in arguments {
             // ArgumentParser handles `relaxed help VERB`.
-            if verbs.isEmpty || word.hasPrefix("-") || path.count == 1 && word == "help" { return }
+            let isHelpVerb = path.count == 1 && word == "help"
+            if verbs.isEmpty || word.hasPrefix("-") || isHelpVerb { return }
             guard let verb = verbs.first(where: { $0.commandName == word }) else {
                 throw InputError(
                     at: path.joined(separator: " "), unknown: word, expected: verbs.compactMap(\.commandName),

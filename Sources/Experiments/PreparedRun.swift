@@ -291,8 +291,8 @@ public struct PreparedRun: Sendable {
     /// Whether the results are independent of the machine's load: the clock is virtual, and no real time is measured.
     var isIndependentOfLoad: Bool {
         let clock = options.clock
-        return clock.kind.isVirtual && (clock.computeSeconds != nil || clock.straggler.isTrace)
-            && clock.codecTime != .measured
+        let hasModelledCompute = clock.computeSeconds != nil || clock.straggler.isTrace
+        return clock.kind.isVirtual && hasModelledCompute && clock.codecTime != .measured
     }
 
     // MARK: Making

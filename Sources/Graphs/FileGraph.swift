@@ -44,12 +44,13 @@ public struct FileGraph: Graph {
             throw InputError(at: text.name, found: "no edge", expected: "one edge per line, such as 0,1")
         }
         if !list.edges.isEmpty, !workers.contains(nodes.count) {
+            let usualWorkers = "\(nodes.count < usual ? "all " : "")\(usual) workers"
             throw InputError(
                 at: text.name,
                 found: "edges of \(nodes.count) workers, ranks \(nodes.lowerBound) to \(nodes.upperBound - 1)",
                 expected: workers.count > 1
                     ? "at most \(workers.upperBound) workers"
-                    : "edges of \(nodes.count < usual ? "all " : "")\(usual) workers, or \(Setting.workers) \(nodes.count)"
+                    : "edges of \(usualWorkers), or \(Setting.workers) \(nodes.count)"
             )
         }
         try self.init(list, name: text.name, workers: max(1, nodes.count))

@@ -14,7 +14,8 @@ enum GraphFileFormat {
         guard let first = lines.first else { return nil }
         let joined = lines.joined().filter { !$0.isWhitespace }
         if first.hasPrefix("<") {
-            return joined.contains("<graphml") ? "GraphML" : joined.contains("<gexf") ? "GEXF" : "XML"
+            if joined.contains("<graphml") { return "GraphML" }
+            return joined.contains("<gexf") ? "GEXF" : "XML"
         }
         if first.hasPrefix("%%matrixmarket") { return "Matrix Market" }
         if ["{\"", "[{", "[["].contains(where: { joined.hasPrefix($0) }) { return "JSON" }

@@ -16,6 +16,9 @@ public struct Star: Graph {
 
     public func slots(of rank: Int, round: Int) -> [Int?] {
         // Rank 0 sends to rank n, and receives from it, in slot n - 1.
-        (1..<max(1, workers)).map { rank == 0 ? $0 : rank == $0 ? 0 : nil }
+        (1..<max(1, workers)).map { other -> Int? in
+            if rank == 0 { return other }
+            return rank == other ? 0 : nil
+        }
     }
 }

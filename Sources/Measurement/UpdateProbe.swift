@@ -205,7 +205,8 @@ public import Platform
         let switches = replayedSwitches ?? contextSwitches()
         defer { switchesSeen = switches }
         guard let interrupted else { return .unknown }
-        return interrupted ? .inUpdate : switches > switchesSeen ? .betweenUpdates : .unknown
+        if interrupted { return .inUpdate }
+        return switches > switchesSeen ? .betweenUpdates : .unknown
     }
 
     private func noteAbsence(until now: UInt64, _ completed: UInt64) {

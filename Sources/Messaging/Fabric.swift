@@ -159,7 +159,8 @@ public final class Fabric: Sendable {
         activities = processes == nil ? [] : local.map { _ in RankActivity(keptEvents: keptEvents / count) }
         let hasThreads = !clock.isVirtual && processes == nil
         let keepsAll = hasThreads && keptEvents > 0
-        let logClock = keepsAll || hasThreads && !clock.isModel && straggler != .none ? gate.makeLogClock() : nil
+        let hasRealStragglers = hasThreads && !clock.isModel && straggler != .none
+        let logClock = keepsAll || hasRealStragglers ? gate.makeLogClock() : nil
         keepsThreadTimeline = keepsAll
         threadLogs = (0..<count).map { rank in
             guard let logClock, keepsAll || straggler.affects(rank) else { return nil }

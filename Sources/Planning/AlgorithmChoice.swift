@@ -72,10 +72,9 @@ package struct AlgorithmChoice {
     }
 
     func compared(on kind: RowKind) -> [Algorithm] {
-        named
-            ?? (purpose == .staleness
-                ? defaultAlgorithms
-                : [kind == .dense ? defaultAlgorithms[defaultAlgorithms.count - 1] : defaultAlgorithms[0]])
+        if let named { return named }
+        if purpose == .staleness { return defaultAlgorithms }
+        return [kind == .dense ? defaultAlgorithms[defaultAlgorithms.count - 1] : defaultAlgorithms[0]]
     }
 
     /// Makes `hogwild` the default on sparse rows again. Call this after weight decay has been turned into an L2

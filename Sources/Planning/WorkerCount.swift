@@ -51,8 +51,8 @@ extension LoadedVariant {
             request.workers == nil && request.purpose == .training && listedCPUs == nil && groups == nil
             && request.clock == .native
             && !request.requestsStalenessRecording && !request.hasStragglers && !request.usesTheoreticalStepSize
-        return isUnconstrained
-            ? limitedByRows(request.problem == nil || basis.isVersion03 ? cores : min(cores, WorkerCount.usual)) : nil
+        guard isUnconstrained else { return nil }
+        return limitedByRows(request.problem == nil || basis.isVersion03 ? cores : min(cores, WorkerCount.usual))
     }
 
     /// The default N, with the reason for it. The first rule that applies decides.

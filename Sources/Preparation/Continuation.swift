@@ -40,7 +40,8 @@ package struct Continuation: Sendable {
             return
         }
         let isCounted = earlier != nil && earlier?.isPartial != true
-        let seen = (earlier?.rows ?? 0) + (isCounted ? 0 : max(Self.assumedRows, earlier == nil ? file.rows : 0))
+        let uncounted = max(Self.assumedRows, earlier == nil ? file.rows : 0)
+        let seen = (earlier?.rows ?? 0) + (isCounted ? 0 : uncounted)
         let byRows = min(1, (isFactorisation ? 1 : 2) * Double(file.rows) / (Double(seen) + Double(file.rows)))
         stepShare = max(byRows, newShare, Self.leastShare)
         let added = "the file adds \(Quantity.grouped(file.rows)) \(file.rows == 1 ? "row" : "rows")"

@@ -68,8 +68,14 @@ extension DataPreparation {
         case .ratings: return nil
         case .linear(let model):
             let positive = model.trailer.details.positive
+            let loss: ModelLoss =
+                switch model.loss {
+                case .squared: .squared
+                case .hinge: .hinge
+                case .logistic: .logistic
+                }
             let labels = LabelMap(
-                loss: model.loss == .squared ? .squared : model.loss == .hinge ? .hinge : .logistic,
+                loss: loss,
                 classes: model.loss == .squared ? [] : [model.negativeLabel.text, model.positiveLabel.text],
                 positive: positive, joinsLabels: positive != nil)
             self.init(model.trailer, features: model.weights.count, labels)

@@ -110,7 +110,8 @@ extension LabelMap {
             // A few whole numbers that rarely repeat could be classes or quantities. Choose the logistic loss on
             // purpose: it fails with an error that lists the labels, so that the user decides.
             let isUnclear = counts.count <= 10 && 2 * counts.count > rows.rowCount && counts.allSatisfy(\.label.isWhole)
-            return counts.count <= 2 || isUnclear ? .logistic : rows.hasManyClasses ? .softmax : .squared
+            if counts.count <= 2 || isUnclear { return .logistic }
+            return rows.hasManyClasses ? .softmax : .squared
         }
         guard table.classNames != nil || labels.areClassesOfTable(rowCount: rows.rowCount) else { return .squared }
         let isBinary = [-1, 0].contains { negative in counts.allSatisfy { [negative, 1].contains($0.label.value) } }

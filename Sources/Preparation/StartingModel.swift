@@ -31,8 +31,15 @@ package struct StartingModel {
     /// Throws if the model is for another kind of data than `input`.
     package func check(_ input: DataInput) throws(InputError) {
         guard preparation?.columns.accepts(input.format) ?? (input.format == .ratings) else {
-            let own = ratings != nil ? "ratings" : network != nil ? "dense rows" : "sparse rows"
-            let wanted = input.format == .ratings ? "ratings" : input.format.isDense ? "dense rows" : "sparse rows"
+            let own = if ratings != nil { "ratings" } else if network != nil { "dense rows" } else { "sparse rows" }
+            let wanted =
+                if input.format == .ratings {
+                    "ratings"
+                } else if input.format.isDense {
+                    "dense rows"
+                } else {
+                    "sparse rows"
+                }
             throw InputError(
                 at: place, found: "a model for \(own)",
                 expected: "a model for \(wanted), because the data have the format \(input.format.rawValue)")

@@ -59,11 +59,11 @@ extension TrainingRows {
         // Each CPU is listed once, in the order of the ranks, even if several workers share it.
         var seen: Set<Int> = []
         let cpus = placement.workers.compactMap(\.cpu).filter { seen.insert($0).inserted }
+        let noun = cpus.count == 1 ? "CPU" : "CPUs"
+        let pinning = cpus.isEmpty ? ", not pinned\n" : " on \(noun) \(CPUList.format(cpus)) (\(placement.rule))\n"
         return describe()
             + "read in \(Quantity.seconds(readSeconds)) by \(Quantity.plural(placement.workers.count, reader))"
-            + (cpus.isEmpty
-                ? ", not pinned\n"
-                : " on \(cpus.count == 1 ? "CPU" : "CPUs") \(CPUList.format(cpus)) (\(placement.rule))\n")
+            + pinning
     }
 
     /// Returns the batch size B of a worker. Default: 64, or a worker's number of rows if that is smaller. Throws if

@@ -82,7 +82,8 @@ public struct EventFile {
             try expect("}", ", or }")
         }
         guard let at, let from, let to, let megabytes else {
-            let missing = at == nil ? "at" : from == nil ? "from" : to == nil ? "to" : "megabytes"
+            let missing =
+                if at == nil { "at" } else if from == nil { "from" } else if to == nil { "to" } else { "megabytes" }
             throw error(
                 at: start, found: "an event without \"\(missing)\"", expected: "the keys at, from, to and megabytes")
         }
@@ -284,10 +285,8 @@ public struct EventFile {
         let found = word.isEmpty ? rest.prefix(1) : word
         let isVisible = found.unicodeScalars.allSatisfy { $0.value >= 0x20 && $0 != "\u{FFFD}" && $0.value != 0x7F }
         if found == "\"" { return error(at: position, found: "text in quotes", expected: expected) }
-        return error(
-            at: position,
-            found: found.isEmpty ? "the end of the file" : isVisible ? "\"\(found)\"" : "an unprintable byte",
-            expected: expected)
+        if found.isEmpty { return error(at: position, found: "the end of the file", expected: expected) }
+        return error(at: position, found: isVisible ? "\"\(found)\"" : "an unprintable byte", expected: expected)
     }
 
     private func error(at position: Int, found: String, expected: String) -> InputError {

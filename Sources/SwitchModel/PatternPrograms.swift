@@ -180,10 +180,24 @@ public struct PatternPrograms: RankPrograms {
         let given = (workers - 1) >> (round - 1) + 1 - kept
         let isPaired = workers.nonzeroBitCount == 1
         if !step.isMultiple(of: 2) {
-            return .receive(
-                from: isPaired ? rank ^ kept : isHalving ? left(of: rank, by: kept) : right(of: rank, by: kept))
+            let sender =
+                if isPaired {
+                    rank ^ kept
+                } else if isHalving {
+                    left(of: rank, by: kept)
+                } else {
+                    right(of: rank, by: kept)
+                }
+            return .receive(from: sender)
         }
-        let peer = isPaired ? rank ^ kept : isHalving ? right(of: rank, by: kept) : left(of: rank, by: kept)
+        let peer =
+            if isPaired {
+                rank ^ kept
+            } else if isHalving {
+                right(of: rank, by: kept)
+            } else {
+                left(of: rank, by: kept)
+            }
         let first = isHalving ? peer : rank
         return .send(
             to: peer,
@@ -236,7 +250,8 @@ public struct PatternPull: RankPrograms {
 
     public func operation(of rank: Int, at step: Int) -> RankOperation? {
         let workers = whole.workers
-        let firstHalf = whole.pattern == .multiServer ? 3 * (workers - 1) : rank == workers ? workers : 1
+        let firstHalf =
+            if whole.pattern == .multiServer { 3 * (workers - 1) } else if rank == workers { workers } else { 1 }
         return whole.operation(of: rank, at: firstHalf + step)
     }
 }

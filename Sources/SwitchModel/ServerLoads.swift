@@ -47,9 +47,7 @@ public struct ServerLoads: Sendable, Equatable {
         let share = count > 1 ? " / K" : ""
         let port = cost.ports == .pipelined ? "t_transfer\(share)" : "(t_latency + t_transfer\(share))"
         let moved =
-            count == 1
-            ? "(t_latency + t_transfer)"
-            : cost.ports == .pipelined ? "(t_latency + t_transfer)" : "(K t_latency + t_transfer)"
+            count == 1 || cost.ports == .pipelined ? "(t_latency + t_transfer)" : "(K t_latency + t_transfer)"
         let own = "\(pipelined > 1 ? "" : "2 ")\(moved) + t_compute"
         return ClosedForm(
             seconds: Double(rounds) * max(cycle, Double(workers) * hold) + Double(turn) * hold + whole,

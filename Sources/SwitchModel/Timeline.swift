@@ -125,7 +125,8 @@ public struct Timeline: Sendable {
         let order = postings.indices.sorted {
             let a = postings[$0]
             let b = postings[$1]
-            return a.at != b.at ? a.at < b.at : a.from != b.from ? a.from < b.from : $0 < $1
+            if a.at != b.at { return a.at < b.at }
+            return a.from != b.from ? a.from < b.from : $0 < $1
         }
         for index in order {
             let posting = postings[index]

@@ -162,7 +162,8 @@ public struct IterationCost: Sendable, Encodable, Equatable {
         let isAsynchronous = algorithm.facts.evaluates.countsUpdates
         // Choose the number of rounds. In one round, each worker computes one gradient.
         let affordable = max(32, mostMessages / (2 * max(1, forecast.servers) * workers))
-        let fewest = min(affordable, clock.straggler != .none ? 512 : isAsynchronous ? 192 : 32)
+        let enough = if clock.straggler != .none { 512 } else if isAsynchronous { 192 } else { 32 }
+        let fewest = min(affordable, enough)
         let rounds = isDrawn ? max(fewest, 32_768 / workers) : fewest
         // Round the steps up to a multiple of 16 periods, so that each of the 16 evaluations comes at the end of a
         // period.

@@ -140,7 +140,8 @@ public struct TargetRuns {
                 candidate, workers: workers, size, clock: clock, collective: collective,
                 isOver: { updates, _ in updates > least }, progress)
             if let found { best = found }
-            return found != nil ? .usable : isSlow ? .tooSmall : .tooLarge
+            if found != nil { return .usable }
+            return isSlow ? .tooSmall : .tooLarge
         }
         // The search evaluates rarely, and linear interpolation then overestimates the time to the target. So repeat
         // the best run, and time it as `relaxed train` does.
@@ -180,7 +181,8 @@ public struct TargetRuns {
                 candidate, workers: workers, size, clock: clock, collective: candidate.collective,
                 isOver: { _, seconds in seconds > least }, { _ in })
             if let found { best = found }
-            return found != nil ? .usable : isSlow ? .tooSmall : .tooLarge
+            if found != nil { return .usable }
+            return isSlow ? .tooSmall : .tooLarge
         }
         return best?.whole
     }

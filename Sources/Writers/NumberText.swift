@@ -30,7 +30,8 @@ package enum NumberText {
     }
 
     package static func nonFinite(_ value: Double) -> String {
-        value.isNaN ? "nan" : value > 0 ? "inf" : "-inf"
+        if value.isNaN { return "nan" }
+        return value > 0 ? "inf" : "-inf"
     }
 
     /// The decimal exponent of `value` after rounding to `digits` significant digits: 1 for 9.9996 with 4 digits.

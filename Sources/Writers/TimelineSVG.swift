@@ -165,6 +165,7 @@ extension Timeline {
     package static func hundredths(_ value: Double) -> String {
         let (whole, rest) = Int((value * 100).rounded()).quotientAndRemainder(dividingBy: 100)
         if rest == 0 { return String(whole) }
-        return rest % 10 == 0 ? "\(whole).\(rest / 10)" : rest < 10 ? "\(whole).0\(rest)" : "\(whole).\(rest)"
+        if rest % 10 == 0 { return "\(whole).\(rest / 10)" }
+        return rest < 10 ? "\(whole).0\(rest)" : "\(whole).\(rest)"
     }
 }

@@ -126,7 +126,8 @@ package enum SweptCollective: Hashable, Sendable {
     /// The rank with which `rank` exchanges its vector in `pairs`; nil if it is idle.
     static func partner(of rank: Int, workers: Int) -> Int? {
         let half = workers / 2
-        return rank < half ? rank + half : rank < 2 * half ? rank - half : nil
+        if rank < half { return rank + half }
+        return rank < 2 * half ? rank - half : nil
     }
 }
 

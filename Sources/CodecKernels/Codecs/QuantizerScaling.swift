@@ -43,7 +43,7 @@ extension Quantizer {
                 if !(s * step).isFinite { step = step.nextDown }
             }
             // Rescale extreme values, so that no sum or quotient is infinite or denormal.
-            let scale: Float = s * step > 0x1p119 ? 0x1p-8 : step < 0x1p-100 ? 0x1p64 : 1
+            let scale: Float = if s * step > 0x1p119 { 0x1p-8 } else if step < 0x1p-100 { 0x1p64 } else { 1 }
             let largest = Float(min(limit, Double(Float.greatestFiniteMagnitude)))
             // Even if the step was rounded down, the most negative float must map to a code of at least 0.
             let offset = max(s * (step * scale), largest * scale)

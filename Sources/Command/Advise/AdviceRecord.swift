@@ -147,8 +147,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
         // If candidates ran on the modelled network, their measured times decide.
         let isRun = rows.contains { $0.measured != nil }
         let seconds = rows.map { row in
-            asked.isWithData
-                ? (isRun ? row.measured?.seconds : row.predictedSeconds) ?? .infinity : row.price.secondsPerGradient
+            guard asked.isWithData else { return row.price.secondsPerGradient }
+            return (isRun ? row.measured?.seconds : row.predictedSeconds) ?? .infinity
         }
         let best = asked.isWithData ? NetworkAdvice.fastest(seconds) : NetworkAdvice.choice(seconds)
         advised = best
@@ -324,11 +324,13 @@ struct AdviceRecord: AdviceText, JSONRecord {
         }
         let chosen = lines[advised]
         if let coded = best(.compression) {
-            remarks.append(
-                coded.speedUp > 1.05
-                    ? "\(coded.title) makes iterations \(Quantity.number(coded.speedUp, digits: 3)) times as fast"
-                    : "compression does not make iterations faster"
-                        + (chosen.row.candidate.relaxation == .compression ? ", but needs fewer of them" : ""))
+            if coded.speedUp > 1.05 {
+                remarks.append(
+                    "\(coded.title) makes iterations \(Quantity.number(coded.speedUp, digits: 3)) times as fast")
+            } else {
+                let benefit = chosen.row.candidate.relaxation == .compression ? ", but needs fewer of them" : ""
+                remarks.append("compression does not make iterations faster" + benefit)
+            }
         }
         if let exact = best(.none)?.row.slowedBy {
             let gaining = lines.filter { !$0.isSynchronous && ($0.row.slowedBy ?? exact) < 0.8 * exact }

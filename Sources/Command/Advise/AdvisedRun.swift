@@ -101,7 +101,7 @@ struct AdvisedRun {
 
     /// Formats a time with six digits and a unit, as the command line accepts it.
     private static func text(_ seconds: Double) -> String {
-        let (unit, name) = seconds < 1e-3 ? (1e-6, "us") : seconds < 1 ? (1e-3, "ms") : (1, "s")
+        let (unit, name) = if seconds < 1e-3 { (1e-6, "us") } else if seconds < 1 { (1e-3, "ms") } else { (1.0, "s") }
         return Quantity.plain(seconds / unit) + name
     }
 }

@@ -75,7 +75,8 @@ struct BenchCompareCommand: VerbCommand {
     /// group, larger changes come first.
     private static func largestChanges(_ rows: [BenchComparison.Row]) -> [BenchComparison.Row] {
         func order(_ row: BenchComparison.Row) -> (Int, Double) {
-            (row.verdict == .slower ? 2 : row.verdict == .faster ? 1 : 0, max(row.timeRatio, 1 / row.timeRatio))
+            let severity = if row.verdict == .slower { 2 } else if row.verdict == .faster { 1 } else { 0 }
+            return (severity, max(row.timeRatio, 1 / row.timeRatio))
         }
         return Array(rows.sorted { order($0) > order($1) }.prefix(mostRows))
     }

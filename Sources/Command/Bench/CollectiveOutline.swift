@@ -29,7 +29,7 @@ struct CollectiveOutline {
         if !sweeps.isEmpty, sweeps.allSatisfy({ $0[0].mixing?.rho != nil }) {
             return graphText + barrierNote.map { $0 + "\n" }.joined()
         }
-        let table = sweeps.isEmpty ? barrierTable : sweeps.count == 1 ? sizeTable : comparison
+        let table = if sweeps.isEmpty { barrierTable } else if sweeps.count == 1 { sizeTable } else { comparison }
         return table.rendered(width: Terminal.shortWidth) + notes.map { $0.wrapped() + "\n" }.joined()
     }
 
@@ -127,15 +127,17 @@ struct CollectiveOutline {
     private var notes: [String] {
         guard let best = sweeps.max(by: { Self.average($0) < Self.average($1) }) else { return spread(barriers) }
         let rate = CollectiveRow.gigabytes(Self.average(best))
-        var notes = [
-            sweeps.count == 1
-                ? "average bus bandwidth: \(rate) GB/s"
-                : hasCodecs
-                    ? "times are medians, and include the codec. At the largest size, messages are `ratio` times "
-                        + "smaller, and `error` is |result - mean|^2 / |mean|^2"
-                    : "times are medians; busbw is the average bus bandwidth over all sizes. "
-                        + "Highest: \(name(best[0])), \(rate) GB/s"
-        ]
+        let legend =
+            if sweeps.count == 1 {
+                "average bus bandwidth: \(rate) GB/s"
+            } else if hasCodecs {
+                "times are medians, and include the codec. At the largest size, messages are `ratio` times "
+                    + "smaller, and `error` is |result - mean|^2 / |mean|^2"
+            } else {
+                "times are medians; busbw is the average bus bandwidth over all sizes. "
+                    + "Highest: \(name(best[0])), \(rate) GB/s"
+            }
+        var notes = [legend]
         if shownSweeps.count < sweeps.count { notes.append("these are the fastest for each N; --details shows all") }
         return notes + barrierNote + spread(sweeps.map { $0[$0.count - 1] })
     }

@@ -48,9 +48,8 @@ struct CollectivePlan {
         collectives = try given.sweptCollectives()
         // All graphs at all sizes would take minutes.
         let isOneSize = given.b == nil && given.e == nil && collectives.contains(where: \.standsForAllGraphs)
-        let asked = try given.sizes(
-            unit: 4, smallest: isOneSize ? "1M" : "4",
-            largest: isOneSize ? "1M" : given.clockKind == .mpi ? "4M" : "64M")
+        let usualLargest = given.clockKind == .mpi ? "4M" : "64M"
+        let asked = try given.sizes(unit: 4, smallest: isOneSize ? "1M" : "4", largest: isOneSize ? "1M" : usualLargest)
         let counts = try Self.workerCounts(given, collectives)
         let placed = try variants.map { variant throws(InputError) in try variant.place(workers: counts?.last) }
         let most = placed[0].placement.workers.count
@@ -227,7 +226,7 @@ struct CollectivePlan {
     private func modelledIterations(_ sweep: CollectiveSweep, predicted: Double, _ straggler: Straggler) -> Int {
         if let n = given.n { return n }
         if given.clockKind == .wall { return min(max(Int(1 / max(predicted, 1e-4)), 5), 200) }
-        let most = straggler.isDrawn ? 20 : sweep.collective.isPredictable ? 1 : 5
+        let most = if straggler.isDrawn { 20 } else if sweep.collective.isPredictable { 1 } else { 5 }
         return min(max(300_000 / max(1, sweep.messageCount), 2), most)
     }
 

@@ -118,11 +118,9 @@ struct TensorComparison {
     private func heading(_ total: CodecTotal, of tensors: [StoredTensor], showsWorst: Bool, showsRatio: Bool) -> String
     {
         let types = Set(tensors.map(\.type.description)).sorted().listed("and")
-        let more =
-            showsWorst
-            ? "worst: the largest error of a tensor"
-            : (showsRatio ? "ratio: to that size; " : "")
-                + "encode, decode: GB/s of float32\(plan.workers > 1 ? " per worker" : "")"
+        let ratioLegend = showsRatio ? "ratio: to that size; " : ""
+        let speedLegend = "encode, decode: GB/s of float32\(plan.workers > 1 ? " per worker" : "")"
+        let more = showsWorst ? "worst: the largest error of a tensor" : ratioLegend + speedLegend
         return """
             \(Quantity.plural(tensors.count, "tensor")), \(Quantity.bytes(total.storedBytes)) as \(types). bits: per \
             value; \(more); error: |Q(y) - y|^2 / |y|^2, tensor by tensor; train: the error in a step of training

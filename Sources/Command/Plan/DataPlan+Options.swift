@@ -32,7 +32,7 @@ extension DataPlan {
         countsFromZero = given.zeroBased != nil
         isSparse = given.sparse != nil
         cache = given.cacheFile.map { .at($0) } ?? (given.cache == nil ? .none : .besideSource)
-        intercept = given.noIntercept != nil ? false : given.intercept != nil ? true : nil
+        intercept = if given.noIntercept != nil { false } else if given.intercept != nil { true } else { nil }
         scalesAsNeeded =
             hasAutomaticAlgorithm && given.stepSize?.hasPrefix("pilot") != false && given.l2 == nil
             && given.weightDecay == nil

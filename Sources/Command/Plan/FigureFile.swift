@@ -14,7 +14,8 @@ struct FigureFile {
 
     /// Returns nil if the name has no known extension.
     init?(named path: String) {
-        let ending = path == "-" ? "svg" : path.contains(".") ? path.split(separator: ".").last?.lowercased() ?? "" : ""
+        let pathExtension = path.contains(".") ? path.split(separator: ".").last?.lowercased() ?? "" : ""
+        let ending = path == "-" ? "svg" : pathExtension
         self.path = path
         format = Gnuplot.Format(rawValue: ending)
         if format == nil && ending != "csv" { return nil }

@@ -127,7 +127,7 @@ extension VariantRequest {
             }
         // With `--quiet` and without `--json`, nobody would see the measured cost of recording.
         options.recordingCost =
-            isQuiet && given.json == nil ? .never : given.measureCost == nil ? .whereCheap : .always
+            if isQuiet && given.json == nil { .never } else if given.measureCost == nil { .whereCheap } else { .always }
         options.keepsUpdateLog = given.updateLog != nil
         options.recordsOrder = given.recordOrder != nil
         options.keepsComputeTrace = given.computeTrace != nil

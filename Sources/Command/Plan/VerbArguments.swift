@@ -115,9 +115,8 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
     private static func argument(_ name: String, _ facts: OptionFacts) -> Any {
         let isShown = name == facts.name && facts.verbs.contains(Command.verb)
         let isRare = facts.rareVerbs.contains(Command.verb) && !writesCompletions
-        let help = ArgumentHelp(
-            facts.help(for: Command.verb), valueName: facts.valueName,
-            visibility: !isShown ? .private : isRare ? .hidden : .default)
+        let visibility: ArgumentVisibility = if !isShown { .private } else if isRare { .hidden } else { .default }
+        let help = ArgumentHelp(facts.help(for: Command.verb), valueName: facts.valueName, visibility: visibility)
         let names: NameSpecification =
             name.count == 1 ? .customShort(Character(name)) : .customLong(name)
         if facts.isFlag { return Flag(wrappedValue: false, name: names, help: help) }

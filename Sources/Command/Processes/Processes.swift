@@ -30,8 +30,9 @@ enum Processes {
     static func isAsked(by words: [String]) -> Bool {
         let option = "\(Options.clock.clock)"
         let verbs = Options.clock.clock.facts.verbs.map { $0.rawValue.split(separator: " ").map(String.init) }
-        let values = zip(words, words.dropFirst() + [""]).compactMap { word, next in
-            word == option ? next : word.hasPrefix(option + "=") ? String(word.dropFirst(option.count + 1)) : nil
+        let values = zip(words, words.dropFirst() + [""]).compactMap { word, next -> String? in
+            if word == option { return next }
+            return word.hasPrefix(option + "=") ? String(word.dropFirst(option.count + 1)) : nil
         }
         return values.last == ClockKind.mpi.rawValue && verbs.contains { words.starts(with: $0) }
             && Set(words).isDisjoint(with: ["-h", "--help", "--help-hidden"])

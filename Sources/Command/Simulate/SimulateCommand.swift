@@ -213,13 +213,12 @@ struct SimulateCommand: VerbCommand {
         let text = lines(on: timeline, closed, title: title)
         output.show((output.isDetailed ? text : text.wrapped()) + remarks)
         if isKept, given.summary == nil, timeline.messageCount <= Self.mostInText {
-            output.show(
-                "\n"
-                    + (output.isDetailed
-                        ? timeline.lanes(rank: name)
-                        : timeline.lanes(
-                            width: Terminal.shortWidth,
-                            maximumRanks: remarks.isEmpty ? Self.shownRanks : Self.shownRanks / 2, rank: name)))
+            let maximumRanks = remarks.isEmpty ? Self.shownRanks : Self.shownRanks / 2
+            let lanes =
+                output.isDetailed
+                ? timeline.lanes(rank: name)
+                : timeline.lanes(width: Terminal.shortWidth, maximumRanks: maximumRanks, rank: name)
+            output.show("\n" + lanes)
             if (1...(output.isDetailed ? 40 : 8)).contains(timeline.messageCount) {
                 output.show("\n" + timeline.table())
             }

@@ -60,7 +60,8 @@ struct SurveyCommand: VerbCommand {
         if page != "-", FigureFile(named: page) != nil || [".json", ".tex"].contains(where: page.hasSuffix) {
             throw InputError(at: out, found: page, expected: "the name of a page, such as survey.html")
         }
-        let stem = page == "-" ? "survey" : page.hasSuffix(".html") ? String(page.dropLast(5)) : page
+        let stem =
+            if page == "-" { "survey" } else if page.hasSuffix(".html") { String(page.dropLast(5)) } else { page }
         let record = given.json ?? stem + ".json"
         try FigureFile.refuseOtherFormats(page)
         try OutputTargets.requireDistinct([(out, page), (json, record)], from: [data] + given.inputFiles)

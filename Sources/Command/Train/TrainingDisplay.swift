@@ -148,7 +148,8 @@ final class TrainingDisplay {
         if algorithms.count == 1 && seedsTable != nil {
             running.show(StalenessRemarks.tunedStepSizes(of: records).wrapped() + TrainingTables.warning(on: records))
         }
-        running.show(!swept.isEmpty ? sweepNote : isDetailed ? details(first) : outline(first))
+        let results = if !swept.isEmpty { sweepNote } else if isDetailed { details(first) } else { outline(first) }
+        running.show(results)
         running.show(TimeSharesTable.text(of: first, isDetailed: isDetailed))
         if isDetailed {
             var shown: Set<[String?]> = []

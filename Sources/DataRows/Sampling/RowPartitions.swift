@@ -125,7 +125,13 @@ public final class RowPartitions: Sendable {
         // The upper half of each word is the key to sort by, and the lower half is the row.
         var order = (0..<rowCount).map { row in
             let key: UInt32 =
-                partitioning == .iid ? UInt32(stream.next() >> 32) : looksAtValues ? Self.sortable(values[row]) : 0
+                if partitioning == .iid {
+                    UInt32(stream.next() >> 32)
+                } else if looksAtValues {
+                    Self.sortable(values[row])
+                } else {
+                    0
+                }
             return UInt64(key) << 32 | UInt64(row)
         }
         order.sort()

@@ -59,7 +59,10 @@ enum BinaryFormat {
     /// files.
     private static func isPickle(_ head: [UInt8], last: UInt8?) -> Bool {
         guard head.count > 3, head[0] == 0x80, (2...5).contains(head[1]) else { return false }
-        return last == UInt8(ascii: ".") || head[1] >= 4 && head[2] == 0x95 || head[2] == 0x8A && head[3] == 0x0A
+        let endsWithStop = last == UInt8(ascii: ".")
+        let beginsWithFrame = head[1] >= 4 && head[2] == 0x95
+        let beginsWithLong = head[2] == 0x8A && head[3] == 0x0A
+        return endsWithStop || beginsWithFrame || beginsWithLong
     }
 
     /// Whether the bytes are text. Very short input does not count, because the bytes of a single float may be letters

@@ -18,7 +18,7 @@ package struct TextFile: ~Copyable {
     /// Opens `path`, or standard input for `-`; throws if the file does not exist or is a directory.
     package init(_ path: String, expected: String = "a file of rows LABEL INDEX:VALUE …") throws(InputError) {
         let isStandardInput = path == "-"
-        let name = isStandardInput ? "standard input" : path.isEmpty ? "\"\"" : path
+        let name = if isStandardInput { "standard input" } else if path.isEmpty { "\"\"" } else { path }
         let descriptor = unsafe isStandardInput ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
         var status = stat()
         guard descriptor >= 0, unsafe fstat(descriptor, &status) == 0 else {

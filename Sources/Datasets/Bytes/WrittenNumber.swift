@@ -74,7 +74,7 @@ struct WrittenNumber {
         if unsafe !isSigned && !isInBrackets && rest.take("-") {
             for k in (0..<count).reversed() { plain[k + 1] = plain[k] }
             plain[0] = UInt8(ascii: "-")
-            count = count + 1
+            count += 1
             unsafe rest.skipBlanks()
         }
         if unsafe unit == .none && rest.take("%") { unit = .percent }
@@ -162,7 +162,8 @@ struct WrittenNumber {
     private mutating func takeGroupMark(_ decimal: DecimalMark) -> Int {
         if unsafe take("'") || take("\u{2019}") { return 1 }
         if unsafe takeBlank() { return 2 }
-        return unsafe (decimal == .point ? take(",") : take(".")) ? 3 : 0
+        let hasOtherMark = unsafe take(decimal == .point ? "," : ".")
+        return hasOtherMark ? 3 : 0
     }
 
     /// Copies the digits, with `.` as the decimal mark; returns false if there are none, or if thousands separators are in the wrong places.
@@ -192,7 +193,8 @@ struct WrittenNumber {
             // The character is a thousands separator only if a digit follows. In `12 USD`, for example, the space
             // precedes a unit.
             let isFollowed = unsafe text.first.map { $0 &- 48 < 10 } ?? false
-            if !isFollowed || beginsWithZero || mark > 0 && mark != found || length == 0 || length > 3 {
+            let changesMark = mark > 0 && mark != found
+            if !isFollowed || beginsWithZero || changesMark || length == 0 || length > 3 {
                 unsafe self = unsafe before
                 break
             }
@@ -203,7 +205,10 @@ struct WrittenNumber {
             mark = found
             groups += 1
         }
-        if groups > 0 && (length != 3 || hasPairs && (hasTriples || mark != 3 || decimal == .comma)) { return false }
+        if groups > 0 {
+            let hasMisplacedPairs = hasPairs && (hasTriples || mark != 3 || decimal == .comma)
+            if length != 3 || hasMisplacedPairs { return false }
+        }
         if unsafe take(decimal == .point ? "." : ",") || take(decimal == .point ? "\u{FF0E}" : "\u{FF0C}") {
             plain[count] = UInt8(ascii: ".")
             count += 1

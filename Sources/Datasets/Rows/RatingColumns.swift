@@ -87,16 +87,17 @@ struct RatingColumns {
         // If one of user, item and rating was not found by name, and exactly one column is left over, use that column
         // for it.
         if others.count == 1 {
-            if user == nil && item != nil && (rating != nil || !needsRatings) {
+            let lacksRating = rating == nil && needsRatings
+            if user == nil && item != nil && !lacksRating {
                 user = others[0]
-            } else if item == nil && user != nil && (rating != nil || !needsRatings) {
+            } else if item == nil && user != nil && !lacksRating {
                 item = others[0]
-            } else if rating == nil && user != nil && item != nil && needsRatings {
+            } else if lacksRating && user != nil && item != nil {
                 rating = others[0]
             }
         }
         if let user, let item, rating != nil || !needsRatings { return [user, item] + [rating].compactMap(\.self) }
-        let missing = user == nil ? "users" : item == nil ? "items" : "ratings"
+        let missing = if user == nil { "users" } else if item == nil { "items" } else { "ratings" }
         throw InputError(
             at: "\(name):1", found: "columns \(fields.joined(separator: ", ")), none of them named like \(missing)",
             expected: remedy)

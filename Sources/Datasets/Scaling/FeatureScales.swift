@@ -40,9 +40,10 @@ package struct FeatureScales: Codable, Sendable, Equatable {
 
     /// Whether scales that were read from a file are valid for a model of this shape.
     package func fit(featureCount: Int, hasIntercept: Bool) -> Bool {
-        offsets.count == features.count && divisors.count == features.count && divisors.allSatisfy { $0 > 0 }
-            && zip(features, features.dropFirst()).allSatisfy { $0 < $1 } && features.allSatisfy { $0 < featureCount }
-            && (hasIntercept || !hasOffsets)
+        guard offsets.count == features.count, divisors.count == features.count else { return false }
+        guard divisors.allSatisfy({ $0 > 0 }), hasIntercept || !hasOffsets else { return false }
+        let areAscending = zip(features, features.dropFirst()).allSatisfy { $0 < $1 }
+        return areAscending && features.allSatisfy { $0 < featureCount }
     }
 
     // MARK: Later files

@@ -81,7 +81,12 @@ public struct Standardisation: Codable, Sendable, Equatable {
 
     package init(fitting dataset: DenseDataset, scaling: ColumnScaling) throws(InputError) {
         let heavy = scaling == .logarithmic ? dataset.heavyTailedColumns : []
-        let method: Method = scaling == .all ? .all : scaling == .unscaled ? .none : .byKind
+        let method: Method =
+            switch scaling {
+            case .all: .all
+            case .unscaled: .none
+            default: .byKind
+            }
         self.init(fitting: try dataset.takingLogarithms(of: heavy), method: method)
         logarithmicColumns = heavy
     }

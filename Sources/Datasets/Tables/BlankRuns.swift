@@ -27,7 +27,7 @@ internal import Platform
         for k in last ? range.dropLast() : range {
             let byte = unsafe text[k]
             if byte == UInt8(ascii: "\"") && (isBlank || isQuoted || lastQuote == k - 1) {
-                isQuoted = !isQuoted
+                isQuoted.toggle()
                 lastQuote = k
             }
             let isSeparator = !isQuoted && isBlankByte(byte)
@@ -101,7 +101,7 @@ internal import Platform
             // A doubled quote closes the quoted text and opens it again.
             let toggles = byte == UInt8(ascii: "\"") && (isAtStart || isWaiting || isQuoted || lastQuote == k - 1)
             if toggles {
-                isQuoted = !isQuoted
+                isQuoted.toggle()
                 lastQuote = k
             }
             if isWaiting {

@@ -30,7 +30,8 @@ struct DateColumn {
     func read(dayFirst trained: Bool?, years known: YearWindow?)
         -> (days: [Double], isDayFirst: Bool?, years: YearWindow, remark: String)
     {
-        let own = monthFirst == dayFirst ? nil : isAmbiguous ? trained ?? false : monthFirst == nil
+        let own: Bool? =
+            if monthFirst == dayFirst { nil } else if isAmbiguous { trained ?? false } else { monthFirst == nil }
         var remark = hasDate ? "has dates, read as days since 1970" : "has times, read as shares of a day"
         if let own, let trained {
             remark += "; the \(own ? "day" : "month") comes first, \(own == trained ? "as" : "unlike") in training"

@@ -28,6 +28,7 @@ enum EmptyRows {
         let count = unsafe text[end...].split(separator: UInt8(ascii: "\n")).count { line in
             unsafe line.contains(separator) && !line.contains(where: isValue)
         }
-        return (end, count == 0 ? nil : "left out: \(count) empty row\(count == 1 ? "" : "s") at the end")
+        if count == 0 { return (end, nil) }
+        return (end, "left out: \(count) empty row\(count == 1 ? "" : "s") at the end")
     }
 }

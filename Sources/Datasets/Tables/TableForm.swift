@@ -31,7 +31,8 @@ struct TableForm {
         if first.count < 6, String(decoding: first, as: UTF8.self).lowercased().hasPrefix("sep=") {
             start = unsafe endOfLine(in: text, from: start)
             let isTab = unsafe first.count == 4 && text[..<start].contains(9)
-            told = told ?? (isTab ? 9 : first.count == 5 ? first[4] : nil)
+            let declared: UInt8? = if isTab { 9 } else if first.count == 5 { first[4] } else { nil }
+            told = told ?? declared
         }
         sample = unsafe TextSample(text, from: start)
         let found = unsafe sample.separator(in: text)
@@ -122,10 +123,8 @@ struct TableForm {
         var hasCommas = false
         var rows = (withMarks: 0, decisive: 0)
         for line in sample.lines.prefix(200) where line.range.lowerBound < text.count {
-            guard
-                unsafe text[line.range].contains(UInt8(ascii: ",")) || found.contains(.comma) || earlier == .comma
-                    || earlier != nil && usual == nil,
-                let base = text.baseAddress
+            let checksEveryLine = found.contains(.comma) || earlier == .comma || (earlier != nil && usual == nil)
+            guard unsafe text[line.range].contains(UInt8(ascii: ",")) || checksEveryLine, let base = text.baseAddress
             else { continue }
             // If commas separate the fields, only commas inside quotes may be decimal marks.
             if usual == .point, earlier != .comma, unsafe !text[line.range].contains(UInt8(ascii: "\"")) { continue }

@@ -277,7 +277,8 @@ internal import Platform
             notes.append("the first line is read as column names, as pandas writes them; \(option) no changes that")
             return true
         }
-        if counts[0] > 1_000 || counts[0] == 0 && (counts.count > 3 || numbered.contains { Int(next[$0]) == nil }) {
+        let mayCountFromZero = counts[0] == 0 && (counts.count > 3 || numbered.contains { Int(next[$0]) == nil })
+        if counts[0] > 1_000 || mayCountFromZero {
             notes.append("the first line is read as data; if it numbers the columns, add \(option) yes")
         }
         return false
@@ -292,7 +293,8 @@ internal import Platform
         let isBlank = { (unit: String) in unit.isEmpty || unit == "-" }
         let mostBytes = units.count(where: isBlank) > 1 ? Int.max : 11
         return zip(units, row).allSatisfy { unit, value in
-            isBlank(unit) || isNumber(value) && !isNumber(unit) && unit.utf8.count <= mostBytes && !isMissing(unit)
+            if isBlank(unit) { return true }
+            return isNumber(value) && !isNumber(unit) && unit.utf8.count <= mostBytes && !isMissing(unit)
         }
     }
 

@@ -129,18 +129,24 @@ struct WrittenDate {
         return start(month) + day - 1
     }
 
+    /// Takes the seconds of a time. Returns 0 if the time has none, and nil if no valid number follows the colon.
+    private mutating func takeSecond(isCompact: Bool) -> Int? {
+        if isCompact { return take(digits: 2...2, upTo: 60) ?? 0 }
+        return take(":") ? take(digits: 2...2, upTo: 60) : 0
+    }
+
     private mutating func takeTime() -> Double? {
         let isCompact = rest.prefix(4).count { $0 &- 48 < 10 } == 4
         guard var hour = take(digits: 1...2, upTo: 24), isCompact || take(":"),
             let minute = take(digits: 2...2, upTo: 59),
-            let second = isCompact ? take(digits: 2...2, upTo: 60) ?? 0 : take(":") ? take(digits: 2...2, upTo: 60) : 0
+            let second = takeSecond(isCompact: isCompact)
         else { return nil }
         var fraction = 0.0
         var unit = 0.1
         if take(".") {
             while let digit = take(digits: 1...1) {
-                fraction = fraction + unit * Double(digit)
-                unit = unit / 10
+                fraction += unit * Double(digit)
+                unit /= 10
             }
         }
         _ = take(" ") || take("\u{202F}")
@@ -151,9 +157,8 @@ struct WrittenDate {
     /// Parses a time zone, and returns its offset in seconds.
     private mutating func takeZone() -> Int? {
         if rest.isEmpty || take("Z") || take("UTC") { return 0 }
-        guard let sign = take("+") ? 1 : take("-") ? -1 : nil, let hours = take(digits: 2...2, upTo: 14) else {
-            return nil
-        }
+        let sign: Int? = if take("+") { 1 } else if take("-") { -1 } else { nil }
+        guard let sign, let hours = take(digits: 2...2, upTo: 14) else { return nil }
         _ = take(":")
         return sign * (3_600 * hours + 60 * (take(digits: 2...2, upTo: 59) ?? 0))
     }

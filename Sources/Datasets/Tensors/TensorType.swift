@@ -46,7 +46,10 @@ package struct TensorType: Hashable, Sendable, CustomStringConvertible {
     /// Whether the elements are floats of 8 to 64 bits, which codecs can encode.
     package var isFloat: Bool { ["F16", "BF16", "F32", "F64"].contains(description) || byteFloat != nil }
     /// The format of floats of 8 bits; nil for other types.
-    package var byteFloat: ByteFloat? { description == "F8_E4M3" ? .e4m3 : description == "F8_E5M2" ? .e5m2 : nil }
+    package var byteFloat: ByteFloat? {
+        if description == "F8_E4M3" { return .e4m3 }
+        return description == "F8_E5M2" ? .e5m2 : nil
+    }
     /// The type's code in an NPY header; nil if NumPy has no such type.
     var numPyName: String? { Self.known[description]?.numPy }
 

@@ -187,8 +187,16 @@ extension ProcessTransport {
                         bridge.sendRemote(Packet(confirmation))
                     }
                 } else {
-                    givesUp = signals.isOver || deadline.map { now >= $0 } ?? peers.allSatisfy(signals.hasLeft)
-                    guard postedReceive?.isMatched != true, givesUp || followsPauses && isPauseDue else { return false }
+                    if signals.isOver {
+                        givesUp = true
+                    } else if let deadline {
+                        givesUp = now >= deadline
+                    } else {
+                        givesUp = peers.allSatisfy(signals.hasLeft)
+                    }
+                    if postedReceive?.isMatched == true { return false }
+                    let stopsWaiting = givesUp || (followsPauses && isPauseDue)
+                    guard stopsWaiting else { return false }
                 }
                 if let postedReceive { inbox.postedReceives.removeAll { $0 === postedReceive } }
                 return true

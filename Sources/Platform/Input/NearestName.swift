@@ -42,10 +42,13 @@ extension InputError {
         let meant = known ?? names.nearest(to: text)
         // Leaves out a long list of names, because it would hide the suggestion.
         let list =
-            meant != nil && names.count > 20
-            ? "one of \(names.count) names"
-            : names.count < 2
-                ? names.joined() : names.dropLast().joined(separator: ", ") + " or " + names[names.count - 1]
+            if meant != nil && names.count > 20 {
+                "one of \(names.count) names"
+            } else if names.count < 2 {
+                names.joined()
+            } else {
+                names.dropLast().joined(separator: ", ") + " or " + names[names.count - 1]
+            }
         let nearest = meant.map { "; did you mean \($0)?" } ?? ""
         self.init(at: place, found: "\"\(text)\"", expected: kind + list + nearest)
     }

@@ -128,8 +128,12 @@ extension SettingValue: CustomStringConvertible {
         func safe(_ text: String, isClear: Bool = true) -> String {
             let special = (isExplicit ? ",+;:=[]\"\n" : ",\"\n").unicodeScalars
             if isClear && !text.unicodeScalars.contains(where: special.contains) { return text }
-            let escaped = text.unicodeScalars.map {
-                $0 == "\n" ? "\\n" : $0 == "\"" || $0 == "\\" ? "\\\($0)" : "\($0)"
+            let escaped = text.unicodeScalars.map { scalar -> String in
+                switch scalar {
+                case "\n": "\\n"
+                case "\"", "\\": "\\\(scalar)"
+                default: "\(scalar)"
+                }
             }
             return "\"" + escaped.joined() + "\""
         }

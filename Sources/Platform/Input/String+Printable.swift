@@ -12,7 +12,8 @@ extension String {
                 text.unicodeScalars.append(scalar)
             } else {
                 let digits = String(scalar.value, radix: 16)
-                text += scalar.value < 0x100 ? "\\x\(digits.count < 2 ? "0" : "")\(digits)" : "\\u{\(digits)}"
+                let padding = digits.count < 2 ? "0" : ""
+                text += scalar.value < 0x100 ? "\\x\(padding)\(digits)" : "\\u{\(digits)}"
             }
         }
         return text

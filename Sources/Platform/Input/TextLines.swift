@@ -59,7 +59,7 @@ public struct TextLines: Sendable {
     public static func contents(
         of path: String, expected: String, atMost limit: Int, beginning magic: some Collection<UInt8> = []
     ) throws(InputError) -> (name: String, bytes: [UInt8]) {
-        let name = path == "-" ? "standard input" : path.isEmpty ? "\"\"" : path
+        let name = if path == "-" { "standard input" } else if path.isEmpty { "\"\"" } else { path }
         func refusal(_ found: String) -> InputError { InputError(at: name, found: found, expected: expected) }
         func reason(_ code: Int32) -> String {
             switch code {

@@ -116,7 +116,10 @@ package struct BenchComparison: Sendable {
         let noise = BenchNoise(pairs, old: old, new: new)
         func verdict(_ ratio: Double, noise: Double) -> Verdict {
             let change = max(ratio, 1 / ratio)
-            return change <= 1 + threshold + 1e-9 ? .same : change <= noise ? .unclear : ratio > 1 ? .slower : .faster
+            if change <= 1 + threshold + 1e-9 { return .same }
+            if change <= noise { return .unclear }
+            if ratio > 1 { return .slower }
+            return .faster
         }
         // Virtual time is exact, except that it includes the real time of codecs.
         let areExact = pairs.map { old.clock == "virtual" && $0.new.subject.codec == nil }

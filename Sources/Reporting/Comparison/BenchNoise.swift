@@ -101,7 +101,8 @@ struct BenchNoise {
         let rounds = Self.error(ofRounds: runs)
         // If there are too few rows to estimate the scatter, prefer the spread of the rounds to the spread of the rows.
         let hasRounds = runs.allSatisfy { !$0.isEmpty }
-        let spread = scatter != nil ? furtherScatter : hasRounds ? 0 : Self.variance(changes).squareRoot()
+        let spread: Double =
+            if scatter != nil { furtherScatter } else if hasRounds { 0 } else { Self.variance(changes).squareRoot() }
         let rows = RatioError.Part(
             source: .scatter, standardError: Self.medianFactor * spread / Double(pairs.count).squareRoot(),
             freedom: scatter == nil ? Double(pairs.count - 1) : Double(pairs.count) / 3)
@@ -150,7 +151,7 @@ struct BenchNoise {
             let last = rounds.count - 1
             if last >= 4, rounds[last] - rounds[last - 1] > 3 * (rounds[last - 1] - rounds[0]) { rounds.removeLast() }
             let part = medianFactor * medianFactor * variance(rounds) / Double(rounds.count)
-            sum = sum + part
+            sum += part
             squares = squares + part * part / Double(rounds.count - 1)
         }
         return .init(

@@ -49,9 +49,10 @@ package struct RunVerdict: Encodable, Sendable {
             return
         }
         let best = scores.remove(at: place)
+        let boundMark = best.isBound ? "< " : ""
         let result =
             isByTime
-            ? "first at the target: \(best.isBound ? "< " : "")\(Quantity.seconds(best.mean)) with \(best.label)"
+            ? "first at the target: \(boundMark)\(Quantity.seconds(best.mean)) with \(best.label)"
             : "lowest \(loss.header(for: first)): \(loss.format(best.mean)) with \(best.label)"
         let work = isByTime ? nil : Self.unequalWork(of: usable, best: best.label)
         let remark = work.map { "; " + $0.text } ?? ""

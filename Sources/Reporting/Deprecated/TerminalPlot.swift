@@ -40,7 +40,7 @@ public struct TerminalPlot: Sendable {
             lines[lines.count - 1] += "   " + name
         }
         for (row, cells) in rows.enumerated() {
-            let label = row == 0 ? top : row == height - 1 ? "0" : ""
+            let label = if row == 0 { top } else if row == height - 1 { "0" } else { "" }
             lines.append(label.padded(to: margin - 2, .right) + " │" + String(cells))
         }
         let labels = workers.map { " \($0)" }

@@ -110,7 +110,8 @@ extension Figure.Axis {
     fileprivate func unit(for values: [Double]) -> (size: Double, label: String) {
         let most = values.filter(\.isFinite).map(abs).max() ?? 0
         guard scale == .linear, tics.isEmpty, most >= 1e5 else { return (1, label) }
-        let (size, name) = most >= 1e9 ? (1e9, "billions") : most >= 1e6 ? (1e6, "millions") : (1e3, "thousands")
+        let (size, name) =
+            if most >= 1e9 { (1e9, "billions") } else if most >= 1e6 { (1e6, "millions") } else { (1e3, "thousands") }
         return (size, label.hasSuffix(")") ? label.dropLast() + ", \(name))" : "\(label) (\(name))")
     }
 }

@@ -35,10 +35,12 @@ extension Figure.Axis {
     /// The inverse of `share`.
     func value(at share: Double, from start: Double, to end: Double) -> Double {
         let place = position(start) + share * (position(end) - position(start))
-        return scale == .linear ? place : scale == .logarithmic ? exp(place) : expm1(place)
+        if scale == .linear { return place }
+        return scale == .logarithmic ? exp(place) : expm1(place)
     }
 
     private func position(_ value: Double) -> Double {
-        scale == .linear ? value : scale == .logarithmic ? log(value) : log1p(value)
+        if scale == .linear { return value }
+        return scale == .logarithmic ? log(value) : log1p(value)
     }
 }

@@ -202,8 +202,9 @@ public struct Figure: Sendable {
     var curves: [Curve] { if case .curves(let curves, _) = content { curves } else { [] } }
 
     func isDrawn(_ point: Point) -> Bool {
-        point.x.isFinite && point.y.isFinite && (x.scale != .logarithmic || point.x > 0)
-            && (y.scale != .logarithmic || point.y > 0)
+        let fitsX = point.x.isFinite && (x.scale != .logarithmic || point.x > 0)
+        let fitsY = point.y.isFinite && (y.scale != .logarithmic || point.y > 0)
+        return fitsX && fitsY
     }
 }
 

@@ -175,7 +175,14 @@ extension Figure {
             let shape = "<path d=\"\(curve.marker.path)\" fill=\"\(color)\"/>"
             let line =
                 "<path d=\"M0 5h28\" stroke=\"\(color)\" stroke-width=\"2\" stroke-dasharray=\"\(dashes[curve.dashes])\"/>"
-            let sign = curve.hasMarkers || curve.style == .points ? shape : curve.round > 0 ? line + shape : line
+            let sign =
+                if curve.hasMarkers || curve.style == .points {
+                    shape
+                } else if curve.round > 0 {
+                    line + shape
+                } else {
+                    line
+                }
             // Allow line breaks after commas, because the settings of a codec have no spaces.
             let label = HTML.escaped(curve.label).replacing(",", with: ",<wbr>")
             return """

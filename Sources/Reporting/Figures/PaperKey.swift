@@ -67,6 +67,7 @@ struct PaperKey {
         let shape =
             "set label at \(sheet.place((x + end) / 2, y)) point pointtype \(curve.marker.gnuplot) pointsize 0.8 "
             + "linecolor \(color)\n"
-        return curve.hasMarkers || curve.style == .points ? shape : curve.round > 0 ? line + shape : line
+        if curve.hasMarkers || curve.style == .points { return shape }
+        return curve.round > 0 ? line + shape : line
     }
 }

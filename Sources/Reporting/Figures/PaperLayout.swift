@@ -124,7 +124,8 @@ extension Figure.Axis {
         if 2 * (last - first) < marks { return "" }
         let powers = stride(from: first, through: last, by: (last - first - 1) / marks + 1).map { "1e\($0)" }
         // On a scale that includes 0, drop the label 1 if it would collide with the label 0.
-        let labels = scale == .logarithmic ? powers : ["0"] + powers.dropFirst(last - first > marks ? 1 : 0)
+        let dropped = last - first > marks ? 1 : 0
+        let labels = scale == .logarithmic ? powers : ["0"] + powers.dropFirst(dropped)
         return "set xtics (\(labels.joined(separator: ", ")))\n"
     }
 }

@@ -67,7 +67,8 @@ extension ReportFigures {
                 var drawn = bins.curves(of: name + run.delayLabel, shares, fitted: fitted, run.staleness, look)
                 for index in drawn.indices { drawn[index].panel = heading }
                 let isAmbiguous = own.count { $0.run.settings.algorithmName == run.settings.algorithmName } > 1
-                let subject = own.count == 1 ? nil : isAmbiguous ? name : run.settings.algorithmName
+                let subject: String? =
+                    if own.count == 1 { nil } else if isAmbiguous { name } else { run.settings.algorithmName }
                 drawn[0].note = Self.note(on: subject, pace: pace, fit: fit)
                 drawn[0].label += pace.isEmpty ? "" : ": " + pace.joined(separator: ", ")
                 curves += drawn

@@ -31,7 +31,14 @@ struct SweptSetting {
             numbers = sorted.map(\.0)
             self.values = sorted.map(\.1)
             let isUnit = before.isEmpty && after.hasPrefix(" ")
-            let detail = isUnit ? " (\(after.dropFirst()))" : (before + after).isEmpty ? "" : " \(before)x\(after)"
+            let detail =
+                if isUnit {
+                    " (\(after.dropFirst()))"
+                } else if (before + after).isEmpty {
+                    ""
+                } else {
+                    " \(before)x\(after)"
+                }
             label = Self.labels[name + (before + after == "" ? "" : " " + before + after)] ?? name + detail
         } else {
             numbers = nil

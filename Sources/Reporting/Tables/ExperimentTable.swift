@@ -123,7 +123,7 @@ package struct ExperimentTable {
         }
         // A narrow table may drop the step size column, because a line below the table can list the step sizes. In a
         // sweep, the column is never dropped.
-        let rank = swept.isEmpty ? (isTuned ? 1 : 11) : 0
+        let rank = if !swept.isEmpty { 0 } else if isTuned { 1 } else { 11 }
         if showsSteps { columns.append((rank, .number(Self.stepHeader) { $0.runs[0].settings.stepSize })) }
         return columns
     }
@@ -161,17 +161,17 @@ package struct ExperimentTable {
         let isByTime = rows.contains { $0.isTuned && $0.runs[0].secondsToTarget != nil }
         let judge = rows.lazy.compactMap { $0.runs[0].tuning }.first?.lossName ?? "training loss"
         let diverged = rows.count(where: \.hasDiverged)
+        let criterion = isByTime ? "the time to the target" : "the " + judge
+        let divergedNote = diverged > 0 ? " (\(diverged) diverged)" : ""
         let parts: [String?] = [
             shared.settings.isEmpty ? nil : "all have " + shared.settings.map(\.description).joined(separator: ","),
             differ(\.settings.workers) ? nil : Quantity.plural(first.settings.workers, "worker"),
             differ(\.settings.batchSize) ? nil : "batch size \(Quantity.grouped(first.settings.batchSize))",
             seeds == [1] ? nil : "means of \(seeds.map { "\($0)" }.joined(separator: " or ")) seeds",
-            isTuned ? "step sizes tuned by " + (isByTime ? "the time to the target" : "the " + judge) : nil,
+            isTuned ? "step sizes tuned by " + criterion : nil,
             hidden == 0
                 ? nil
-                : "the best \(rows.count - hidden) of \(rows.count) lines"
-                    + (diverged > 0 ? " (\(diverged) diverged)" : "")
-                    + ", \(Setting.details) shows all",
+                : "the best \(rows.count - hidden) of \(rows.count) lines\(divergedNote), \(Setting.details) shows all",
         ]
         let all = parts.compactMap(\.self) + codecs
         return all.isEmpty ? "\(Setting.details) shows more" : all.joined(separator: "; ")

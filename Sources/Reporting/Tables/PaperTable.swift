@@ -48,8 +48,8 @@ extension String {
             if let name = names[letter] { return "\\text\(name){}" }
             // Put brackets and stars in braces. At the start of a row, LaTeX would read them as arguments of the
             // preceding line break.
-            return "#$%&_{}".unicodeScalars.contains(letter)
-                ? "\\\(letter)" : "[*".unicodeScalars.contains(letter) ? "{\(letter)}" : "\(letter)"
+            if "#$%&_{}".unicodeScalars.contains(letter) { return "\\\(letter)" }
+            return "[*".unicodeScalars.contains(letter) ? "{\(letter)}" : "\(letter)"
         }.joined()
     }
 

@@ -94,7 +94,8 @@ extension RunColumn {
 
     /// The accuracy, or R2 for regression; nil if `run` has neither.
     static func score(of run: RunRecord) -> RunColumn? {
-        run.points[0].accuracy != nil ? accuracy : run.points[0].r2 != nil ? r2 : nil
+        if run.points[0].accuracy != nil { return accuracy }
+        return run.points[0].r2 != nil ? r2 : nil
     }
 
     /// The columns for runs like `run`. Of the alternative losses and scores, only those that apply to it are included.

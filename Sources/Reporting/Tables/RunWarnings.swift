@@ -17,8 +17,9 @@ enum RunWarnings {
     static func on(seeds runs: [RunRecord]) -> [String] {
         let diverged = runs.count { $0.status == .diverged }
         let takesTurns = runs.contains(where: \.workersTookTurns)
+        let divergence = runs.count == 1 ? "it diverged" : "\(diverged) of \(runs.count) seeds diverged"
         let all: [String?] = [
-            diverged == 0 ? nil : runs.count == 1 ? "it diverged" : "\(diverged) of \(runs.count) seeds diverged",
+            diverged == 0 ? nil : divergence,
             poorEnd(runs),
             takesTurns ? "more workers than cores took turns: this is not the tau or loss of N cores" : nil,
             !takesTurns && runs.contains { $0.exchange?.figures["workersPerCPU"] ?? 0.0 > 1 }
@@ -94,7 +95,14 @@ enum RunWarnings {
             guard text.hasPrefix("it made ") else {
                 return labels.prefix(3).joined(separator: "; ") + more + ": " + text
             }
-            let subject = labels.count == 1 ? names : labels.count == notes.count ? "every run" : "each of " + names
+            let subject =
+                if labels.count == 1 {
+                    names
+                } else if labels.count == notes.count {
+                    "every run"
+                } else {
+                    "each of " + names
+                }
             return subject + String(text.dropFirst("it".count))
         }
     }

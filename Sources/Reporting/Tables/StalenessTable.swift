@@ -51,7 +51,8 @@ public struct StalenessTable: Sendable {
     private mutating func line(workers: Int, _ runs: [StalenessSummary], updatesPerSecond: Double?, lossText: String)
         -> String
     {
-        let mark = runs.contains { $0.takesTurns == true } ? StalenessRemarks.turnsMark : marksTurns ? " " : ""
+        let tookTurns = runs.contains { $0.takesTurns == true }
+        let mark = if tookTurns { StalenessRemarks.turnsMark } else if marksTurns { " " } else { "" }
         let head = [
             "\(workers)\(mark)", updatesPerSecond.map { Quantity.count($0) } ?? "-", lossText,
         ]

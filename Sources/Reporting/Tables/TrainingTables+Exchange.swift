@@ -23,9 +23,9 @@ extension TrainingTables {
 
     /// The settings that make a step differ from plain SGD.
     static func stepRule(_ figures: RunRecord.Exchange) -> [String] {
-        [
-            figures.momentum != 0
-                ? "\(figures.nesterov ? "Nesterov momentum" : "momentum") \(Quantity.plain(figures.momentum))" : nil,
+        let momentumName = figures.nesterov ? "Nesterov momentum" : "momentum"
+        return [
+            figures.momentum != 0 ? "\(momentumName) \(Quantity.plain(figures.momentum))" : nil,
             figures.weightDecay > 0 ? "weight decay \(Quantity.plain(figures.weightDecay))" : nil,
             figures.clipNorm.map { "gradients clipped to \(Quantity.plain($0))" },
             figures.warmUpEpochs > 0 ? "warm-up \(Quantity.plain(figures.warmUpEpochs)) epochs" : nil,

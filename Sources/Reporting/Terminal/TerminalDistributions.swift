@@ -26,9 +26,10 @@ package struct TerminalDistributions {
         series = records.map(\.variantName).distinct.compactMap { name in
             let own = records.filter { $0.variantName == name }
             let most = own.map(\.settings.workers).max() ?? 1
-            let runs = own.filter {
-                $0.settings.workers == most && $0.staleness.countsTau && $0.staleness.all.count > 0
-                    && ($0.staleness.method == .exact || $0.staleness.method == .sampled)
+            let runs = own.filter { run in
+                let hasDelays = run.staleness.countsTau && run.staleness.all.count > 0
+                let isMeasured = run.staleness.method == .exact || run.staleness.method == .sampled
+                return run.settings.workers == most && hasDelays && isMeasured
             }
             return runs.first.map {
                 Series(name: name, workers: most, unit: $0.delayUnit, histograms: runs.map(\.staleness.all.histogram))

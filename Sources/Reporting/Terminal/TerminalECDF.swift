@@ -32,11 +32,12 @@ public struct TerminalECDF: Sendable {
         var lines = ["share of updates with this many \(valueHeader) or fewer"]
         for row in (0..<height).reversed() {
             // A label gives the share at the upper edge of its line.
-            let label = row == height - 1 ? "100%" : 2 * (row + 1) == height ? "50%" : ""
+            let label = if row == height - 1 { "100%" } else if 2 * (row + 1) == height { "50%" } else { "" }
             let bars = shares.map { share in
                 // The height of the bar in this line, in eighths. Shares that round to 0 are not visible.
                 let eighths = Int((share * Double(8 * height)).rounded()) - 8 * row
-                return eighths >= 8 ? "█" : eighths <= 0 ? " " : ["▁", "▂", "▃", "▄", "▅", "▆", "▇"][eighths - 1]
+                if eighths >= 8 { return "█" }
+                return eighths <= 0 ? " " : ["▁", "▂", "▃", "▄", "▅", "▆", "▇"][eighths - 1]
             }
             lines.append((label.padded(to: 5, .right) + " " + bars.joined()).trimmedAtEnd)
         }

@@ -127,7 +127,7 @@ struct StepPricing {
         }
         // Sometimes two messages reach a port at the same time. Rounding then decides which one is first, and the other
         // is a whole message later. The mean over many iterations evens this out.
-        let count = straggler.isDrawn ? 1_000 : isEven ? max(48, 4_096 / workers) : 512
+        let count = if straggler.isDrawn { 1_000 } else if isEven { max(48, 4_096 / workers) } else { 512 }
         let all = iterations(programs)
         let computation = computation
         // In an exchange between neighbours, a rank does not wait for the slowest rank overall.

@@ -104,7 +104,14 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
         serverOptimizer = location.hasWindow ? try ServerOptimizer(for: run) : nil
         // The default collective is the same on every clock, so that a run on real processes matches its simulation.
         let isDefault = options.exchange.collective == nil
-        collective = location.hasServer ? nil : isDefault ? PlainSum(.flat(.ring), for: run) : try run.plainSum()
+        collective =
+            if location.hasServer {
+                nil
+            } else if isDefault {
+                PlainSum(.flat(.ring), for: run)
+            } else {
+                try run.plainSum()
+            }
         if let collective, collective.ranks(workers: run.workers) > run.workers {
             throw InputError(
                 at: .collective, found: "\(collective.name) for \(algorithm.name)",
@@ -113,7 +120,10 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
     }
 
     func ranks(workers: Int) -> Int { location.hasServer ? workers + 1 : workers }
-    var stepsPerRound: Int { location.hasWindow ? plan.workers * period : location.hasServerProgram ? 1 : period }
+    var stepsPerRound: Int {
+        if location.hasWindow { return plan.workers * period }
+        return location.hasServerProgram ? 1 : period
+    }
     /// The number of tasks that a rank can run concurrently. Each needs a stack, which takes two of the 65,530 memory
     /// mappings that Linux allows by default.
     var lanes: Int { max(0, min(8, 24_000 / plan.workers - 1)) }

@@ -47,6 +47,6 @@ struct EvaluationBudget {
         let left = visits - each * ((Double(epochs) / period).rounded(.up) + start)
         epochsPerEvaluation = Int(period)
         samplesTrainingRows = samples
-        trainLoss = left >= epochRows * (1 + start) ? .ends : left >= epochRows ? .end : .never
+        trainLoss = if left >= epochRows * (1 + start) { .ends } else if left >= epochRows { .end } else { .never }
     }
 }

@@ -108,7 +108,13 @@ struct MemoryBudget {
         }
         if options.keepsComputeTrace {
             let gradients =
-                isWindow ? plan.steps.gradients : options.algorithm.facts.isSerial ? 1 : plan.run.workers
+                if isWindow {
+                    plan.steps.gradients
+                } else if options.algorithm.facts.isSerial {
+                    1
+                } else {
+                    plan.run.workers
+                }
             let all = updates.multiplied(by: gradients)
             // The computation times in a growing array, and their lines of text.
             logs.add(

@@ -62,7 +62,8 @@ extension RunPlan {
         let isFixed = options.recordsOrder || options.replay != nil || showsProbes && options.patience != nil
         if isFixed || options.evaluationsPerEpoch == 0 { return .off }
         if options.probing == .off || options.probing == .forTrial { return options.probing }
-        return options.hasTarget ? .forTarget : options.probing == .forSpeedUp ? .forSpeedUp : .off
+        if options.hasTarget { return .forTarget }
+        return options.probing == .forSpeedUp ? .forSpeedUp : .off
     }
 
     /// The number of probes in the first segment on a real clock. They fall at 1/2, 1/4, ... of the segment. Only a run

@@ -33,9 +33,9 @@ struct ResolvedPlan {
     private var beginning: HostCall {
         let (options, facts) = (run.options, run.options.algorithm.facts)
         let hasClients = updatesAreRounds || options.algorithm.type is any FederatedAlgorithm.Type
-        return .begin(
-            seed: options.seed, hasClients: options.partition?.groupColumn != nil,
-            steps: hasClients ? .ofClients : facts.evaluates == .rank0 ? .same : .own)
+        let steps: HostCall.Steps =
+            if hasClients { .ofClients } else if facts.evaluates == .rank0 { .same } else { .own }
+        return .begin(seed: options.seed, hasClients: options.partition?.groupColumn != nil, steps: steps)
     }
 
     /// Checks the options, builds the algorithm and chooses the parts of the run. Throws if the run cannot work.

@@ -26,7 +26,8 @@ extension RunPlan {
     var obstacleToSparseSteps: Setting? {
         let rule = options.stepRule
         if rule.needsOptimizer {
-            return rule.momentum != 0 ? .momentum : rule.weightDecay != 0 ? .weightDecay : .optimizer
+            if rule.momentum != 0 { return .momentum }
+            return rule.weightDecay != 0 ? .weightDecay : .optimizer
         }
         if rule.clipNorm != nil { return .clipGradient }
         // A trace times dense gradients, and large minibatches are summed in double precision.

@@ -36,7 +36,8 @@ extension RunPlan {
                 expected: "factors of at least 1 (constant, factors, exponential), or \(Setting.clock) wall or virtual")
         }
         guard case .inPlace(let algorithm, _) = mode, !(algorithm is any LoggedAlgorithm) else { return }
-        guard let request = hasStragglers ? "stragglers" : options.keptEvents > 0 ? "timeline" : nil else { return }
+        guard hasStragglers || options.keptEvents > 0 else { return }
+        let request = hasStragglers ? "stragglers" : "timeline"
         let clock = algorithm is any MessageAlgorithm ? "\(Setting.clock) wall or virtual, " : ""
         throw InputError(
             at: .algorithm, found: "\(options.algorithm.name), which has no \(request) in shared memory",

@@ -60,7 +60,10 @@ struct LinearRows: Sendable {
     var weightCount: Int { features * outputs }
     /// The largest second derivative of the loss with respect to the scores. The hinge loss has no such bound, and gets
     /// the value 1.
-    var curvature: Double { loss == nil ? 0.5 : loss == .logistic ? 0.25 : 1 }
+    var curvature: Double {
+        if loss == nil { return 0.5 }
+        return loss == .logistic ? 0.25 : 1
+    }
 
     var predictsProbabilities: Bool { loss == nil || loss == .logistic }
 

@@ -91,10 +91,14 @@ extension DenseProblem {
     public var capabilities: ProblemCapabilities {
         let isSoftmax = network.loss == .softmax
         let last = isSoftmax ? Float(network.outputs - 1) : 0
+        let linearRows: LinearRows? =
+            if network.hidden.isEmpty {
+                LinearRows(self, dense: train, outputs: network.outputs, loss: isSoftmax ? nil : .squared)
+            } else {
+                nil
+            }
         var capabilities = ProblemCapabilities(
-            inPlace: self,
-            linearRows: network.hidden.isEmpty
-                ? LinearRows(self, dense: train, outputs: network.outputs, loss: isSoftmax ? nil : .squared) : nil,
+            inPlace: self, linearRows: linearRows,
             layers: LayerSizes(widths: [network.inputs] + network.hidden + [network.outputs]),
             flippingLabels: { [self] () throws(InputError) in
                 try DenseProblem(network: network, train: train.relabelled { last - $0 })

@@ -58,7 +58,8 @@ public final class RatingsProblem: MinibatchProblem {
     private func scaleOfRatings(within range: ClosedRange<Float>?) -> Float {
         let areStars = range.map { $0.lowerBound >= 0 && (4...5).contains($0.upperBound) } ?? false
         let deviation = shape.deviation
-        if areStars || deviation > 0.5 && deviation < 2 || !deviation.isFinite { return 1 }
+        let isNearOne = deviation > 0.5 && deviation < 2
+        if areStars || isNearOne || !deviation.isFinite { return 1 }
         return (deviation * Float(2).squareRoot()).binade
     }
 

@@ -125,7 +125,8 @@ extension LinearRows {
     /// treated as the logistic loss, which has a similar shape.
     func largestCurvature() throws(InputError) -> Double {
         let sample = try RowSample(self)
-        let alongScores = loss == nil ? min(0.5, sample.largestClassShare) : loss == .squared ? 1 : 0.25
+        let alongScores: Double =
+            if loss == nil { min(0.5, sample.largestClassShare) } else if loss == .squared { 1 } else { 0.25 }
         return alongScores * sample.largestEigenvalue + l2
     }
 }

@@ -233,7 +233,13 @@ public final class TrainingRun {
         settings.algorithmSettings = options.algorithm.values
         // If a signal or a real-time limit ended the run, the seed does not determine its length.
         let end: RunRecord.Variation? =
-            status == .interrupted ? .signal : status == .timeLimit && !result.hasExactTime ? .clock : nil
+            if status == .interrupted {
+                .signal
+            } else if status == .timeLimit && !result.hasExactTime {
+                .clock
+            } else {
+                nil
+            }
         var record = RunRecord(
             settings: settings, train: plan.run.trainingRows, test: summary.test,
             variesBy: result.variesBy ?? end, status: status, points: state.points,

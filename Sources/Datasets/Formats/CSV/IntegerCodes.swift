@@ -27,8 +27,9 @@ extension TableFields {
             }
         let names = numeric.filter { k in
             let profile = profiles[k]
-            return isLog && profile.mayBeCodes || areAllWhole && profile.mayBeIdentifiers
-                || profile.hasSeveralWholeNumbers && Self.isCalledCode(name(ofFeature: k))
+            if isLog && profile.mayBeCodes { return true }
+            if areAllWhole && profile.mayBeIdentifiers { return true }
+            return profile.hasSeveralWholeNumbers && Self.isCalledCode(name(ofFeature: k))
         }.map(name(ofFeature:))
         if names.isEmpty { return }
         notes.append(
@@ -40,7 +41,8 @@ extension TableFields {
     private static func isCalledCode(_ name: String) -> Bool {
         guard let last = name.split(whereSeparator: { !$0.isLetter }).last else { return false }
         let word = last.lowercased()
-        return codeWords.contains(word) || word.hasSuffix("id") && codeWords.contains(String(word.dropLast(2)))
-            || ["Id", "ID", "Code"].contains { last.hasSuffix($0) && last.dropLast($0.count).last?.isLowercase == true }
+        if codeWords.contains(word) { return true }
+        if word.hasSuffix("id") && codeWords.contains(String(word.dropLast(2))) { return true }
+        return ["Id", "ID", "Code"].contains { last.hasSuffix($0) && last.dropLast($0.count).last?.isLowercase == true }
     }
 }

@@ -18,7 +18,8 @@ extension TableFields {
             if let other = first[plain] { pairs.append((other, category)) } else { first[plain] = category }
         }
         guard let (a, b) = pairs.first else { return nil }
-        let more = pairs.count > 1 ? ", and \(pairs.count - 1) more such pair\(pairs.count > 2 ? "s" : "")" : ""
+        let noun = pairs.count > 2 ? "pairs" : "pair"
+        let more = pairs.count > 1 ? ", and \(pairs.count - 1) more such \(noun)" : ""
         return "column \"\(column)\": \"\(a)\" and \"\(b)\" count as different categories\(more); "
             + "if they mean the same, write them alike"
     }

@@ -135,12 +135,13 @@ extension TableEncoding {
 
     private var isValid: Bool {
         let classes = classNames ?? [""]
-        return Self.hashableFeatures.contains(hashedFeatures ?? 1) && !classes.isEmpty
-            && Set(classes).count == classes.count && (positive == nil || classes.count == 2)
-            && Set(columns.map(\.name)).count == columns.count
-            && columns.allSatisfy { column in
-                column.scale.map { $0.divisor > 0 && column.codes == nil }
-                    ?? ((column.codes == nil) != (hashedFeatures == nil))
-            }
+        guard Self.hashableFeatures.contains(hashedFeatures ?? 1) else { return false }
+        guard !classes.isEmpty, Set(classes).count == classes.count else { return false }
+        guard positive == nil || classes.count == 2 else { return false }
+        guard Set(columns.map(\.name)).count == columns.count else { return false }
+        return columns.allSatisfy { column in
+            if let scale = column.scale { return scale.divisor > 0 && column.codes == nil }
+            return (column.codes == nil) != (hashedFeatures == nil)
+        }
     }
 }

@@ -167,7 +167,8 @@ final class MergePeriod: Sendable {
         }
         withExtendedLifetime(data) {}
         let isFew = replicas <= Self.fewReplicas
-        let common = isFew ? data.commonFeatures + (intercept ? [data.featureCount] : []) : []
+        let interceptFeature = intercept ? [data.featureCount] : []
+        let common = isFew ? data.commonFeatures + interceptFeature : []
         let rowCurvature = Double(curvature) * squares / Double(max(1, seen))
         try self.init(
             curvatures: sums, common: common.flatMap { $0 * outputs..<($0 + 1) * outputs },

@@ -56,7 +56,8 @@ struct LocalTraining: Sendable {
         if period > 0 && passes > 0 {
             throw InputError(at: settings.place, found: "period and local-epochs", expected: "only one of them")
         }
-        length = passes > 0 ? .passes(passes) : .steps(period > 0 ? period : 8)
+        let stepCount = period > 0 ? period : 8
+        length = passes > 0 ? .passes(passes) : .steps(stepCount)
         let text = takesProx ? settings.take("prox") ?? "0" : "0"
         guard let prox = Float(text), prox >= 0, prox.isFinite else {
             throw InputError(at: settings.place, found: "prox=\(text)", expected: "prox to be a number of at least 0")

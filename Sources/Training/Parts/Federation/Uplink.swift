@@ -61,7 +61,8 @@ final class Uplink: @unchecked Sendable {
     /// Registers `worker` for the run's codec statistics. Returns its residual vector for error feedback; nil if it
     /// needs none.
     func join(_ worker: RankWorker) throws(InputError) -> Vector? {
-        worker.coded = worker.isServer ? serverEnd : worker.rank < seatEnds.count ? seatEnds[worker.rank] : nil
+        worker.coded =
+            if worker.isServer { serverEnd } else if worker.rank < seatEnds.count { seatEnds[worker.rank] } else { nil }
         if let ranksPerProcess, !worker.isServer {
             // Each process has its own encoders for all seats. Its first client reports their statistics.
             worker.earlierCoded = worker.rank.isMultiple(of: ranksPerProcess) ? seatEnds : []

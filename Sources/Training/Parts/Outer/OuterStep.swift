@@ -55,7 +55,8 @@ public struct OuterStep: Sendable {
     {
         optimizer = try Self.optimizer(&settings, defaults, of: run.options.optimizerKinds)
         let momentum = optimizer.value(of: "momentum").flatMap { Float($0) } ?? 0
-        var usual: Float = optimizer.facts.isAdaptive ? 0.01 : optimizer.facts.isPlainStep ? 1 : defaults.size
+        var usual: Float =
+            if optimizer.facts.isAdaptive { 0.01 } else if optimizer.facts.isPlainStep { 1 } else { defaults.size }
         if let damping { usual = usual * (1 - momentum) * damping }
         if let own = optimizer.facts.ownStepSize { usual = Float(own) }
         let key = try settings.name(of: "outer-step", or: defaults.names.size)

@@ -91,23 +91,16 @@ public struct ClockOptions: Sendable {
         let cost = network.slowest
         let turns = Double((workers + min(ranks, workers) - 1) / min(ranks, workers))
         let compute = (straggler.isTrace ? 1 : computeSeconds ?? 0) * straggler.meanFactor * turns
+        let megabytes = shape.varies ? 0 : Double(shape.bytes) / 1e6
         let exchange =
             workers == 1
             ? 0
-            : (shape.pattern?.closedForm(
-                workers: workers, megabytes: shape.varies ? 0 : Double(shape.bytes) / 1e6, over: cost
-            ).seconds ?? 0) / Double(shape.period)
+            : (shape.pattern?.closedForm(workers: workers, megabytes: megabytes, over: cost).seconds ?? 0)
+                / Double(shape.period)
+        let networkPlace = network.links?.name ?? "\(cost.latencySeconds > 0 ? Setting.latency : Setting.bandwidth)"
+        let computePlace = straggler.meanFactor > 1 || straggler.isTrace ? "\(Setting.straggler)" : "\(Setting.compute)"
         let (place, seconds, what) =
-            exchange > compute
-            ? (
-                network.links?.name
-                    ?? "\(cost.latencySeconds > 0 ? Setting.latency : Setting.bandwidth)",
-                exchange, "messages"
-            )
-            : (
-                straggler.meanFactor > 1 || straggler.isTrace
-                    ? "\(Setting.straggler)" : "\(Setting.compute)", compute, "computation"
-            )
+            exchange > compute ? (networkPlace, exchange, "messages") : (computePlace, compute, "computation")
         guard seconds > Self.longestWaitSeconds else { return }
         throw InputError(
             at: place, found: "\(seconds) seconds of \(what) per iteration on the wall clock, for \(workers) workers",

@@ -36,7 +36,10 @@ public struct ExchangeOptions: Sendable {
     }
 
     /// The setting that requires a server to see each worker's vector separately; nil if there is none.
-    var robustSetting: Setting? { attack != nil ? .byzantine : aggregate != nil ? .aggregate : nil }
+    var robustSetting: Setting? {
+        if attack != nil { return .byzantine }
+        return aggregate != nil ? .aggregate : nil
+    }
 
     /// A note for tables on the aggregation rule and the attack; nil without either.
     var robustNote: String? { robustSetting.map { _ in (aggregate ?? .mean).note(against: attack) } }

@@ -4,7 +4,10 @@
 package enum HostedModelLocation: Sendable, CaseIterable {
     case mean, rankZero, window, server
 
-    var evaluates: EvaluatedParameters { self == .mean ? .mean : self == .window ? .window : .rank0 }
+    var evaluates: EvaluatedParameters {
+        if self == .mean { return .mean }
+        return self == .window ? .window : .rank0
+    }
     var hasOwnModels: Bool { self == .mean }
     var hasWindow: Bool { self == .window }
     /// Whether the server runs a loop of the host program, and makes the steps.
@@ -13,7 +16,8 @@ package enum HostedModelLocation: Sendable, CaseIterable {
 
     /// The options that such an algorithm supports.
     var options: Set<AlgorithmOption> {
-        let own: Set<AlgorithmOption> = hasWindow ? [.updateLog] : hasServerProgram ? [] : [.collective]
+        let own: Set<AlgorithmOption> =
+            if hasWindow { [.updateLog] } else if hasServerProgram { [] } else { [.collective] }
         return own.union(Set<AlgorithmOption>.steps).union([.clock, .faults, .stalenessOut]).subtracting([.computeTrace]
         )
     }

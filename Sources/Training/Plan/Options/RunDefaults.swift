@@ -9,11 +9,20 @@ package enum RowKind: Sendable {
     case sparse, dense, ratings
 
     package init(of problem: any MinibatchProblem) {
-        self = problem is RatingsProblem ? .ratings : problem.capabilities.sparseRows == nil ? .dense : .sparse
+        self =
+            if problem is RatingsProblem {
+                .ratings
+            } else if problem.capabilities.sparseRows == nil {
+                .dense
+            } else {
+                .sparse
+            }
     }
 
     /// The kind that most files of this format give.
-    package init(_ format: DataFormat) { self = format == .ratings ? .ratings : format.isDense ? .dense : .sparse }
+    package init(_ format: DataFormat) {
+        self = if format == .ratings { .ratings } else if format.isDense { .dense } else { .sparse }
+    }
 }
 
 /// The defaults that depend on the data, on N, or on the algorithms that are compared.

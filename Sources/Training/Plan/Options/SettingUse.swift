@@ -99,7 +99,8 @@ extension AlgorithmFacts {
 
     private func need(for setting: Setting) -> Int {
         if averaged?.settings.contains(setting) == true { return 1 }
-        return !canUse(setting) ? 0 : theorem == .stochasticGradient ? 2 : 3
+        if !canUse(setting) { return 0 }
+        return theorem == .stochasticGradient ? 2 : 3
     }
 
     /// Whether the algorithm can use `setting`. True for the settings of every run, such as the step size.

@@ -47,7 +47,8 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
         fileprivate init?(parsing text: Substring) {
             let name = text.prefix { $0 != "(" }
             let rest = text.dropFirst(name.count)
-            let floor = rest.isEmpty ? 0 : rest.hasSuffix(")") ? Double(rest.dropFirst().dropLast()) : nil
+            let floor: Double? =
+                if rest.isEmpty { 0 } else if rest.hasSuffix(")") { Double(rest.dropFirst().dropLast()) } else { nil }
             guard let curve = Curve(rawValue: String(name)), let floor, (0...1).contains(floor) else { return nil }
             self.init(curve, floor)
         }

@@ -38,6 +38,7 @@ struct CoreDistances {
     /// The seconds to modify a cache line that the most distant of N `workers` holds. The line is first read and then
     /// written, which takes two transfers.
     func lineTransferSeconds(workers: Int) -> Double {
-        2 * (workers <= perCache ? Self.cacheSeconds : workers <= perSocket ? Self.socketSeconds : Self.remoteSeconds)
+        if workers <= perCache { return 2 * Self.cacheSeconds }
+        return 2 * (workers <= perSocket ? Self.socketSeconds : Self.remoteSeconds)
     }
 }

@@ -41,14 +41,15 @@ extension RunRecord {
 
         package var figure: AlgorithmFigure {
             let isEstimate = trial.isEmpty && estimates != nil
-            let verb = isEstimate ? "should be" : workers == 1 ? "is" : "are"
+            let verb = if isEstimate { "should be" } else if workers == 1 { "is" } else { "are" }
             let verdict = trial.isEmpty && !isEstimate ? "\(verb) used" : "\(verb) best"
             var text: FigureText =
                 "\(workers) worker\(workers == 1 ? "" : "s") \(verdict) for this job, of up to \(cores) ("
-            text +=
-                isEstimate
-                ? "estimated, because the run is too short for a trial"
-                : trial.isEmpty ? "the run is too short for a trial" : "rows/s in a trial: "
+            if isEstimate {
+                text += "estimated, because the run is too short for a trial"
+            } else {
+                text += trial.isEmpty ? "the run is too short for a trial" : "rows/s in a trial: "
+            }
             for (index, speed) in trial.enumerated() {
                 let layout = speed.workers == 1 ? nil : speed.layout.map { " \($0)" }
                 text += "\(index == 0 ? "" : ", ")\(.rate(speed.rowsPerSecond)) with \(speed.workers)\(layout ?? "")"

@@ -33,7 +33,8 @@ package final class RequestQueue: Sendable {
 
         /// The name of the reply that a request of this kind needs, for error messages.
         fileprivate static func name(for kind: HostRequest.Kind) -> String {
-            kind == .gradient ? "a gradient" : kind == .call ? "an answer" : "figures"
+            if kind == .gradient { return "a gradient" }
+            return kind == .call ? "an answer" : "figures"
         }
 
         fileprivate var name: String {

@@ -57,7 +57,9 @@ final class StalenessTally {
         if !isKnown && sawNone { return StalenessSummary(method: .off, every: 0, recorders: recorders) }
         // Report a staleness of 0 only if it is certain. Workers with their own models can miss other workers' updates,
         // even if they recorded none.
-        if isKnown && recording.isAlone || sawNone && !isMean && !exchange.isAsynchronous {
+        let isKnownToBeAlone = isKnown && recording.isAlone
+        let cannotHaveMissed = sawNone && !isMean && !exchange.isAsynchronous
+        if isKnownToBeAlone || cannotHaveMissed {
             return .serial(updates: updates)
         }
         if recording.isOn && sawNone && exchange.isInStep {

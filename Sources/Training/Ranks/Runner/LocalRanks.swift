@@ -37,7 +37,8 @@ final class LocalRanks: RankGroup {
         self.stop = stop
         self.threads = plan.clock.hasThreads ? threads : nil
         compute = plan.clock.compute ?? ComputeTime()
-        let team = plan.clock.hasThreads ? threads ?? (plan.processes == nil ? evaluators : nil) : nil
+        let fallback = plan.processes == nil ? evaluators : nil
+        let team = plan.clock.hasThreads ? threads ?? fallback : nil
         placement = team?.placement.workers.count == plan.localRanks.count ? team?.placement : nil
         // Create the fabric first. With very many ranks, the kernel refuses to allocate their stacks, and that should
         // fail before the workers are allocated.
