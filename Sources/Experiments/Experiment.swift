@@ -121,7 +121,7 @@ public final class Experiment {
         }
         saving.finished = { index, result, team in
             isSaved = false
-            missing = missing - 1
+            missing -= 1
             saveSoFar()
             observer.finished(index, result, team)
         }

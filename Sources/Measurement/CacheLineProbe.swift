@@ -88,7 +88,7 @@ import Synchronization
         while turn < end {
             // Relaxed: the counter publishes nothing.
             if counter.value.compareExchange(expected: turn, desired: turn + 1, ordering: .relaxed).exchanged {
-                turn = turn + 2
+                turn += 2
                 tries = 0
             } else {
                 tries += 1

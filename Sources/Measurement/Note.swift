@@ -12,6 +12,7 @@ public struct Note: Codable, Sendable, Hashable, CustomStringConvertible {
         self.text = text
         isWarning = false
     }
+
     public init(warning text: String) {
         self.text = text
         isWarning = true

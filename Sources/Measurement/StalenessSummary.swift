@@ -420,8 +420,8 @@ public struct StalenessOverTime: Sendable {
         var count = UInt64(0)
         var sum = UInt64(0)
         for total in recorders.map(\.total) {
-            count = count &+ total.count
-            sum = sum &+ total.sum
+            count &+= total.count
+            sum &+= total.sum
         }
         note(updates: updates, count: count, sum: sum)
     }

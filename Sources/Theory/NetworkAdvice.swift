@@ -165,10 +165,10 @@ public struct NetworkAdvice {
                 // The Illinois variant: halve the value at the retained endpoint, so that it does not get stuck.
                 if found < 0 {
                     b = (x, found)
-                    a.loss = a.loss / 2
+                    a.loss /= 2
                 } else {
                     a = (x, found)
-                    b.loss = b.loss / 2
+                    b.loss /= 2
                 }
             }
         }

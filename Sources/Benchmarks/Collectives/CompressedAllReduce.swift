@@ -48,8 +48,8 @@ final class CompressedAllReduce: TimedCollective {
         for i in 0..<vector.count {
             let mean = unsafe Double(spare[i]) / Double(average.workers)
             let difference = unsafe Double(vector[i]) - mean
-            error = error + difference * difference
-            norm = norm + mean * mean
+            error += difference * difference
+            norm += mean * mean
         }
         _ = unsafe spare.update(fromContentsOf: vector)
         try unsafe communicator.broadcast(spare)

@@ -28,7 +28,7 @@ struct HeavyTailedInput {
                 let count = min(numbers.count - from, vector.count - to)
                 unsafe copy(into: vector.floats.baseAddress! + to, from: numbers.baseAddress! + from, count: count)
                 from = 0
-                to = to + count
+                to += count
             }
         }
     }

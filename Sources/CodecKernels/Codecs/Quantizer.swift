@@ -205,7 +205,7 @@ public import Platform
         let levels = Float(lastCode)
         let fixedPointLimit = levels * Float(1 << fractionBits)
         var range = high - low
-        var scale: Float
+        let scale: Float
         var step: Float
         var factor: Float
         if let ordinary = ordinaryStepAndFactor(range: range, levels: levels, fixedPointLimit: fixedPointLimit) {

@@ -171,13 +171,13 @@ final class LearnedKnobsCodec: Codec {
             for j in start..<min(count, start + length) {
                 if filled < bits {
                     word |= Int(bytes.littleEndian(at: offset, as: UInt8.self)) << filled
-                    filled = filled + 8
-                    offset = offset + 1
+                    filled += 8
+                    offset += 1
                 }
                 let value = knobs[word & (knobs.count - 1)]
                 if let scale { vector[j] += scale * value } else { vector[j] = value }
-                word = word >> bits
-                filled = filled - bits
+                word >>= bits
+                filled -= bits
             }
             guard word == 0 else {
                 throw .corrupt(byte: offset - 1, found: "set bits", expected: "zeros after the last code")

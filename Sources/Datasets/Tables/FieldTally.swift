@@ -109,7 +109,7 @@ struct FieldTally {
         }
         let plain = unsafe syntax.number(field)
         if let plain, !Float(plain).isFinite {
-            unbounded = unbounded + times
+            unbounded += times
             overflow = Sample.first(overflow, sample)
         }
         let isBareNumber = plain != nil

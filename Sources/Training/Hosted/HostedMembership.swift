@@ -77,7 +77,7 @@ final class HostedMembership: @unchecked Sendable {
 
     private func wakeAbsentWorkers(by link: VirtualRank) {
         skipping.forEach(link.resume)
-        active = active + skipping.count
+        active += skipping.count
         skipping = []
     }
 }

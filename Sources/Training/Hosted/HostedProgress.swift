@@ -100,8 +100,8 @@ final class SynchronousProgress: HostedProgress, @unchecked Sendable {
         let new = gradients - workers[rank].gradients
         workers[rank] = (step, gradients, workers[rank].work + (step == 0 ? new : max(1, new)))
         var entry = pendingSteps[step] ?? (countsSteps ? step : estimate(at: step), 0, 0)
-        entry.arrived = entry.arrived + 1
-        entry.gradients = entry.gradients + gradients
+        entry.arrived += 1
+        entry.gradients += gradients
         pendingSteps[step] = entry.arrived < workers.count ? entry : nil
         if !waitsForAll {
             count.evaluated = count.computed

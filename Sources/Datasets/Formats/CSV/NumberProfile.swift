@@ -35,8 +35,8 @@ struct NumberProfile {
     @inline(__always) mutating func add(_ x: Double) {
         count += 1
         if x != 0 {
-            nonzeros = nonzeros + 1
-            exponents = exponents + Int(x.exponent)
+            nonzeros += 1
+            exponents += Int(x.exponent)
         }
         least = min(least, x)
         greatest = max(greatest, x)
@@ -105,7 +105,7 @@ struct NumberProfile {
                 return TableEncoding.Scale(isLogarithmic: false, fill: profile.isCentred ? scale.offset + mean : nil)
             }
             let variance = moments[1] - mean * mean
-            scale.offset = scale.offset + mean
+            scale.offset += mean
             scale.divisor = variance > 0 ? variance.squareRoot() : 1
             return scale
         }

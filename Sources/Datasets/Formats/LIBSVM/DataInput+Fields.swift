@@ -18,7 +18,7 @@ extension DataInput {
                     continue
                 }
                 if fieldOfIndex.updateValue(field, forKey: index) ?? field != field { shared += 1 }
-                all = all + 1
+                all += 1
                 fields = max(fields, Int(field) + 1)
             }
         }

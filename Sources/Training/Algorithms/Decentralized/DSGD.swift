@@ -94,7 +94,7 @@ public struct DSGD: StatefulAlgorithm {
             if alone == period {
                 try neighbours.mix(vector, into: mixed, round: round, step: step.t, over: communicator)
                 vector.swap(with: mixed)
-                round = round + 1
+                round += 1
                 alone = 0
             }
             if !stepsFirst { worker.descend(step.size) }

@@ -129,7 +129,7 @@ final class DelayProbe: @unchecked Sendable {
         var previous = 0.0
         // The estimate grows towards the eigenvalue and never exceeds it, so this loop ends.
         while norm > 0 && (iterations < 30 || norm > 1.001 * previous) {
-            iterations = iterations + 1
+            iterations += 1
             previous = norm
             for j in direction.indices { point[j] = x[j] + Float(length * direction[j] / norm) }
             direction = zip(gradient(at: point), base).map { ($0 - $1) / length }
