@@ -14,7 +14,7 @@ extension PreparedRun {
     /// The run's options. They collect the order of the updates if a twin is to follow it.
     func options(for scope: StudyScope?) -> TrainingOptions {
         var options = options
-        if needs.hasTwin && scope?.pairCounts.isEmpty == false { options.appliedOrder = AppliedOrder() }
+        if needs.hasTwin && scope?.pairCounts.isEmpty == false { options.attached.appliedOrder = AppliedOrder() }
         return options
     }
 

@@ -99,7 +99,7 @@ public struct RunRequest {
     }
 
     var keepsSchedule: Bool {
-        namesSchedule ?? ![options.algorithm.facts.stepSize, options.usualStepSize].contains(options.stepSize)
+        namesSchedule ?? ![options.algorithm.facts.stepSize, options.derived.usualStepSize].contains(options.stepSize)
     }
 
     /// The identity of the series. If tuning, a pilot or a theorem will choose a value, the identity names that method

@@ -43,14 +43,14 @@ extension LoadedVariant {
 
     /// A note if the default batch size had to be reduced for small data; nil otherwise.
     private func batchSizeNote(_ runs: [PreparedRun]) -> String? {
-        guard let options = runs.first(where: { $0.options.shareOfUsualBatch < 1 })?.options else { return nil }
+        guard let options = runs.first(where: { $0.options.derived.shareOfUsualBatch < 1 })?.options else { return nil }
         let usual = request.defaults(on: kind).batchSize(of: options.algorithm)
         return "the batch size is \(options.batchSize) instead of \(usual), because each worker has so few rows"
     }
 
     /// A note if some workers cannot have a row of their own; nil otherwise.
     private func fewRowsNote(_ runs: [PreparedRun]) -> String? {
-        let dividing = runs.filter { !$0.options.algorithm.facts.isSerial && $0.options.files == nil }
+        let dividing = runs.filter { !$0.options.algorithm.facts.isSerial && $0.options.attached.files == nil }
         guard let workers = dividing.map(\.workers).max(), workers > rows.rowCount else { return nil }
         return "\(workers) workers outnumber the \(rows.rowCount) rows, so some share a row or have none"
     }

@@ -156,7 +156,7 @@ package struct LoadedVariant {
                 min(epochs(usual: $0, batchSize: $1), shortening?.epochs ?? .max)
             }
             options.maxSeconds = options.maxSeconds ?? shortening?.maxSeconds
-            options.epochParts = algorithm.facts.takesRounds ? nil : shortening?.epochParts
+            options.derived.epochParts = algorithm.facts.takesRounds ? nil : shortening?.epochParts
             if request.purpose == .staleness { defaults.lengthenForStaleness(&options, workers: workers) }
             // A pilot search picks large steps. They must decay, or they leave noise in the final model.
             if hasPilot, request.schedule == nil, options.stepSize == StepSize(nil), algorithm.facts.isDataParallel,
@@ -212,11 +212,11 @@ package struct LoadedVariant {
 
     private func runRequest(_ options: TrainingOptions, workers: Int, team: Placement) -> RunRequest {
         var run = RunRequest(problem: rows.problem, workers: workers, options: options, seeds: request.seeds)
-        run.options.files = rowsByProcess
-        run.options.rowGroups = groups
-        run.options.maxComparedWorkers = largestWorkerCount ?? 1
-        if request.purpose == .staleness, request.workers?.contains(1) ?? true { run.options.probing = .forSpeedUp }
-        run.options.isOnlyRun =
+        run.options.attached.files = rowsByProcess
+        run.options.attached.rowGroups = groups
+        run.options.attached.maxComparedWorkers = largestWorkerCount ?? 1
+        if request.purpose == .staleness, request.workers?.contains(1) ?? true { run.options.attached.probing = .forSpeedUp }
+        run.options.attached.isOnlyRun =
             algorithms.count == 1 && request.seeds.count == 1 && request.purpose == .training
             && !request.hasOtherVariants
         run.problemIdentity = problemIdentity

@@ -148,11 +148,11 @@ package struct VariantRequest {
         options.algorithm = algorithm
         options.seed = seeds[0]
         options.partition = data.partition
-        options.hasVersion04Defaults = data.hasVersion04Defaults
+        options.derived.hasVersion04Defaults = data.hasVersion04Defaults
         options.stepSize = schedule ?? algorithm.facts.stepSize
         if purpose == .staleness {
             options.needsStaleness = !algorithm.asksForFastestLayout
-            options.countsTauWhileAllTrain = epochs == nil
+            options.attached.countsTauWhileAllTrain = epochs == nil
         }
         options.exchange = commonOptions.exchange.applying(
             to: algorithm, among: algorithms.named ?? [], own: algorithms.focus?.own ?? [])

@@ -240,7 +240,7 @@ public struct TargetRuns {
             evaluationsPerEpoch ?? max(1, min(5, problem.rowCount / (workers * batchSize)))
         options.trainLoss = .never
         options.staleness = .off
-        options.probing = evaluationsPerEpoch == nil ? .off : .forTarget
+        options.attached.probing = evaluationsPerEpoch == nil ? .off : .forTarget
         return try TrainingRun(problem: problem, workers: workers, team: team, options: options, stop: stop)
             .run(progress: progress).record
     }

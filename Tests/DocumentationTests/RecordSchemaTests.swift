@@ -359,7 +359,7 @@ private struct RecordSchema {
     }
 
     /// Objects in the examples that are dictionaries: their keys are data, such as the names of column kinds.
-    private static let anyKeys = ["terms", "columnsByKind", "varied", "identity", "savedIdentity"]
+    private static let anyKeys = ["terms", "columnsByKind", "varied", "identity", "savedIdentity", "options"]
 
     private mutating func description(of key: String, in name: String) -> String {
         let text =

@@ -16,8 +16,8 @@ import Testing
     /// For each option that affects the result, by property name: a function that changes it.
     private static let changes: [String: Change] = [
         "algorithm": { $0.algorithm = Algorithm(LocalSGD.self, settings: "period=3") }, "epochs": { $0.epochs = 2 },
-        "rounds": { $0.rounds = 5 }, "epochParts": { $0.epochParts = 3 }, "batchSize": { $0.batchSize = 3 },
-        "shareOfUsualBatch": { $0.shareOfUsualBatch = 0.5 }, "order": { $0.order = .sequential },
+        "rounds": { $0.rounds = 5 }, "epochParts": { $0.derived.epochParts = 3 }, "batchSize": { $0.batchSize = 3 },
+        "shareOfUsualBatch": { $0.derived.shareOfUsualBatch = 0.5 }, "order": { $0.order = .sequential },
         "orderVariant": { $0.orderVariant = OrderVariant(rawValue: "flip-flop") },
         "partition": { $0.partition = try PartitionRule(parsing: "sorted") },
         "stepSize": { $0.stepSize = StepSize(0.3) }, "startParameters": { $0.startParameters = [1] },
@@ -42,7 +42,7 @@ import Testing
         "steps": { $0.steps = 5 }, "stepsPerEvaluation": { $0.stepsPerEvaluation = 5 },
         "epochsOfStepSize": {
             $0.steps = 5
-            $0.epochsOfStepSize = 5
+            $0.derived.epochsOfStepSize = 5
             $0.stepSize.decay = 0.5
         },
         "kind": { $0.clock.kind = .native }, "computeSeconds": { $0.clock.computeSeconds = 1 },
@@ -53,11 +53,9 @@ import Testing
 
     /// Options that only decide what is kept, measured or refused, or that another part of the identity covers.
     private static let others: Set = [
-        "seed", "rowGroups", "countsTauWhileAllTrain", "maxComparedWorkers", "probing", "usualStepSize", "isTrial",
-        "comparesStalenessMethods", "gradientProbe", "controlModels", "chosenLayout", "isCheck",
-        "recordingCost", "keepsUpdateLog", "recordsOrder", "keepsComputeTrace", "keptEvents", "files", "isOnlyRun",
-        "former", "allowsBias", "computeWasMeasured", "messageScale", "processes", "exchange", "stepRule", "clock",
-        "optimizerKinds", "isStrict", "appliedOrder", "hasVersion04Defaults",
+        "seed", "usualStepSize", "hasVersion04Defaults", "comparesStalenessMethods", "recordingCost", "keepsUpdateLog",
+        "recordsOrder", "keepsComputeTrace", "keptEvents", "former", "allowsBias", "computeWasMeasured", "messageScale",
+        "processes", "optimizerKinds", "isStrict", "exchange", "stepRule", "clock", "derived", "attached",
     ]
 
     private func identity(_ change: Change) throws -> RunIdentity {
@@ -71,7 +69,7 @@ import Testing
 
     @Test func `each option has been decided`() {
         let options = TrainingOptions()
-        let parts: [Any] = [options, options.exchange, options.stepRule, options.clock]
+        let parts: [Any] = [options, options.exchange, options.stepRule, options.clock, options.derived]
         let names = Set(parts.flatMap { Mirror(reflecting: $0).children.compactMap(\.label) })
         #expect(names.symmetricDifference(Self.others.union(Self.changes.keys)) == [])
     }
@@ -80,6 +78,24 @@ import Testing
         let unchanged: [Change] = [{ _ in }, { $0.algorithm = Algorithm(Hogwild.self) }]
         let all = try (unchanged + Self.changes.values).map(identity)
         #expect(Set(all).count == all.count)
+    }
+
+    @Test func `each setting is declared once`() {
+        let settings = DeclaredSetting.all.map(\.setting)
+        #expect(Set(settings).count == settings.count)
+    }
+
+    @Test func `a recorded order has the declared settings that change the algorithm's updates`() throws {
+        func facts(_ algorithm: String) throws -> [String] {
+            var options = TrainingOptions(try Algorithm(parsing: algorithm))
+            options.exchange.codec = try CodecConfiguration(parsing: "sign")
+            options.stepRule.warmUpEpochs = 1
+            options.stepRule.clipNorm = 1
+            return RecordedOrder.declaredFacts(of: options).map { "\($0.key)=\($0.value)" }
+        }
+        #expect(try facts("ec-sgd") == ["codec=sign"])
+        // It ignores the codec. The order has its own step sizes, and its own fact for clipping.
+        #expect(try facts("asgd") == [])
     }
 
     @Test func `numbers keep their value and lose their spelling`() {

@@ -55,7 +55,9 @@ extension OutputPlan {
     ) throws {
         let all = harness.warnings + own
         running?.show(lines: all)
-        try writeJSON(record.merging(["rows": rows, "warnings": all.isEmpty ? nil : all]), environment)
+        let options = given.texts(without: (Options.output.options + Options.files.options).map(\.facts))
+        let added: JSONObject = ["options": options, "rows": rows, "warnings": all.isEmpty ? nil : all]
+        try writeJSON(record.merging(added), environment)
         try writeCSV(rows)
         running?.end()
         try Interruption.endOfRuns([], stop: harness.stop)

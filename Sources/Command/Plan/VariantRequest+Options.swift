@@ -116,9 +116,7 @@ extension VariantRequest {
         options.maxSeconds = given.maxSeconds
         options.patience = given.earlyStop
         options.limitsEvaluation =
-            given.evaluationsPerEpoch == nil && given.trainLoss == nil && given.targetLoss == nil
-            && given.targetAccuracy == nil && given.earlyStop == nil && options.gradientNorm == .never
-            && given.evaluateEvery == nil
+            given.evaluationsPerEpoch == nil && given.trainLoss == nil && !options.asksForEvaluations
         options.staleness =
             switch given.staleness {
             case "off": .off

@@ -159,9 +159,7 @@ package struct BenchComparison: Sendable {
         onlyNew = new.timings.count - pairs.count
         copyTimeRatio = noise.copyTimeRatio
         latencyRatio = noise.latencyRatio
-        differences = zip(old.settings, new.settings).filter { $0.value != $1.value }.map {
-            "\($0.name): \($0.value ?? "none"), then \($1.value ?? "none")"
-        }
+        differences = old.differences(to: new)
     }
 
     private static func explanation(_ source: RatioError.Source) -> String {

@@ -23,6 +23,8 @@ struct BenchTimes: Decodable, Sendable {
     let pingPongSeconds: Double?
     /// The settings on which times depend, by name. The first five describe the machine and its CPUs.
     let settings: [(name: String, value: String?)]
+    /// The given options, by name; nil in records of older versions.
+    private let options: [String: String]?
 
     private struct Record: Decodable {
         struct Place: Decodable { let policy: String? }
@@ -35,6 +37,7 @@ struct BenchTimes: Decodable, Sendable {
         let toolchain: RunEnvironment.Toolchain?
         let placement: Place?
         let cost: Cost?
+        let options: [String: String]?
         let clock, input, straggler: String?
         let computeSeconds, cacheLineSeconds, pingPongSeconds: Double?
     }
@@ -81,6 +84,7 @@ struct BenchTimes: Decodable, Sendable {
         clock = record.clock ?? "native"
         cacheLineSeconds = Row.usable(record.cacheLineSeconds)
         pingPongSeconds = Row.usable(record.pingPongSeconds)
+        options = record.options
         settings = [
             ("processor", record.machine?.processor), ("placement", record.placement?.policy),
             ("number of CPUs", record.machine.map { "\($0.onlineCPUs)" }),
@@ -93,6 +97,26 @@ struct BenchTimes: Decodable, Sendable {
             ("ports", record.cost?.ports), ("computation", record.computeSeconds.map(Quantity.seconds)),
             ("straggler", record.straggler),
         ]
+    }
+
+    /// Options that a comparison shows in another way: they choose the rows, or `settings` has their values.
+    private static let shownOptions: Set<String> = [
+        "algorithm", "codec", "mailbox", "tensors", "workers", "b", "e", "f", "clock", "placement", "input", "latency",
+        "bandwidth", "transfer-per-mb", "ports", "compute", "straggler",
+    ]
+
+    /// Words for the options whose names are single letters.
+    private static let spelledOut = ["n": "timed iterations", "w": "warm-up iterations", "c": "check of results"]
+
+    /// The settings and all other options in which `later` differs, such as `placement: compact, then scatter`.
+    func differences(to later: BenchTimes) -> [String] {
+        let ofSettings = zip(settings, later.settings).filter { $0.value != $1.value }.map {
+            "\($0.name): \($0.value ?? "none"), then \($1.value ?? "none")"
+        }
+        guard let old = options, let new = later.options else { return ofSettings }
+        func text(_ value: String?) -> String { value == "" ? "yes" : value ?? "default" }
+        let names = Set(old.keys).union(new.keys).subtracting(Self.shownOptions).filter { old[$0] != new[$0] }
+        return ofSettings + names.sorted().map { "\(Self.spelledOut[$0] ?? $0): \(text(old[$0])), then \(text(new[$0]))" }
     }
 
     func usesSameCPUs(as other: BenchTimes) -> Bool {

@@ -29,7 +29,7 @@ final class UnreadOptions: Sendable {
 
     init(_ options: TrainingOptions) {
         let rule = options.stepRule
-        let hasStepSize = options.stepSize != (options.usualStepSize ?? options.algorithm.facts.stepSize)
+        let hasStepSize = options.stepSize != (options.derived.usualStepSize ?? options.algorithm.facts.stepSize)
         let all: [(setting: Setting, isGiven: Bool, reader: Reader)] = [
             (.optimizer, rule.optimizer != .sgd, .optimizer),
             (.momentum, rule.momentum != 0, .optimizer),

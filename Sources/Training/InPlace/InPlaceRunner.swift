@@ -30,7 +30,7 @@ struct InPlaceSetup {
         self.stop = stop
         model = try SharedParameters(count: problem.parameterCount)
         kept = try SharedParameters(count: problem.parameterCount)
-        privateModels = try (0..<(plan.options.controlModels == .oneForEachWorker ? team.count : 0)).map {
+        privateModels = try (0..<(plan.options.attached.controlModels == .oneForEachWorker ? team.count : 0)).map {
             _ throws(InputError) in
             try SharedParameters(count: problem.parameterCount)
         }
@@ -87,9 +87,9 @@ final class InPlaceRunner: Runner {
         // memory that is read before it is written.
         if usesMostPages { run.model.allocatePages(team: run.team) }
         // A trial only measures speed, and keeps no model.
-        if usesMostPages && !run.plan.options.isTrial { run.kept.allocatePages(team: run.team) }
+        if usesMostPages && !run.plan.options.attached.isTrial { run.kept.allocatePages(team: run.team) }
         run.model.load(try InPlaceSetup.start(run.plan))
-        switch run.plan.options.controlModels {
+        switch run.plan.options.attached.controlModels {
         case .shared:
             keep()
             run.model.copy(from: run.kept, team: run.team)

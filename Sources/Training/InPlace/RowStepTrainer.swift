@@ -49,7 +49,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         self.recording = options.staleness
         batchSize = options.rowsPerUpdate
         let count = options.algorithm.facts.isSerial ? 1 : run.team.count
-        let comparesSteps = algorithm != nil && options.gradientProbe != nil
+        let comparesSteps = algorithm != nil && options.attached.gradientProbe != nil
         let makeLossStep = comparesSteps ? try problem.makeSteps(spreadsPenalty: false) : nil
         var workers: [SharedWorker] = []
         for rank in 0..<count {
@@ -61,11 +61,11 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
                     rank: rank, workers: count, seed: options.seed, schedule: schedule, batchSize: batchSize,
                     outputs: problem.outputCount, makeLossStep: makeLossStep))
         }
-        if !options.isTrial {
+        if !options.attached.isTrial {
             problem.place(
                 Self.places(ofRows: problem.rowCount, options.order, run.team.placement.workers.prefix(count)))
         }
-        if run.team.placement.oversubscription > 1 { options.countsTauWhileAllTrain = false }
+        if run.team.placement.oversubscription > 1 { options.attached.countsTauWhileAllTrain = false }
         self.workers = workers
         sampler = try StalenessSampler(of: problem, workers: workers, options)
         rowsVisited = WorkerCounters(workers: count)
@@ -139,7 +139,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     func train(
         _ segment: Segment, whileWaiting: () -> Void
     ) throws(InputError) -> (seconds: Double, isFinite: Bool) {
-        train(segment, order: run.plan.options.appliedOrder, whileWaiting: whileWaiting)
+        train(segment, order: run.plan.options.attached.appliedOrder, whileWaiting: whileWaiting)
     }
 
     /// Like `train(_:whileWaiting:)`. The updates are appended to `order`, if the workers log their times.

@@ -128,7 +128,7 @@ extension RunPlan {
         // A neural network's step size assumes the usual batch size. With smaller batches, asynchronously averaged
         // models would diverge.
         if facts.evaluates == .windows, capabilities.layers?.parameters.count ?? 1 > 1 {
-            return problem.automaticStepSize * options.shareOfUsualBatch
+            return problem.automaticStepSize * options.derived.shareOfUsualBatch
         }
         if facts.automaticStep != .forRows { return problem.automaticStepSize }
         if facts.stepsAlongRows, let problem = capabilities.inPlace, problem.canStepInPlace {

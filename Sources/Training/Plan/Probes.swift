@@ -61,9 +61,9 @@ extension RunPlan {
         // Probes would change the segments that a recorded order stores, and the points that early stopping counts.
         let isFixed = options.recordsOrder || options.replay != nil || showsProbes && options.patience != nil
         if isFixed || options.evaluationsPerEpoch == 0 { return .off }
-        if options.probing == .off || options.probing == .forTrial { return options.probing }
+        if options.attached.probing == .off || options.attached.probing == .forTrial { return options.attached.probing }
         if options.hasTarget { return .forTarget }
-        return options.probing == .forSpeedUp ? .forSpeedUp : .off
+        return options.attached.probing == .forSpeedUp ? .forSpeedUp : .off
     }
 
     /// The number of probes in the first segment on a real clock. They fall at 1/2, 1/4, ... of the segment. Only a run
@@ -73,7 +73,7 @@ extension RunPlan {
         guard probing == .forSpeedUp, workers == 1, !options.clock.sendsMessages else { return 0 }
         // A host program's evaluations may be slow. So its run gets probes only if a time limit may end the other runs
         // early.
-        return options.maxSeconds != nil || options.maxComparedWorkers > 1 && !capabilities.isHosted ? 5 : 0
+        return options.maxSeconds != nil || options.attached.maxComparedWorkers > 1 && !capabilities.isHosted ? 5 : 0
     }
 
     /// The steps after which the run makes probes. `total` is the run's length in steps. In virtual time, the probes do

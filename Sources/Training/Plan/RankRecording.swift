@@ -63,7 +63,7 @@ struct RankRecording: Sendable {
         returnsLog = options.keepsUpdateLog
         returnsOrder = options.recordsOrder
         keepsLog = returnsLog || returnsOrder
-        listsDropped = options.appliedOrder != nil
+        listsDropped = options.attached.appliedOrder != nil
         keptEvents = options.keptEvents
         // The limit keeps the trace short enough to be read back. A replay wraps around when it reaches the end of the
         // trace.
@@ -79,6 +79,6 @@ struct RankRecording: Sendable {
             hasTraces
             ? WindowObserver.capacity(
                 steps: min(1 << 40, gradients), workers: run.workers, windows: windows,
-                needsAll: options.appliedOrder != nil) : 0
+                needsAll: options.attached.appliedOrder != nil) : 0
     }
 }

@@ -59,10 +59,10 @@ extension RunPlan {
     /// workers, if they share memory. A host program is told that a new run begins.
     func makeTwin(team: WorkerTeam, stop: StopRequest) throws(InputError) -> (twin: any Twin, bytes: Int) {
         var options = options
-        options.isTrial = true
+        options.attached.isTrial = true
         options.staleness = .off
         options.clock.straggler = .none
-        options.appliedOrder = nil
+        options.attached.appliedOrder = nil
         let plan = try ResolvedPlan.resolve(problem, workers: workers, options, team: team)
         let (twin, bytes) = try plan.run.fitting { () throws(InputError) -> any Twin in
             if case .inPlace(let algorithm as any TwinnedInPlace, let problem) = plan.workers {

@@ -80,7 +80,7 @@ struct ResolvedPlan {
         -> ResolvedPlan
     {
         var options = options
-        options.isCheck = true
+        options.attached.isCheck = true
         return try resolve(problem, workers: workers, options)
     }
 

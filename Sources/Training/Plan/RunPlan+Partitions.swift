@@ -22,7 +22,7 @@ extension RunPlan {
     /// The groups of `by:COLUMN`; nil for other partitions.
     private func rowGroups() throws(InputError) -> RowGroups? {
         guard let column = options.partition?.groupColumn else { return nil }
-        if let known = options.rowGroups { return known }
+        if let known = options.attached.rowGroups { return known }
         return try RowGroups(column: column, floats: problem.values(ofColumn: column))
     }
 

@@ -20,7 +20,7 @@ extension RunPlan {
                     + "\(layout.capacity); start \(needed) processes"
                     + (count > workers ? ", because a server is a rank, too" : ""))
         }
-        guard options.files != nil else { return }
+        guard options.attached.files != nil else { return }
         let readsOthers = (0..<count).contains { rank in
             algorithm.partitions(rank: rank, of: count, workers: workers).contains { $0 != rank }
         }
@@ -74,7 +74,7 @@ extension RunPlan {
 
     /// The sizes of the files of the processes that run workers; nil if all processes read the same file.
     private var usedFiles: ArraySlice<ProblemSummary.Rows>? {
-        options.clock.processes.flatMap { options.files?.prefix($0.process(of: workers - 1) + 1) }
+        options.clock.processes.flatMap { options.attached.files?.prefix($0.process(of: workers - 1) + 1) }
     }
 
     /// The training rows of all processes together.
@@ -118,7 +118,7 @@ extension RunPlan {
 
     /// Whether this process frees the rows that its ranks do not visit. Process 0 needs all of them for evaluations.
     var releasesRows: Bool {
-        options.isOnlyRun && options.files == nil && !options.clock.evaluatesHere
+        options.attached.isOnlyRun && options.attached.files == nil && !options.clock.evaluatesHere
     }
 
     /// Frees the memory pages that hold no row of `samplers`. The freed rows must never be read again.

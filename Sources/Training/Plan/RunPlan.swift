@@ -59,7 +59,7 @@ public struct RunPlan: Sendable {
 
     /// A checksum of the training rows, which a replay compares with the recorded one.
     var dataChecksum: UInt64 {
-        (contents.originalChecksum ?? problem.dataChecksum) &+ (options.rowGroups?.checksum ?? 0)
+        (contents.originalChecksum ?? problem.dataChecksum) &+ (options.attached.rowGroups?.checksum ?? 0)
     }
 
     /// The size in bytes of the copy of the rows that `movingRows` makes; 0 if the rows stay in place.

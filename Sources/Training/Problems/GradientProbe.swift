@@ -8,7 +8,7 @@ internal import Measurement
 internal import Platform
 internal import Synchronization
 
-/// An algorithm that passes sampled updates to `TrainingOptions.gradientProbe`.
+/// An algorithm that passes sampled updates to `RunAttachments.gradientProbe`.
 protocol GradientComparing {
     /// Whether the algorithm supports the probe with its current settings. Default: true.
     var comparesGradients: Bool { get }

@@ -75,7 +75,21 @@ extension RecordedOrder {
             // These determine where the run stops, and which model is kept.
             Fact(key: "earlyStop", value: options.patience.map { "\($0)" } ?? "none"),
             Fact(key: "evaluationsPerEpoch", value: evaluationTimes(options)),
-        ] + optional
+        ] + optional + declaredFacts(of: options)
+    }
+
+    /// The settings for which format 2 has facts of its own, with their own keys and spellings.
+    private static let settingsOfFormat: Set<Setting> = [
+        .algorithm, .batchSize, .order, .partition, .modelIn, .optimizer, .momentum, .nesterov, .weightDecay,
+        .clipGradient,
+    ]
+
+    /// A fact for each other setting that is on and changes the algorithm's updates.
+    static func declaredFacts(of options: TrainingOptions) -> [Fact] {
+        DeclaredSetting.ofUpdates(by: options.algorithm).compactMap { declared in
+            guard !settingsOfFormat.contains(declared.setting), let value = declared.value(options) else { return nil }
+            return Fact(key: declared.setting.name, value: ([value.text] + value.checksums).joined(separator: " "))
+        }
     }
 
     private static func evaluationTimes(_ options: TrainingOptions) -> String {

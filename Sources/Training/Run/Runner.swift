@@ -58,7 +58,7 @@ extension Runner {
     /// The number of segments that a run with `options` makes, unless a stop rule ends it.
     func segmentCount(perEpoch: Int, _ options: TrainingOptions) -> Int {
         let all = segmentCount(perEpoch: perEpoch, epochs: options.epochs)
-        guard options.epochParts != nil else { return all }
+        guard options.derived.epochParts != nil else { return all }
         return 1 + (0..<all).prefix(while: isProbe).count
     }
 

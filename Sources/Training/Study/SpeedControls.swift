@@ -4,7 +4,7 @@ internal import Losses
 internal import Measurement
 internal import Platform
 
-/// An algorithm whose workers race on one shared model, and that supports `TrainingOptions.controlModels`.
+/// An algorithm whose workers race on one shared model, and that supports `RunAttachments.controlModels`.
 protocol SharingOneModel {
     /// Alternative algorithms that share less memory, the most promising first.
     func remedies(for run: RunPlan) -> [SharingRemedy]
@@ -62,8 +62,8 @@ struct SpeedControls {
         func seconds(_ run: RunPlan, _ models: ControlModels, measuresTau: Bool) throws -> Double {
             let control = run.changing {
                 $0.use(stepSize)
-                $0.isTrial = true
-                $0.controlModels = models
+                $0.attached.isTrial = true
+                $0.attached.controlModels = models
                 $0.epochs = max($0.epochs, Self.controlEpochs)
                 $0.maxSeconds = min(0.05, limit(shareOfRun: 0.07))
                 if !measuresTau { $0.staleness = .off }
@@ -144,7 +144,7 @@ struct SpeedControls {
     /// take two thirds of the original run's time, in which a useful remedy ends. One shared model has a steady speed.
     private func trial(_ run: RunPlan, needsLoss: Bool = false) throws -> Trial {
         let trial = run.changing {
-            $0.isTrial = true
+            $0.attached.isTrial = true
             $0.staleness = .off
             $0.maxSeconds = limit(shareOfRun: needsLoss ? 0.67 : 0.15)
         }

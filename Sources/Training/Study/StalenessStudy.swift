@@ -16,7 +16,7 @@ package struct StalenessStudy {
     private let options: TrainingOptions
     private let passes: StudyPasses
 
-    /// The arguments are those of `TrainingRun`. For twins, the run must have filled `options.appliedOrder`.
+    /// The arguments are those of `TrainingRun`. For twins, the run must have filled `options.attached.appliedOrder`.
     package init(
         _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions, team: WorkerTeam, ranks: WorkerTeam?,
         stop: StopRequest
@@ -58,7 +58,7 @@ package struct StalenessStudy {
 
     private func addPairs(of run: RunPlan, to record: inout RunRecord, _ scope: StudyScope, deadline: UInt64?) -> [Note]
     {
-        let order = plan.hasTwin && record.staleness.counts == .staleness ? options.appliedOrder : nil
+        let order = plan.hasTwin && record.staleness.counts == .staleness ? options.attached.appliedOrder : nil
         let name = options.algorithm.name
         var pairs: [RunRecord.Pair] = []
         defer { record.pairs = pairs }
@@ -97,7 +97,7 @@ package struct StalenessStudy {
         return try GradientProbe.error(needsOverlap: mayOverlap) {
             let probe = try rows.fitting { () throws(InputError) in try GradientProbe(for: rows) }.made
             let probed = run.changing {
-                $0.gradientProbe = probe
+                $0.attached.gradientProbe = probe
                 $0.staleness = .off
                 $0.maxSeconds = limits.compactMap(\.self).min()
             }
@@ -119,7 +119,7 @@ package struct StalenessStudy {
     /// Estimates the real time of an epoch, from trials of about `seconds`.
     package func timeEpochs(in seconds: Double, needsOneWorker: Bool) throws -> EpochTimes {
         var options = options.withoutOutputs
-        options.isTrial = true
+        options.attached.isTrial = true
         options.maxSeconds = seconds
         // The run will move its rows to a random order, and then read them in blocks.
         if options.order == .shuffleOnce { options.order = .blocks }

@@ -52,7 +52,7 @@ struct StudyPasses {
         var state = try TrainingState(options: run.options, hasHeldOutRows: false) { _, _ in ModelFigures(penalty: 0) }
         var end = SegmentEnd.goesOn
         var totals: [(updates: UInt64, seconds: Double)] = []
-        let perEpoch = runner.segmentsPerEpoch(evaluations: run.options.epochParts ?? 1)
+        let perEpoch = runner.segmentsPerEpoch(evaluations: run.options.derived.epochParts ?? 1)
         for segment in 0..<min(epochs, runner.segmentCount(perEpoch: perEpoch, plan.run.options)) {
             if end != .goesOn { break }
             end = try runner.train(segment: segment, of: perEpoch, &state) { _ in }

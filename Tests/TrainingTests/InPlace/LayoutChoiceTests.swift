@@ -79,7 +79,7 @@ import Testing
             [500.0, 50_000, 500_000].map { StalenessSampler.samplingPeriod(options, updates: $0, seconds: 3e-8) }
         }
         #expect(periods() == [1, 1, 127])
-        options.chosenLayout = ChosenLayout(layout: .shared, wasTimed: false)
+        options.attached.chosenLayout = ChosenLayout(layout: .shared, wasTimed: false)
         #expect(periods() == [1, 63, 127])
     }
 

@@ -106,7 +106,7 @@ import Testing
         options.stepSize = StepSize(0.005)
         options.exchange.collective = "direct"
         let native = try TrainingRun(problem: wide(), workers: 4, options: options).run()
-        options.isOnlyRun = true
+        options.attached.isOnlyRun = true
         let problems = try (0..<3).map { _ in try wide() }
         #expect(try Self.result(options, problem: { problems[$0] }).parameters == native.parameters)
         let kept = problems.map { problem in
@@ -130,7 +130,7 @@ import Testing
         options.order = .sequential
         options.epochs = 3
         options.gradientNorm = .every
-        options.files = files.map(\.recordSummary)
+        options.attached.files = files.map(\.recordSummary)
         let found = try Self.result(options, problem: { LinearProblem(objective: LinearObjective(), train: files[$0]) })
         let descent = try train(all) {
             $0.algorithm = .gd
@@ -179,7 +179,7 @@ import Testing
         options.batchSize = 2
         options.stepSize = StepSize(0.5)
         let files = try [Self.rows(90, target: 0), Self.rows(10, target: 10), Self.rows(2, target: 99)]
-        options.files = files.map(\.summary.train)
+        options.attached.files = files.map(\.summary.train)
         let found = try Self.result(options, problem: { files[$0] })
         #expect(abs(found.parameters[0] - 1) < 1e-3)
     }

@@ -80,7 +80,7 @@ import Testing
                 change(&$0)
             }.record.settings.stepSize
         }
-        #expect(try schedule { $0.epochsOfStepSize = 1 } == "0.1*0.5^epoch")
+        #expect(try schedule { $0.derived.epochsOfStepSize = 1 } == "0.1*0.5^epoch")
         #expect(try schedule { _ in } == "0.1*0.25^epoch")
     }
 

@@ -89,7 +89,7 @@ import Testing
         var options = TrainingOptions(.hogwild)
         options.order = .sequential
         let probe = try GradientProbe(for: RunPlan(problem: plain.problem, workers: 1, options: options))
-        options.gradientProbe = probe
+        options.attached.gradientProbe = probe
         let runner = try trainingRun(plain.problem, workers: 1, options).runner as! InPlaceRunner
         let stepSize = StepSize(0.1).during(epoch: 0)
         _ = try runner.trainer.prepare(epoch: 0, stepSize: stepSize)
@@ -109,7 +109,7 @@ import Testing
         var options = TrainingOptions(.hogwild)
         options.stepSize = StepSize(0.1)
         let probe = try GradientProbe(for: RunPlan(problem: problem, workers: 1, options: options))
-        options.gradientProbe = probe
+        options.attached.gradientProbe = probe
         let run = try trainingRun(problem, workers: 1, options)
         let model = (run.runner as! InPlaceRunner).run.model
         problem.observers.last?.beforeGradient = { _ in model[0] += 1 }

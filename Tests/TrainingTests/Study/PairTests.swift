@@ -122,9 +122,9 @@ import Testing
     @Test(arguments: ["asgd", "hogwild:layout=shared"], [1, 2])
     func `a part of an epoch has the same rows for every N`(algorithm: String, workers: Int) throws {
         var options = TrainingOptions(try Algorithm(parsing: algorithm))
-        options.epochParts = 4
-        options.probing = .forSpeedUp
-        options.maxComparedWorkers = 2
+        options.derived.epochParts = 4
+        options.attached.probing = .forSpeedUp
+        options.attached.maxComparedWorkers = 2
         if algorithm == "asgd" { try options.useFreeNetwork() }
         let problem = LinearProblem(objective: LinearObjective(), train: try fewRows(8_192, features: 16))
         let record = try trainingRun(problem, workers: workers, options).run().record

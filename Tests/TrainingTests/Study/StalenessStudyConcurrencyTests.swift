@@ -17,7 +17,7 @@ import Testing
         var probe: GradientProbe?
         let result = try model.run("asgd", workers: 3, batchSize: batchSize) {
             probe = try GradientProbe(for: RunPlan(problem: model.problem, workers: 3, options: $0))
-            $0.gradientProbe = probe
+            $0.attached.gradientProbe = probe
             $0.keepsUpdateLog = true
         }
         let samplers = try model.samplers(workers: 3, batchSize: batchSize)
@@ -47,7 +47,7 @@ import Testing
             : try PlainLinearModel(.logistic).problem
         var options = TrainingOptions(Algorithm(Hogwild.self, settings: "layout=shared"))
         options.order = .shuffled
-        options.controlModels = .oneForEachWorker
+        options.attached.controlModels = .oneForEachWorker
         let run = try trainingRun(problem, workers: 3, options)
         let result = try run.run()
         let models = (run.runner as! InPlaceRunner).run.privateModels.map(\.values)

@@ -38,7 +38,7 @@ func studied(
     options.order = .shuffled
     options.stepSize = StepSize(0.1, decay: 0.5)
     options.needsStaleness = true
-    options.appliedOrder = scope.pairCounts.isEmpty ? nil : AppliedOrder()
+    options.attached.appliedOrder = scope.pairCounts.isEmpty ? nil : AppliedOrder()
     try change(&options)
     var record = try trainingRun(problem, workers: workers, options).run().record
     let ranks = try TrainingRun.rankCount(problem: problem, workers: workers, options: options)

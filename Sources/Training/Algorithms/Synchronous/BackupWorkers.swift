@@ -24,7 +24,7 @@ public struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
     let sparseRows: (any SparseRowProblem)?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let fewestBackups = run.options.hasVersion04Defaults ? 0 : 1
+        let fewestBackups = run.options.derived.hasVersion04Defaults ? 0 : 1
         let standard = max(1, run.workers - max(fewestBackups, run.workers / 10))
         take = try settings.integer("take", default: standard, in: 1...run.workers)
         fastest = FastestWorkers(run)

@@ -55,10 +55,10 @@ final class StalenessSampler {
         rowsPerUpdate = batch
         let maxLogBytes = options.comparesStalenessMethods ? 8 * maxLogBytes : maxLogBytes
         let seconds = Double(batch) * (2e-8 + 3e-9 * problem.parametersPerRow)
-        let share = min(1, Double(workers.count) / Double(options.maxComparedWorkers))
+        let share = min(1, Double(workers.count) / Double(options.attached.maxComparedWorkers))
         period = Self.samplingPeriod(
             options, updates: share * Double(updatesPerEpoch) * Double(options.epochs), seconds: seconds)
-        countsOnlyOverlap = options.countsTauWhileAllTrain
+        countsOnlyOverlap = options.attached.countsTauWhileAllTrain
         capacity = Self.capacity(
             every: period, updates: updatesPerEpoch, rowsPerUpdate: batch, maxLogBytes: maxLogBytes / workers.count)
         ticksPerSecond = StampClock.best.ticksPerSecond
@@ -86,7 +86,7 @@ final class StalenessSampler {
         if share >= 1 { return StalenessRecording.defaultPeriod }
         // If the workers were chosen for speed, each may have few updates, and stamping all would undo most of their
         // gain. A shorter period keeps the size of the sample instead.
-        let isForSpeed = options.chosenLayout != nil && !options.needsStaleness
+        let isForSpeed = options.attached.chosenLayout != nil && !options.needsStaleness
         return isForSpeed ? max(1, Int(share * Double(StalenessRecording.defaultPeriod))) : 1
     }
 

@@ -53,7 +53,7 @@ class ServerLink {
         readsAhead = algorithm.plan.hasLockedWindows && worker.schedule.replay == nil
         // With dropped gradients, a read can be newer than the worker's last update.
         readsFollowUpdates = readsAhead && algorithm.layout.isSingleWindow && !algorithm.exchange.mayDrop
-        gradientProbe = algorithm.plan.options.gradientProbe
+        gradientProbe = algorithm.plan.options.attached.gradientProbe
         sparse = gradients.rows
         messageFloats = worker.gradient.count
     }

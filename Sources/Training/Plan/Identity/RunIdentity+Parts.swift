@@ -19,9 +19,6 @@ extension RunIdentity {
         return Int(exactly: rounded).map { "\($0)" } ?? "\(rounded)"
     }
 
-    /// Nil for 0, which switches a setting off.
-    static func number(unlessZero value: Double) -> String? { value == 0 ? nil : number(value) }
-
     package static func checksum(of values: [some BitwiseCopyable]) -> String {
         String(unsafe values.withUnsafeBytes { unsafe Checksum.of($0) }, radix: 16)
     }
@@ -51,6 +48,13 @@ extension RunIdentity {
 }
 
 extension Algorithm {
+    /// The algorithm's value in an identity, with the checksums of the files that its settings name.
+    func canonicalValue(among kinds: [OptimizerKind]) -> DeclaredSetting.Value {
+        let paths = tree.entries.sorted { $0.key < $1.key }.flatMap { $0.value?.paths ?? [] }
+        let checksums = paths.compactMap { path in tree.files.serve { RunIdentity.checksum(ofFile: path) } }
+        return DeclaredSetting.Value(text: identity(among: kinds).description, checksums: checksums)
+    }
+
     func identity(among kinds: [OptimizerKind]) -> SettingTree {
         // Include the defaults of a host program's algorithm, because they can change from one job to the next.
         if let hosted { return hosted.completed(tree).identity { _ in [] } }

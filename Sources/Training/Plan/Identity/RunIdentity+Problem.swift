@@ -14,7 +14,7 @@ extension RunIdentity {
         self.init()
         let summary = problem.summary
         self[.objective] = summary.objective
-        self[.l2] = RunIdentity.number(unlessZero: summary.l2)
+        self[.l2] = summary.l2 == 0 ? nil : RunIdentity.number(summary.l2)
         self[.noIntercept] = summary.intercept ? nil : ""
         var testChecksum: () -> UInt64? = { nil }
         switch problem {

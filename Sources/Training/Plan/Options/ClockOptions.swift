@@ -1,6 +1,7 @@
 // Defines the options of the clock of a run. Any thread may use these plain values.
 
 public import Collectives
+internal import Measurement
 public import Messaging
 public import Platform
 internal import SwitchModel
@@ -115,6 +116,51 @@ extension FabricClock {
         case .native: "native"
         case .wall: "wall"
         case .virtual: "virtual"
+        }
+    }
+}
+
+// MARK: Declared settings
+
+extension ClockOptions {
+    static let declared: [DeclaredSetting] = [
+        DeclaredSetting(.clock, .course, text: \.clock.name),
+        DeclaredSetting(.ranksPerProcess, .course, count: \.clock.processes?.ranksPerProcess),
+        DeclaredSetting(.compute, .course, number: \.clock.computeSeconds),
+        DeclaredSetting(.fetchTime, .course, off: 0, number: \.clock.fetchSeconds).limited(isForAll: true),
+        DeclaredSetting(.updateTime, .course, off: 0, number: \.clock.updateSeconds).limited(isForAll: true),
+        DeclaredSetting(.asParameters, .course, count: \.clock.pricedParameters),
+        DeclaredSetting(.straggler, .course, value: \.clock.canonicalStraggler),
+        DeclaredSetting(.codecTime, .course, text: \.clock.canonicalCodecTime)
+            .limited(to: [.codec, .denseMessages], isForAll: false),
+        DeclaredSetting(.ports, .course, text: \.clock.kind.cost?.ports.rawValue),
+        DeclaredSetting(.network, .course, value: \.clock.canonicalNetwork),
+        DeclaredSetting(.latency, .course, number: \.clock.uniformCost?.latencySeconds),
+        DeclaredSetting(.transferPerMb, .course, number: \.clock.givenSecondsPerMegabyte),
+    ]
+
+    /// The network's cost, unless a file gives its links.
+    private var uniformCost: NetworkCost? { kind.cost?.links == nil ? kind.cost : nil }
+    private var givenSecondsPerMegabyte: Double? { uniformCost.map { $0.secondsPerMegabyte / messageScale } }
+
+    private var canonicalNetwork: DeclaredSetting.Value? {
+        guard let links = kind.cost?.links else { return nil }
+        let checksum = RunIdentity.checksum(of: Array(links.lines.joined(separator: "\n").utf8))
+        return DeclaredSetting.Value(text: RunIdentity.file, checksums: [checksum])
+    }
+
+    private var canonicalStraggler: DeclaredSetting.Value? {
+        if straggler == .none { return nil }
+        guard case .trace(let trace) = straggler else { return DeclaredSetting.Value(list: straggler.text) }
+        let checksum = RunIdentity.checksum(of: trace.seconds.flatMap { [Double($0.count)] + $0 })
+        return DeclaredSetting.Value(text: "trace:" + RunIdentity.file, checksums: [checksum])
+    }
+
+    private var canonicalCodecTime: String? {
+        switch codecTime {
+        case .none: nil
+        case .measured: "measured"
+        case .perMegabyte(let seconds): RunIdentity.number(seconds / messageScale)
         }
     }
 }

@@ -46,3 +46,27 @@ public struct ExchangeOptions: Sendable {
 
     public init() {}
 }
+
+// MARK: Declared settings
+
+extension ExchangeOptions {
+    static let declared: [DeclaredSetting] = [
+        DeclaredSetting(.collective, .updates, text: \.exchange.collective),
+        DeclaredSetting(.codec, .updates, text: \.exchange.canonicalCodec),
+        DeclaredSetting(.errorFeedback, .updates, flag: \.exchange.hasErrorFeedback),
+        DeclaredSetting(.denseMessages, .course, flag: \.exchange.sendsZeros),
+        DeclaredSetting(.aggregate, .updates, value: { $0.exchange.aggregate.map { .init(list: $0.description) } })
+            .limited(isForAll: false),
+        DeclaredSetting(.byzantine, .updates, value: { $0.exchange.attack.map { .init(list: $0.description) } })
+            .limited(isForAll: true),
+        DeclaredSetting(.overlap, .updates, flag: { $0.exchange.layerwise == .overlapping }).limited(isForAll: false),
+        DeclaredSetting(.layerwise, .updates, flag: { $0.exchange.layerwise == .afterGradient })
+            .limited(isForAll: false),
+    ]
+
+    private var canonicalCodec: String? {
+        guard let codec else { return nil }
+        let tree = codec.tree ?? SettingTree(parsing: codec.description, CodecConfiguration.syntax)
+        return tree.identityOfCodec.description
+    }
+}

@@ -60,15 +60,15 @@ package struct RunDefaults: Sendable {
         let usual = batchSize(of: options.algorithm)
         options.order = order(of: options.algorithm)
         options.batchSize = batchSize ?? min(rowsPerWorker, usual)
-        options.shareOfUsualBatch = Double(options.batchSize) / Double(usual)
+        options.derived.shareOfUsualBatch = Double(options.batchSize) / Double(usual)
         options.epochs = epochs ?? wanted(usualEpochs, options.batchSize)
         if keepsStepSize { return }
         let step =
             options.stepRule.optimizer.facts.ownStepSize.map { StepSize($0) }
             ?? options.algorithm.facts.stepSize(for: kind)
         options.stepSize = step.stretched(from: usualEpochs, to: options.epochs)
-        options.epochsOfStepSize = options.epochs
-        options.usualStepSize = options.stepSize
+        options.derived.epochsOfStepSize = options.epochs
+        options.derived.usualStepSize = options.stepSize
     }
 
     /// Sets enough rounds to measure staleness. With local steps, one update covers many rows, so the usual epochs
@@ -83,7 +83,7 @@ package struct RunDefaults: Sendable {
     /// Sets the defaults that depend on the length of the run. Call this after steps or rounds have been converted to
     /// epochs.
     static func complete(_ options: inout TrainingOptions, for problem: any MinibatchProblem) {
-        if options.steps != nil, options.replay == nil, let usual = options.epochsOfStepSize.take() {
+        if options.steps != nil, options.replay == nil, let usual = options.derived.epochsOfStepSize.take() {
             options.stepSize = options.stepSize.stretched(from: usual, to: options.epochs)
         }
         if options.limitsEvaluation {
@@ -97,17 +97,17 @@ package struct RunDefaults: Sendable {
                     ? work : Double(summary.train.nonzeros) / Double(problem.rowCount) * work,
                 startsAtZero: options.startParameters == nil && problem.startsAtZero)
             options.epochsPerEvaluation = budget.epochsPerEvaluation
-            if options.probing == .forSpeedUp, options.maxComparedWorkers > 1, !problem.capabilities.isHosted {
+            if options.attached.probing == .forSpeedUp, options.attached.maxComparedWorkers > 1, !problem.capabilities.isHosted {
                 // Evaluate about five times, to find when a loss is reached. Workers pause after each epoch anyway, so
                 // this does not change tau.
                 options.epochsPerEvaluation = min(budget.epochsPerEvaluation, max(1, options.epochs / 5))
             }
             options.trainLoss = budget.trainLoss
             options.samplesTrainingRows =
-                budget.samplesTrainingRows && !(options.probing == .forSpeedUp && options.clock.kind.isVirtual)
+                budget.samplesTrainingRows && !(options.attached.probing == .forSpeedUp && options.clock.kind.isVirtual)
             if options.pausesDelayClients { options.evaluationsPerEpoch = 0 }
         }
-        if let parts = options.epochParts {
+        if let parts = options.derived.epochParts {
             options.evaluationsPerEpoch = parts
             options.stepsPerEvaluation = nil
         }

@@ -11,7 +11,7 @@ package struct SettingUse: Sendable {
     /// Whether all compared algorithms must be able to use the setting. Otherwise one of them is enough.
     package let isForAll: Bool
 
-    private init(_ setting: Setting, with options: Set<AlgorithmOption> = [], isForAll: Bool) {
+    init(_ setting: Setting, with options: Set<AlgorithmOption>, isForAll: Bool) {
         self.setting = setting
         self.options = options
         self.isForAll = isForAll
@@ -21,28 +21,12 @@ package struct SettingUse: Sendable {
         let forSome: Set<AlgorithmOption> = [
             .collective, .codec, .errorFeedback, .allowBias, .denseMessages, .batchSize, .stalenessEvery,
         ]
-        return AlgorithmOption.allCases.map { SettingUse($0.setting, with: [$0], isForAll: !forSome.contains($0)) } + [
-            // An algorithm that supports Nesterov momentum uses the run's optimizer, so it supports any optimizer.
-            SettingUse(.optimizer, with: [.nesterov], isForAll: true),
-            // An algorithm that supports `--clock` runs as ranks, and ranks can count steps.
-            SettingUse(.steps, with: [.clock], isForAll: true),
-            SettingUse(.evaluateEvery, with: [.clock], isForAll: true),
-            SettingUse(.warmUpSteps, with: [.warmUp], isForAll: true),
-            SettingUse(.replay, with: [.recordOrder], isForAll: true),
-            SettingUse(.measureCost, with: [.stalenessEvery], isForAll: false),
-            SettingUse(.codecTime, with: [.codec, .denseMessages], isForAll: false),
-            // A comparison would be unfair if these settings, such as extra costs or Byzantine workers, applied to only
-            // some algorithms.
-            SettingUse(.fetchTime, isForAll: true),
-            SettingUse(.updateTime, isForAll: true),
-            SettingUse(.byzantine, isForAll: true),
-            SettingUse(.rounds, isForAll: true),
-            SettingUse(.start, isForAll: true),
-            SettingUse(.lineSearch, isForAll: false),
-            SettingUse(.aggregate, isForAll: false),
-            SettingUse(.overlap, isForAll: false),
-            SettingUse(.layerwise, isForAll: false),
-        ]
+        let ofOptions = AlgorithmOption.allCases.map {
+            SettingUse($0.setting, with: [$0], isForAll: !forSome.contains($0))
+        }
+        // It changes no result, so it is not among the declared settings.
+        let measureCost = SettingUse(.measureCost, with: [.stalenessEvery], isForAll: false)
+        return ofOptions + DeclaredSetting.all.compactMap(\.use) + [measureCost]
     }()
 
     package func suits(_ facts: AlgorithmFacts) -> Bool {

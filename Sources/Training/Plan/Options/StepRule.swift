@@ -79,3 +79,28 @@ extension OptimizerFacts {
             ? "weight decay with \(name) is an L2 term of the gradient; the optimizer adamw decouples it" : nil
     }
 }
+
+// MARK: Declared settings
+
+extension StepRule {
+    static let declared: [DeclaredSetting] = [
+        // An algorithm that supports Nesterov momentum uses the run's optimizer, so it supports any optimizer.
+        DeclaredSetting(.optimizer, .updates, text: \.stepRule.canonicalOptimizer)
+            .limited(to: [.nesterov], isForAll: true),
+        DeclaredSetting(.momentum, .updates, off: 0, number: \.stepRule.momentum),
+        DeclaredSetting(.nesterov, .updates, flag: \.stepRule.isNesterov),
+        DeclaredSetting(.weightDecay, .updates, off: 0, number: \.stepRule.weightDecay),
+        DeclaredSetting(.clipGradient, .updates, number: \.stepRule.clipNorm),
+        DeclaredSetting(.warmUp, .course, off: 0, number: \.stepRule.warmUpEpochs),
+        DeclaredSetting(.warmUpSteps, .course, off: 0, count: \.stepRule.warmUpSteps)
+            .limited(to: [.warmUp], isForAll: true),
+    ]
+
+    /// Nil for plain SGD.
+    private var canonicalOptimizer: String? {
+        // `--momentum` overrides a default of the optimizer. If it is given, the identity therefore keeps even those
+        // optimizer settings that equal their defaults.
+        let text = optimizer.tree.identity { _ in momentum == 0 ? optimizer.facts.settings : [] }.description
+        return text == OptimizerConfiguration.sgd.description ? nil : text
+    }
+}

@@ -14,12 +14,12 @@ extension TrainingOptions {
     /// the user asked for more evaluations, they are kept.
     package func forTuningTrial(on problem: any MinibatchProblem) -> TrainingOptions {
         var trial = self
-        trial.probing = hasTarget ? .forTrial : .off
+        trial.attached.probing = hasTarget ? .forTrial : .off
         trial.targetLoss = nil
         trial.targetAccuracy = nil
         trial.patience = nil
         trial.limitsEvaluation = false
-        trial.isOnlyRun = false
+        trial.attached.isOnlyRun = false
         trial.trainLoss = .every
         trial.gradientNorm = .never
         trial.recordingCost = .never
@@ -52,15 +52,15 @@ extension TrainingOptions {
         pass.evaluationsPerEpoch = 1
         pass.epochsPerEvaluation = 1
         pass.stepsPerEvaluation = nil
-        pass.probing = .off
+        pass.attached.probing = .off
         pass.gradientNorm = .never
         pass.recordingCost = .never
         pass.keepsUpdateLog = false
         pass.recordsOrder = false
         pass.keepsComputeTrace = false
         pass.keptEvents = 0
-        pass.isOnlyRun = false
-        pass.appliedOrder = nil
+        pass.attached.isOnlyRun = false
+        pass.attached.appliedOrder = nil
         return pass
     }
 
@@ -73,10 +73,10 @@ extension TrainingOptions {
         single.faults = .none
         single.exchange.attack = nil
         single.startSpread = nil
-        single.chosenLayout = nil
+        single.attached.chosenLayout = nil
         if partition?.groupColumn != nil {
             single.partition = nil
-            single.rowGroups = nil
+            single.attached.rowGroups = nil
         }
         if (try? ResolvedPlan.check(problem, workers: 1, single)) == nil {
             single.algorithm = Algorithm(GradientAggregation.self)
@@ -88,7 +88,7 @@ extension TrainingOptions {
     /// Replaces the step size with the one that a run has derived from it.
     mutating func use(_ resolved: StepSize) {
         stepSize = resolved
-        epochsOfStepSize = nil
+        derived.epochsOfStepSize = nil
     }
 
     /// The options for a pilot on a sample of the rows. The pilot makes the same kind of steps as the run, for at most
@@ -103,11 +103,11 @@ extension TrainingOptions {
         trial.exchange = exchange
         trial.startParameters = startParameters
         trial.searchesLine = searchesLine
-        trial.shareOfUsualBatch = shareOfUsualBatch
+        trial.derived.shareOfUsualBatch = derived.shareOfUsualBatch
         trial.evaluationsPerEpoch = 0
         trial.trainLoss = .never
         trial.staleness = .off
-        trial.probing = .off
+        trial.attached.probing = .off
         trial.epochs = min(epochs, mostEpochs)
         trial.stepSize = stepSize
         trial.stepRule.warmUpEpochs *= Double(trial.epochs) / Double(epochs)

@@ -1,52 +1,9 @@
-// Defines the options of a training run. Any thread may use these plain values.
+// Defines the options of a training run, and declares their settings.
 
 public import DataRows
 package import Measurement
 public import Messaging
-public import Platform
-
-/// How staleness is recorded.
-@_documentation(visibility: internal)
-public enum StalenessRecording: Sendable, Equatable {
-    case off
-    /// Hogwild records time stamps for one update in `every`. The default is 127 for long runs with short updates, and
-    /// 1 for other runs. ASGD always records every update.
-    case sampled(every: Int?)
-    /// Records every update. Under Hogwild, all updates then take longer by the same amount.
-    case exact
-
-    /// The default period. With a period of 127, workers stamp their updates in 1/127 of the time.
-    static let defaultPeriod = 127
-}
-
-/// When to measure the cost of recording staleness. The measurement follows the run and does not count as training time.
-@_documentation(visibility: internal)
-public enum RecordingCost: Sendable {
-    case never
-    /// Measures the cost only if this takes at most a twentieth of the training time.
-    case whereCheap
-    /// Always measures the cost, which takes a few seconds.
-    case always
-}
-
-/// When to compute a metric that takes a pass over all training rows.
-@_documentation(visibility: internal)
-public enum EvaluationTimes: String, CaseIterable, Sendable {
-    case every
-    /// For the initial model and the final one.
-    case ends
-    /// For the final model.
-    case end
-    case never
-}
-
-/// The models that the workers use in a control run of `StalenessStudy`. All their pages are touched before timing
-/// starts.
-enum ControlModels: Sendable {
-    case shared
-    /// Each worker has a model of its own, which is never merged.
-    case oneForEachWorker
-}
+package import Platform
 
 /// All options of a run except its data and its placement.
 public struct TrainingOptions: Sendable {
@@ -61,12 +18,8 @@ public struct TrainingOptions: Sendable {
     /// `steps`, `stepsPerEvaluation` and `StepRule.warmUpSteps` are all rounded to whole updates or rounds. Algorithms
     /// that only work in shared memory support none of the three.
     public var steps: Int?
-    /// If set, the first epoch is divided into this many equal parts, and the run ends after the first part.
-    package var epochParts: Int?
     /// B, the number of rows per gradient of one worker; gd and sgd ignore it.
     public var batchSize = 1
-    /// B divided by the algorithm's usual batch size. It is below 1 if the default was lowered for lack of rows.
-    package var shareOfUsualBatch = 1.0
     public var order: RowOrder = .shuffleOnce
     /// A variant of the row order. If set, its base order overrides `order`.
     public var orderVariant: OrderVariant?
@@ -78,17 +31,7 @@ public struct TrainingOptions: Sendable {
         get { partition?.base }
         set { partition = newValue.map { PartitionRule($0) } }
     }
-    /// The row groups of `by:COLUMN`, if the caller has already read them. By default they come from the problem's
-    /// column.
-    package var rowGroups: RowGroups?
     public var stepSize = StepSize(nil)
-    /// The number of epochs for which the default `stepSize` was chosen; nil if the step size is not a default. If
-    /// `steps` makes the run longer than this, the step size decays more slowly.
-    package var epochsOfStepSize: Int?
-    /// The default step size that `RunDefaults` chose; nil if it chose none.
-    package var usualStepSize: StepSize?
-    /// Whether the run continues a sweep of version 0.4 or earlier, and so needs that version's default settings.
-    package var hasVersion04Defaults = false
     /// The initial parameters, with the intercept of a linear model last; nil for the problem's own.
     public var startParameters: [Float]?
     /// For dsgd: gives each worker a random initial model at this distance from the mean model. The distance must be
@@ -97,7 +40,8 @@ public struct TrainingOptions: Sendable {
     /// For gd: whether to use a line search, which halves each step until the loss decreases enough.
     public var searchesLine = false
     public var seed: UInt64 = 1
-    /// Evaluations per epoch. With 0, only the initial and the final model are evaluated, and no rule stops the run by its loss.
+    /// Evaluations per epoch. With 0, only the initial and the final model are evaluated, and no rule stops the run by
+    /// its loss.
     public var evaluationsPerEpoch = 1
     /// The number of epochs between evaluations, at least 1. It only applies if `evaluationsPerEpoch` is 1. The initial
     /// and the final model are always evaluated.
@@ -105,23 +49,13 @@ public struct TrainingOptions: Sendable {
     /// Steps between evaluations, in the unit of `steps`. It replaces `epochsPerEvaluation`, and needs an
     /// `evaluationsPerEpoch` of at most 1.
     public var stepsPerEvaluation: Int?
-
-    /// Whether the model is evaluated after `count` segments, assuming that the run continues.
-    func isEvaluated(afterSegments count: Int) -> Bool {
-        switch evaluationsPerEpoch {
-        case 0: false
-        case 1: stepsPerEvaluation != nil || count.isMultiple(of: epochsPerEvaluation)
-        default: true
-        }
-    }
     /// When to compute the training loss if there are test rows. Without test rows, every evaluation computes it.
     public var trainLoss: EvaluationTimes = .ends
     /// Whether training losses before the last are computed on a sample of the rows: see `SampledRows`.
     public var samplesTrainingRows = false
-    /// Whether to limit evaluations to a fifth of the training time. `EvaluationBudget` then sets `epochsPerEvaluation`, `trainLoss` and
-    /// `samplesTrainingRows`.
+    /// Whether to limit evaluations to a fifth of the training time. `EvaluationBudget` then sets
+    /// `epochsPerEvaluation`, `trainLoss` and `samplesTrainingRows`.
     public var limitsEvaluation = false
-    package var probing = Probing.forTarget
     /// When to compute the squared norm of the gradient over the training rows.
     public var gradientNorm: EvaluationTimes = .never
     /// Stop when the loss is at most this value. The test loss is used if there are test rows.
@@ -137,25 +71,6 @@ public struct TrainingOptions: Sendable {
     /// Whether measuring staleness is the purpose of the run. `hogwild` then defaults to one shared model, because
     /// replicas have no tau.
     public var needsStaleness = false
-    /// Whether `hogwild` and `buckwild` count tau only while all workers train, ignoring the time in which some are
-    /// starting or have finished.
-    package var countsTauWhileAllTrain = false
-    /// The largest worker count among the runs that this run is compared with. All these runs record staleness with the
-    /// method chosen for that count.
-    package var maxComparedWorkers = 1
-    /// Whether the run only measures the speed of its steps. It then does not shuffle the rows, and makes no other
-    /// passes over them.
-    var isTrial = false
-    /// Whether the run is only set up to check that it could start.
-    var isCheck = false
-    /// The layout of `hogwild` that was chosen together with the number of workers; nil if an estimate is to choose it.
-    var chosenLayout: ChosenLayout?
-    /// Receives the gradients of sampled updates, when `StalenessStudy` measures the gradient error.
-    var gradientProbe: GradientProbe?
-    /// Receives the order of the updates, so that a twin can follow it.
-    package var appliedOrder: AppliedOrder?
-    /// The models that the workers of `hogwild` train in a control run of `StalenessStudy`; nil in other runs.
-    var controlModels: ControlModels?
     /// With `staleness == .exact`, whether to also apply the default method to the same updates, for comparison.
     @_spi(Bench) public var comparesStalenessMethods = false
     public var recordingCost = RecordingCost.never
@@ -181,10 +96,8 @@ public struct TrainingOptions: Sendable {
     public var clock = ClockOptions()
     /// Simulated faults: lost messages and stopped workers.
     public var faults = Faults.none
-    /// The training rows of each process, if each has a file of its own.
-    package var files: [ProblemSummary.Rows]?
-    /// Whether nothing but this run reads the rows. A process may then free the rows of other processes.
-    package var isOnlyRun = false
+    package var derived = DerivedDefaults()
+    package var attached = RunAttachments()
     /// Options of earlier releases. See the folder `Deprecated`.
     var former = FormerOptions()
 
@@ -209,6 +122,20 @@ public struct TrainingOptions: Sendable {
     package var hasHostedSteps: Bool { algorithm.hosted != nil || stepRule.optimizer.facts.ownStepSize != nil }
 
     package var hasTarget: Bool { targetLoss != nil || targetAccuracy != nil }
+
+    /// Whether a setting that asks for certain evaluations is on. The run then does not limit its evaluations.
+    package var asksForEvaluations: Bool {
+        hasTarget || patience != nil || trainLoss != .ends || gradientNorm != .never || stepsPerEvaluation != nil
+    }
+
+    /// Whether the model is evaluated after `count` segments, assuming that the run continues.
+    func isEvaluated(afterSegments count: Int) -> Bool {
+        switch evaluationsPerEpoch {
+        case 0: false
+        case 1: stepsPerEvaluation != nil || count.isMultiple(of: epochsPerEvaluation)
+        default: true
+        }
+    }
 
     /// Whether the model of `point` has the target loss or the target accuracy.
     package func isTarget(_ point: TrainingPoint) -> Bool {
@@ -247,77 +174,64 @@ public struct TrainingOptions: Sendable {
         return counts.compactMap { name, count in count.map { AlgorithmFigure(name, $0) } }
             + stepRule.figures(of: algorithm.facts)
     }
+}
 
-    private func checkSteps() throws(InputError) {
-        let warmUp = stepRule.warmUpSteps == 0 ? nil : stepRule.warmUpSteps
-        let counts: [(setting: Setting, count: Int?, twin: Setting?)] = [
-            (.steps, steps, rounds == nil ? nil : .rounds),
-            (.evaluateEvery, stepsPerEvaluation, evaluationsPerEpoch > 1 ? .evaluationsPerEpoch : nil),
-            (.warmUpSteps, warmUp, stepRule.warmUpEpochs > 0 ? .warmUp : nil),
-        ]
-        for case (let setting, let count?, let twin) in counts {
-            if let twin { throw InputError(at: setting, "cannot be combined with \(twin)") }
-            guard (1...1_000_000_000).contains(count) else {
-                throw InputError(at: setting, found: "\(count)", expected: "1 to 1000000000")
-            }
-        }
-    }
+// MARK: Declared settings
 
-    /// Throws if a value is out of range, with the name of its setting.
-    public func check() throws(InputError) {
-        func require(
-            _ condition: Bool, _ setting: Setting, _ found: some CustomStringConvertible, _ expected: String
-        ) throws(InputError) {
-            if !condition { throw InputError(at: setting, found: "\(found)", expected: expected) }
-        }
-        if let refusal = former.commandLine.refusal { throw refusal }
-        // The total number of evaluations or of visited rows must fit an Int, too.
-        try require((1...1_000_000_000).contains(epochs), .epochs, epochs, "1 to 1000000000")
-        try require((1...1_000_000_000).contains(rounds ?? 1), .rounds, rounds ?? 1, "1 to 1000000000")
-        try require(
-            (1...Int(Int32.max)).contains(batchSize), .batchSize, batchSize, "1 to \(Int32.max)")
-        try require(
-            (0...1_000_000).contains(evaluationsPerEpoch), .evaluationsPerEpoch, evaluationsPerEpoch,
-            "0 to 1000000")
-        try require(
-            evaluationsPerEpoch > 0 || targetLoss == nil && patience == nil, .evaluationsPerEpoch,
-            "0 with \(Setting.targetLoss) or \(Setting.earlyStop)", "at least 1")
-        if let targetAccuracy {
-            let setting = Setting("target-accuracy")
-            try require(evaluationsPerEpoch > 0, .evaluationsPerEpoch, "0 with \(setting)", "at least 1")
-            try require(targetAccuracy > 0 && targetAccuracy <= 1, setting, targetAccuracy, "above 0 and at most 1")
-        }
-        precondition(epochsPerEvaluation >= 1, "epochsPerEvaluation is \(epochsPerEvaluation)")
-        try require(targetLoss?.isFinite ?? true, .targetLoss, targetLoss ?? 0, "a number")
-        try require(
-            maxSeconds.map { $0 > 0 && $0.isFinite } ?? true, .maxSeconds, maxSeconds ?? 0,
-            "a positive number")
-        try require((patience ?? 1) >= 1, .earlyStop, patience ?? 1, "at least 1")
-        if case .sampled(let every?) = staleness {
-            try require((1...1_000_000_000).contains(every), .stalenessEvery, every, "1 to 1000000000")
-        }
-        let own = stepRule
-        try require(abs(own.momentum) < 1, .momentum, own.momentum, "above -1 and below 1")
-        let optimizer = own.optimizer.facts
-        try require(
-            own.momentum == 0 || optimizer.hasSetting("momentum"), .momentum, own.momentum, "0 with \(optimizer.name)")
-        let decay = own.weightDecay
-        try require(
-            decay >= 0 && Float(decay).isFinite, .weightDecay, decay, "at least 0, finite as a float")
-        try require(
-            own.clipNorm.map { $0 > 0 && $0.isFinite } ?? true, .clipGradient, own.clipNorm ?? 0,
-            "above 0")
-        let warmUp = own.warmUpEpochs
-        try require(warmUp >= 0 && warmUp.isFinite, .warmUp, warmUp, "at least 0 epochs")
-        try require(startSpread.map { $0 > 0 && $0 <= 1e9 } ?? true, .start, startSpread ?? 0, "above 0, at most 1e9")
-        try checkSteps()
-        try clock.checkTimes()
-        let facts = algorithm.facts
-        if !faults.isNone && !facts.options.contains(.faults) {
-            let others = Algorithm.builtIn.map { $0.facts }.filter { $0.options.contains(.faults) }
-            throw InputError(
-                at: .faults, found: "\(faults) with \(algorithm.name), \(facts.underFaults)",
-                expected: others.map(\.name).joined(separator: ", "))
-        }
+extension TrainingOptions {
+    static let declared: [DeclaredSetting] = declaredSteps + declaredEnds + declaredEvaluations
+
+    private static let declaredSteps: [DeclaredSetting] = [
+        DeclaredSetting(.algorithm, .updates, value: { $0.algorithm.canonicalValue(among: $0.optimizerKinds) }),
+        DeclaredSetting(.batchSize, .updates, count: { $0.algorithm.facts.canUse(.batchSize) ? $0.batchSize : nil }),
+        DeclaredSetting(.stepSize, .course, text: \.stepSize.description),
+        DeclaredSetting(
+            RunIdentity.shareOfUsualBatch, .course, off: 1,
+            number: { $0.stepSize.start == nil ? $0.derived.shareOfUsualBatch : nil }),
+        DeclaredSetting("stretches-step-size", .course, flag: \.stretchesStepSize),
+        DeclaredSetting(.order, .updates, text: { $0.orderVariant?.rawValue ?? $0.order.rawValue }),
+        DeclaredSetting(.partition, .updates, text: \.partition?.description),
+        DeclaredSetting(.start, .updates, text: { $0.startSpread.map { "spread:" + RunIdentity.number($0) } })
+            .limited(isForAll: true),
+        DeclaredSetting(.modelIn, .updates, text: { $0.startParameters.map { RunIdentity.checksum(of: $0) } }),
+        DeclaredSetting(.replay, .course, text: { $0.replay.map { RunIdentity.checksum(of: $0.bytes) } })
+            .limited(to: [.recordOrder], isForAll: true),
+        DeclaredSetting(.lineSearch, .updates, flag: \.searchesLine).limited(isForAll: false),
+        DeclaredSetting(
+            .faults, .updates, value: { $0.faults.isNone ? nil : .init(list: $0.faults.description, separator: "+") }),
+    ]
+
+    private static let declaredEnds: [DeclaredSetting] = [
+        DeclaredSetting(.rounds, .course, count: \.usedRounds).limited(isForAll: true),
+        // An algorithm that supports `--clock` runs as ranks, and ranks can count steps.
+        DeclaredSetting(.steps, .course, count: \.steps).limited(to: [.clock], isForAll: true),
+        DeclaredSetting(.epochs, .course, count: { $0.usedRounds == nil && $0.steps == nil ? $0.epochs : nil }),
+        DeclaredSetting("epoch-parts", .course, count: \.derived.epochParts),
+        DeclaredSetting(.targetLoss, .course, number: \.targetLoss),
+        DeclaredSetting("target-accuracy", .course, number: \.targetAccuracy),
+        DeclaredSetting(.maxSeconds, .course, number: \.maxSeconds),
+        DeclaredSetting(.earlyStop, .course, count: \.patience),
+    ]
+
+    /// These decide which points a record has, and where a stop rule ends the run.
+    private static let declaredEvaluations: [DeclaredSetting] = [
+        DeclaredSetting(.trainLoss, .course, text: { $0.trainLoss == .ends ? nil : $0.trainLoss.rawValue }),
+        DeclaredSetting(.gradientNorm, .course, text: { $0.gradientNorm == .never ? nil : $0.gradientNorm.rawValue }),
+        DeclaredSetting(.evaluateEvery, .course, count: \.stepsPerEvaluation).limited(to: [.clock], isForAll: true),
+        DeclaredSetting(.evaluationsPerEpoch, .course, count: \.givenEvaluationsPerEpoch),
+        DeclaredSetting("epochs-per-evaluation", .course, off: 1, count: \.epochsPerEvaluation),
+        DeclaredSetting("samples-training-rows", .course, flag: \.samplesTrainingRows),
+        DeclaredSetting(.staleness, .course, text: \.staleness.nameUnlessSampled),
+        DeclaredSetting(.stalenessEvery, .course, count: \.staleness.givenPeriod),
+        DeclaredSetting("needs-staleness", .course, flag: { $0.needsStaleness && $0.stampsUpdates }),
+    ]
+
+    private var usedRounds: Int? { algorithm.facts.takesRounds ? rounds : nil }
+    private var stretchesStepSize: Bool { steps != nil && derived.epochsOfStepSize != nil && stepSize.decay < 1 }
+
+    /// Nil if it is 1 and other settings imply that.
+    private var givenEvaluationsPerEpoch: Int? {
+        let isImplied = limitsEvaluation || asksForEvaluations
+        return evaluationsPerEpoch == 1 && isImplied ? nil : evaluationsPerEpoch
     }
 }

@@ -66,7 +66,7 @@ extension LayoutChoice {
         let estimated = "estimated to be the fastest layout"
         if let reason = Self.reasonToShare(run, problem, on: placement) {
             self.init(copies: nil, reason: reason)
-        } else if let chosen = run.options.chosenLayout {
+        } else if let chosen = run.options.attached.chosenLayout {
             try self.init(chosen.layout, run, problem, on: placement)
             reason = reason ?? (chosen.wasTimed ? "the fastest layout in a trial" : estimated)
         } else if let estimate = LayoutEstimate(run, problem, CoreDistances(placement)) {

@@ -60,7 +60,7 @@ final class LayoutEstimate {
     init?(_ run: RunPlan, _ problem: any InPlaceProblem, _ distances: CoreDistances) {
         guard let features = problem.sparseFeatures, run.options.order != .withReplacement else { return nil }
         let perRow = Double(problem.summary.train.nonzeros) / Double(max(1, problem.rowCount))
-        let seen = run.options.isCheck ? Self.checkSampleRows : FeatureSample.usualRows
+        let seen = run.options.attached.isCheck ? Self.checkSampleRows : FeatureSample.usualRows
         sample = FeatureSample(features, rows: problem.rowCount, entriesPerRow: perRow, mostRows: seen)
         self.problem = problem
         self.distances = distances

@@ -35,7 +35,7 @@ package struct WorkerCountTrial {
     ) throws(InputError) {
         guard cores > 1, options.algorithm.type is any SharedAlgorithm.Type else { return nil }
         var options = options
-        options.chosenLayout = nil
+        options.attached.chosenLayout = nil
         let plan = try RunPlan.checked(problem, workers: 1, options)
         guard case .inPlace(let algorithm, let inPlace) = plan.executionMode(of: try plan.makeAlgorithm().made),
             algorithm.triesWorkerCounts
@@ -111,9 +111,9 @@ package struct WorkerCountTrial {
     /// programs and cold caches can only slow a pass down. A pass ends after one epoch or after about `passSeconds`.
     private func rowsPerSecond(_ candidate: WorkerCandidate, passSeconds: Double) throws(InputError) -> Double {
         var options = options
-        options.isTrial = true
+        options.attached.isTrial = true
         options.staleness = .off
-        options.chosenLayout = candidate.layout.map { ChosenLayout(layout: $0, wasTimed: false) }
+        options.attached.chosenLayout = candidate.layout.map { ChosenLayout(layout: $0, wasTimed: false) }
         // The run will move its rows to a random order, and then read them in blocks.
         if options.order == .shuffleOnce { options.order = .blocks }
         let trial = try ResolvedPlan.resolve(original, workers: candidate.workers, options)

@@ -26,7 +26,7 @@ final class StalenessTally {
 
     /// Adds the updates of a segment to `orders` and to the staleness over time.
     func note(updates: UInt64) {
-        if let order = ranks.plan.run.options.appliedOrder, recording.traceCapacity > 0 { append(to: order) }
+        if let order = ranks.plan.run.options.attached.appliedOrder, recording.traceCapacity > 0 { append(to: order) }
         for (index, order) in orders.enumerated() {
             order.merge(computing.compactMap { $0.observers[index].trace }, end: ranks.version(ofChunk: index))
         }

@@ -23,7 +23,7 @@ struct ComparedRuns {
             // The twin of one worker makes as many updates as the run, so it needs the run's batch size.
             if !hasTwins {
                 options.batchSize = searched.batchSize
-                options.shareOfUsualBatch = searched.shareOfUsualBatch
+                options.derived.shareOfUsualBatch = searched.derived.shareOfUsualBatch
                 options.stepRule = searched.stepRule
             }
             baseline = try Self.oneWorker(options, on: run.problem, asLongAs: plan)

@@ -12,7 +12,7 @@ struct PairLength {
 
     /// The most epochs.
     private(set) var epochs = Int.max
-    /// See `TrainingOptions.epochParts`.
+    /// See `DerivedDefaults.epochParts`.
     private(set) var epochParts: Int?
     /// Whether no stop rule could end the finished run, so that it can be part of the first pair.
     let includesFinishedRun: Bool
@@ -23,7 +23,7 @@ struct PairLength {
         let watchesLoss = options.hasTarget || options.patience != nil
         let hasDiverged = record.status == .diverged
         let isTimeLimited = record.status == .timeLimit || hasDiverged && options.maxSeconds != nil
-        epochParts = options.epochParts
+        epochParts = options.derived.epochParts
         includesFinishedRun = !watchesLoss && !isTimeLimited
         guard !includesFinishedRun, record.status != .completed else { return }
 

@@ -33,7 +33,7 @@ struct PairMaker {
         }
         let unlimited = run.changing {
             $0.maxSeconds = nil
-            $0.epochParts = length.epochParts
+            $0.derived.epochParts = length.epochParts
         }
         self.passes = passes
         self.plan = plan
@@ -77,7 +77,7 @@ struct PairMaker {
         var seconds = record.seconds
         var updates = record.updates
         if number > 0 {
-            let run = runs.run.changing { $0.appliedOrder = finishedOrder == nil ? nil : order }
+            let run = runs.run.changing { $0.attached.appliedOrder = finishedOrder == nil ? nil : order }
             let pass = try passes.make(run, epochs: length.epochs) { _ in true }
             result = self.result(of: pass)
             seconds = pass.seconds

@@ -125,7 +125,7 @@ private final class GradientLoop {
         self.isAtomic = isAtomic
         self.worker = worker
         model = run.model(of: worker.rank)
-        gradientProbe = run.plan.options.gradientProbe
+        gradientProbe = run.plan.options.attached.gradientProbe
         xAtWrite = try PageBuffer(count: gradientProbe == nil ? 0 : run.model.count)
         source = try run.plan.makeGradients(batchSize: worker.batchSize)
         hosted = source.hosted

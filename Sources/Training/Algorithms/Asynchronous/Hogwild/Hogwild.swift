@@ -73,7 +73,7 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
         let isGiven = !settings.word("merge", "adaptive")
         let rows = isGiven ? try settings.integer("merge", default: 0, in: 1...1_000_000_000) : 0
         mergeRows = rows > 0 ? rows : nil
-        gradientProbe = run.options.gradientProbe
+        gradientProbe = run.options.attached.gradientProbe
         if rows > 0 && (layout == .shared || layout == .auto) {
             throw InputError(
                 at: settings.place, found: "merge=\(rows) with layout=\(layout.rawValue)",

@@ -95,7 +95,7 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
                 ticks: tallies.map(\.ticks))
         }
         if let layoutRecord { result.figures.insert(layoutRecord.figure, at: 0) }
-        if tallies.isEmpty && workers.count > 1 && !run.plan.options.isTrial {
+        if tallies.isEmpty && workers.count > 1 && !run.plan.options.attached.isTrial {
             result.figures += RunRecord.CacheLines(of: run.problem).figures
         }
         let usefulWorkers = max(2, FrequentPeriod.mostWorkers(rows: run.problem.rowCount))

@@ -57,7 +57,7 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
         }
         store = run.storeOfDelayedGradients
         plan = run
-        gradientProbe = run.options.gradientProbe
+        gradientProbe = run.options.attached.gradientProbe
     }
 
     /// Nothing is sent. The exchange is marked asynchronous so that unrecorded staleness is not reported as 0.

@@ -86,7 +86,7 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
 
     func train(_ segment: Segment, whileWaiting: () -> Void) -> (seconds: Double, isFinite: Bool) {
         let start = monotonicNanoseconds()
-        if refresh == .beforeEpoch && segment.index == 0 && !run.plan.options.isTrial {
+        if refresh == .beforeEpoch && segment.index == 0 && !run.plan.options.attached.isTrial {
             workers.share(rows.count, chunk: 64, in: segment, whileWaiting: whileWaiting) { row, rank in
                 self.remember(row, self.readers[rank])
             }

@@ -1,0 +1,47 @@
+// Defines the choices of what a run measures, and when.
+
+/// How staleness is recorded.
+@_documentation(visibility: internal)
+public enum StalenessRecording: Sendable, Equatable {
+    case off
+    /// Hogwild records time stamps for one update in `every`. The default is 127 for long runs with short updates, and
+    /// 1 for other runs. ASGD always records every update.
+    case sampled(every: Int?)
+    /// Records every update. Under Hogwild, all updates then take longer by the same amount.
+    case exact
+
+    /// The default period. With a period of 127, workers stamp their updates in 1/127 of the time.
+    static let defaultPeriod = 127
+
+    /// The period that the user gave.
+    var givenPeriod: Int? { if case .sampled(let every) = self { every } else { nil } }
+
+    var nameUnlessSampled: String? {
+        switch self {
+        case .off: "off"
+        case .exact: "exact"
+        case .sampled: nil
+        }
+    }
+}
+
+/// When to measure the cost of recording staleness. The measurement follows the run and does not count as training time.
+@_documentation(visibility: internal)
+public enum RecordingCost: Sendable {
+    case never
+    /// Measures the cost only if this takes at most a twentieth of the training time.
+    case whereCheap
+    /// Always measures the cost, which takes a few seconds.
+    case always
+}
+
+/// When to compute a metric that takes a pass over all training rows.
+@_documentation(visibility: internal)
+public enum EvaluationTimes: String, CaseIterable, Sendable {
+    case every
+    /// For the initial model and the final one.
+    case ends
+    /// For the final model.
+    case end
+    case never
+}

@@ -1,0 +1,44 @@
+// Defines what studies, trials and front ends attach to the options of a run.
+
+package import DataRows
+package import Measurement
+
+/// What the library itself attaches to a run. No user chooses any of it, and none of it is in the run's identity.
+package struct RunAttachments: Sendable {
+    /// Whether the run only measures the speed of its steps. It then does not shuffle the rows, and makes no other
+    /// passes over them.
+    var isTrial = false
+    /// Whether the run is only set up to check that it could start.
+    var isCheck = false
+    /// Why the run evaluates its model between the usual evaluations.
+    package var probing = Probing.forTarget
+    /// The layout of `hogwild` that was chosen together with the number of workers; nil if an estimate is to choose it.
+    var chosenLayout: ChosenLayout?
+    /// Receives the gradients of sampled updates, when `StalenessStudy` measures the gradient error.
+    var gradientProbe: GradientProbe?
+    /// Receives the order of the updates, so that a twin can follow it.
+    package var appliedOrder: AppliedOrder?
+    /// The models that the workers of `hogwild` train in a control run of `StalenessStudy`; nil in other runs.
+    var controlModels: ControlModels?
+    /// Whether `hogwild` and `buckwild` count tau only while all workers train, ignoring the time in which some are
+    /// starting or have finished.
+    package var countsTauWhileAllTrain = false
+    /// The largest worker count among the runs that this run is compared with. All these runs record staleness with the
+    /// method chosen for that count.
+    package var maxComparedWorkers = 1
+    /// The row groups of `by:COLUMN`, if the caller has already read them. By default they come from the problem's
+    /// column.
+    package var rowGroups: RowGroups?
+    /// The training rows of each process, if each has a file of its own.
+    package var files: [ProblemSummary.Rows]?
+    /// Whether nothing but this run reads the rows. A process may then free the rows of other processes.
+    package var isOnlyRun = false
+}
+
+/// The models that the workers use in a control run of `StalenessStudy`. All their pages are touched before timing
+/// starts.
+enum ControlModels: Sendable {
+    case shared
+    /// Each worker has a model of its own, which is never merged.
+    case oneForEachWorker
+}

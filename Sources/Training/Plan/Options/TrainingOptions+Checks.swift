@@ -1,0 +1,79 @@
+// Checks the ranges of a run's options.
+
+internal import Messaging
+public import Platform
+
+extension TrainingOptions {
+    private func checkSteps() throws(InputError) {
+        let warmUp = stepRule.warmUpSteps == 0 ? nil : stepRule.warmUpSteps
+        let counts: [(setting: Setting, count: Int?, twin: Setting?)] = [
+            (.steps, steps, rounds == nil ? nil : .rounds),
+            (.evaluateEvery, stepsPerEvaluation, evaluationsPerEpoch > 1 ? .evaluationsPerEpoch : nil),
+            (.warmUpSteps, warmUp, stepRule.warmUpEpochs > 0 ? .warmUp : nil),
+        ]
+        for case (let setting, let count?, let twin) in counts {
+            if let twin { throw InputError(at: setting, "cannot be combined with \(twin)") }
+            guard (1...1_000_000_000).contains(count) else {
+                throw InputError(at: setting, found: "\(count)", expected: "1 to 1000000000")
+            }
+        }
+    }
+
+    /// Throws if a value is out of range, with the name of its setting.
+    public func check() throws(InputError) {
+        func require(
+            _ condition: Bool, _ setting: Setting, _ found: some CustomStringConvertible, _ expected: String
+        ) throws(InputError) {
+            if !condition { throw InputError(at: setting, found: "\(found)", expected: expected) }
+        }
+        if let refusal = former.commandLine.refusal { throw refusal }
+        // The total number of evaluations or of visited rows must fit an Int, too.
+        try require((1...1_000_000_000).contains(epochs), .epochs, epochs, "1 to 1000000000")
+        try require((1...1_000_000_000).contains(rounds ?? 1), .rounds, rounds ?? 1, "1 to 1000000000")
+        try require(
+            (1...Int(Int32.max)).contains(batchSize), .batchSize, batchSize, "1 to \(Int32.max)")
+        try require(
+            (0...1_000_000).contains(evaluationsPerEpoch), .evaluationsPerEpoch, evaluationsPerEpoch,
+            "0 to 1000000")
+        try require(
+            evaluationsPerEpoch > 0 || targetLoss == nil && patience == nil, .evaluationsPerEpoch,
+            "0 with \(Setting.targetLoss) or \(Setting.earlyStop)", "at least 1")
+        if let targetAccuracy {
+            let setting = Setting("target-accuracy")
+            try require(evaluationsPerEpoch > 0, .evaluationsPerEpoch, "0 with \(setting)", "at least 1")
+            try require(targetAccuracy > 0 && targetAccuracy <= 1, setting, targetAccuracy, "above 0 and at most 1")
+        }
+        precondition(epochsPerEvaluation >= 1, "epochsPerEvaluation is \(epochsPerEvaluation)")
+        try require(targetLoss?.isFinite ?? true, .targetLoss, targetLoss ?? 0, "a number")
+        try require(
+            maxSeconds.map { $0 > 0 && $0.isFinite } ?? true, .maxSeconds, maxSeconds ?? 0,
+            "a positive number")
+        try require((patience ?? 1) >= 1, .earlyStop, patience ?? 1, "at least 1")
+        if let every = staleness.givenPeriod {
+            try require((1...1_000_000_000).contains(every), .stalenessEvery, every, "1 to 1000000000")
+        }
+        let own = stepRule
+        try require(abs(own.momentum) < 1, .momentum, own.momentum, "above -1 and below 1")
+        let optimizer = own.optimizer.facts
+        try require(
+            own.momentum == 0 || optimizer.hasSetting("momentum"), .momentum, own.momentum, "0 with \(optimizer.name)")
+        let decay = own.weightDecay
+        try require(
+            decay >= 0 && Float(decay).isFinite, .weightDecay, decay, "at least 0, finite as a float")
+        try require(
+            own.clipNorm.map { $0 > 0 && $0.isFinite } ?? true, .clipGradient, own.clipNorm ?? 0,
+            "above 0")
+        let warmUp = own.warmUpEpochs
+        try require(warmUp >= 0 && warmUp.isFinite, .warmUp, warmUp, "at least 0 epochs")
+        try require(startSpread.map { $0 > 0 && $0 <= 1e9 } ?? true, .start, startSpread ?? 0, "above 0, at most 1e9")
+        try checkSteps()
+        try clock.checkTimes()
+        let facts = algorithm.facts
+        if !faults.isNone && !facts.options.contains(.faults) {
+            let others = Algorithm.builtIn.map { $0.facts }.filter { $0.options.contains(.faults) }
+            throw InputError(
+                at: .faults, found: "\(faults) with \(algorithm.name), \(facts.underFaults)",
+                expected: others.map(\.name).joined(separator: ", "))
+        }
+    }
+}
