@@ -230,17 +230,17 @@ let package = Package(
             swiftSettings: strict),
         .executableTarget(name: "relaxed", dependencies: ["Command", "Platform"], swiftSettings: strict),
         .target(
-            name: "TestSupport", dependencies: ["Messaging", "Platform"], path: "Tests/Support", swiftSettings: tests),
+            name: "TestSupport", dependencies: ["Messaging", "Platform"], path: "Tests/Shared/Support", swiftSettings: tests),
         .target(
             name: "RatingFixtures", dependencies: ["Losses", "Datasets", "DataRows", "Kernels", "Platform"],
-            path: "Tests/Fixtures/Ratings", swiftSettings: hot),
+            path: "Tests/Shared/Fixtures/Ratings", swiftSettings: hot),
         .target(
             name: "RateFixtures",
             dependencies: [
                 "Theory", "Training", "Compression", "Collectives", "Messaging", "SwitchModel", "Losses",
                 "Measurement", "DataRows", "Kernels", "Platform",
             ],
-            path: "Tests/Fixtures/Rates", swiftSettings: hot),
+            path: "Tests/Shared/Fixtures/Rates", swiftSettings: hot),
         .testTarget(
             name: "CommandOptionsTests", dependencies: ["CommandOptions", "Platform"], swiftSettings: tests),
         .testTarget(name: "PlatformTests", dependencies: ["TestSupport", "Platform"], swiftSettings: tests),

@@ -29,7 +29,7 @@ func benchmark(_ name: String, in folder: String, with others: [Target.Dependenc
         name: "bench-\(name)",
         dependencies: [library, "BenchSupport", .product(name: "ArgumentParser", package: "swift-argument-parser")]
             + others,
-        path: folder, swiftSettings: settings)
+        path: "Programs/" + folder, swiftSettings: settings)
 }
 
 let package = Package(
@@ -42,13 +42,13 @@ let package = Package(
         .target(
             name: "BenchSupport",
             dependencies: [library, .product(name: "ArgumentParser", package: "swift-argument-parser")],
-            path: "Support", swiftSettings: strict),
-        // This target shares files with the tests of the library, through a symbolic link to Tests/Fixtures.
-        .target(name: "RateExperiments", dependencies: [library], path: "RateExperiments", swiftSettings: hot),
+            path: "Programs/Support", swiftSettings: strict),
+        // This target shares files with the tests of the library, through a symbolic link to Tests/Shared/Fixtures.
+        .target(name: "RateExperiments", dependencies: [library], path: "Programs/RateExperiments", swiftSettings: hot),
         benchmark("sparse-sgd", in: "SparseSGD", strict),
         benchmark("staleness", in: "Staleness", hot),
         benchmark("collectives", in: "Collectives", strict),
         benchmark("codecs", in: "Codecs", strict),
         benchmark("rates", in: "Rates", with: ["RateExperiments"], strict),
-        .testTarget(name: "BenchSupportTests", dependencies: ["BenchSupport"], swiftSettings: tests),
+        .testTarget(name: "BenchSupportTests", dependencies: ["BenchSupport"], path: "Programs/Tests", swiftSettings: tests),
     ])

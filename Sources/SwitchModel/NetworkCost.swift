@@ -10,7 +10,7 @@ public enum PortSemantics: String, Sendable, CaseIterable, Encodable {
 }
 
 /// The cost of messages in the switch model: a latency, a transfer time, and the behaviour of the ports (section 1.3.1
-/// of the book). See also Bench/Book/ERRATA.md.
+/// of the book). See also Bench/Checks/Book/ERRATA.md.
 ///
 /// With `links`, some pairs of ranks have their own latency and transfer time: see `between(_:_:)`. The closed forms of
 /// `Pattern` ignore `links`.

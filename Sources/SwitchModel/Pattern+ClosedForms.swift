@@ -20,7 +20,7 @@ extension Pattern {
     /// `parameterServer`, `updates` must be a multiple of N.
     ///
     /// The ring and the multi-server pattern take 2(N-1) steps with N workers. This differs from the book; see
-    /// Bench/Book/ERRATA.md.
+    /// Bench/Checks/Book/ERRATA.md.
     public func closedForm(
         workers: Int, megabytes: Double, over cost: NetworkCost, updates: Int? = nil, computeSeconds: Double = 0
     ) -> ClosedForm {

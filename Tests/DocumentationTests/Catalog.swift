@@ -6,7 +6,7 @@ enum Catalog {
     static let root = URL(fileURLWithPath: #filePath)
         .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
     static let folder = root.appendingPathComponent("Sources/RelaxedSGD/RelaxedSGD.docc")
-    static let book = root.appendingPathComponent("Bench/Book")
+    static let book = root.appendingPathComponent("Bench/Checks/Book")
 
     /// The text of every Markdown file of the project, by its path from the root.
     static func documents() throws -> [String: String] {

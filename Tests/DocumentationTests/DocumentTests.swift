@@ -49,7 +49,7 @@ import Training
     }
 
     @Test func `every command in the documents is one that the program takes`() throws {
-        let calls = try Catalog.documents().filter { $0.key != "Bench/Book/README.md" }.values
+        let calls = try Catalog.documents().filter { $0.key != "Bench/Checks/Book/README.md" }.values
             .flatMap { commands(in: Catalog.code(in: $0)) }
         #expect(calls.count > 30)
         try calls.forEach(check)

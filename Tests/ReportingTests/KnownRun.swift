@@ -5,7 +5,7 @@ import Reporting
 /// A run with every key of a record. Different quantities have different values.
 func knownRun(_ change: (inout RunRecord) -> Void = { _ in }) throws -> RunRecord {
     let tests = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-    let json = try Data(contentsOf: tests.appendingPathComponent("Fixtures/known-run.json"))
+    let json = try Data(contentsOf: tests.appendingPathComponent("Shared/Fixtures/known-run.json"))
     var run = try JSONDecoder().decode(RunRecord.self, from: json)
     change(&run)
     return run

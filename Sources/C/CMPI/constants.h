@@ -1,4 +1,4 @@
-// The constants that mpi.h defines in Open MPI and in MPICH. Tests/Python/test_mpi_libraries.py compares them with both
+// The constants that mpi.h defines in Open MPI and in MPICH. Tests/Checks/Python/test_mpi_libraries.py compares them with both
 // real headers. A handle is a pointer in Open MPI and an int in MPICH. One type serves for both, because the supported
 // processors are little-endian and pass both in a register.
 

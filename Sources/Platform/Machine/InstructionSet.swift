@@ -16,7 +16,7 @@ public enum InstructionSet: Sendable, CaseIterable {
     public static let best: InstructionSet = avx512.isAvailable && !isKeptToBaseline ? .avx512 : .baseline
 
     /// Like `best`, for matrix products. Their wide kernels use neither VBMI2 nor VAES, so Skylake and Cascade Lake run
-    /// them, too. `Tests/Processors/matrix-instructions` checks that in the compiled code.
+    /// them, too. `Tests/Checks/Processors/matrix-instructions` checks that in the compiled code.
     package static let bestForMatrices: InstructionSet =
         avx512.isAvailableForMatrices && !isKeptToBaseline ? .avx512 : .baseline
 

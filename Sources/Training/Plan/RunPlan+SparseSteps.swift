@@ -16,7 +16,7 @@ extension RunPlan {
     }
 
     /// The time for the list of one minibatch, as the number of parameters that a dense step handles in that time.
-    /// `Bench/sparse-steps --bits` compares lists with dense messages for models of any size.
+    /// `Bench/Programs/sparse-steps --bits` compares lists with dense messages for models of any size.
     func listingCost(of rows: any SparseRowProblem) -> Double {
         let shape = rows.listShape
         return Double(options.batchSize) * (shape.entriesPerRow + 1) * (8 + Double(shape.width) / 2)

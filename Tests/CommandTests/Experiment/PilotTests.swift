@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// `--step-size pilot`, and tuning by held-out rows. `Bench/Defaults` has larger data.
+/// `--step-size pilot`, and tuning by held-out rows. `Bench/Checks/Defaults` has larger data.
 @Suite struct PilotTests {
     private let workspace = try! Workspace()
 

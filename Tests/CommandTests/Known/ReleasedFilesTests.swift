@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Opens the files in `Tests/Released`, which released versions wrote.
+/// Opens the files in `Tests/Shared/Released`, which released versions wrote.
 struct ReleasedFilesTests {
     private struct Sweep: Decodable {
         struct Run: Decodable, Equatable {
@@ -16,7 +16,7 @@ struct ReleasedFilesTests {
     }
 
     private static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-        .appendingPathComponent("../../Released").standardizedFileURL
+        .appendingPathComponent("../../Shared/Released").standardizedFileURL
 
     /// A workspace with copies of these files, without their folders.
     private func workspace(with files: String...) throws -> Workspace {

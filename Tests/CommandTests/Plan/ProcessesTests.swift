@@ -7,7 +7,7 @@ import Testing
 
 @testable import Command
 
-/// Tests what `--clock mpi` does without MPI. `Tests/MPI/run` tests the rest.
+/// Tests what `--clock mpi` does without MPI. `Tests/Checks/MPI/run` tests the rest.
 @Suite struct ProcessesTests {
     @Test(arguments: [
         ("train --clock mpi", true), ("bench collectives --clock=mpi", true), ("train --clock mpi --clock wall", false),

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The default number of workers. `Tests/ManyCores/defaults` has the cases that need a large machine.
+/// The default number of workers. `Tests/Checks/ManyCores/defaults` has the cases that need a large machine.
 @Suite struct WorkerCountTests {
     private let workspace = try! Workspace()
     private let clock = "--clock virtual --compute 1ms --epochs 1"

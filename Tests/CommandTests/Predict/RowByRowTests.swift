@@ -92,7 +92,7 @@ import Testing
     ]) func `earlier models read their columns as before`(kind: String, expected: [Double]) throws {
         let tests = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("../..")
         try workspace.write(
-            "m", Data(contentsOf: tests.appendingPathComponent("Released/41dffe74/codes-\(kind).model")))
+            "m", Data(contentsOf: tests.appendingPathComponent("Shared/Released/41dffe74/codes-\(kind).model")))
         let found = try predictions("c,garage,month", ["1005,NA,2024-01", "1005.0,yes,2024-02", "7.0,,2024-04"])
         #expect(areClose(found, expected), "\(found)")
     }

@@ -9,7 +9,7 @@ import Testing
 
 @testable import Training
 
-/// Default step sizes with the squared loss, if a few rows are much longer than the others. `Bench/default-steps` checks
+/// Default step sizes with the squared loss, if a few rows are much longer than the others. `Bench/Checks/default-steps` checks
 /// all algorithms.
 @Suite struct LongRowsTests {
     /// Three features grow with one size, which is 30 times as large in every 400th row. Their variance is about 1.
