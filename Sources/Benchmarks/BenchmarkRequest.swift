@@ -17,7 +17,8 @@ public struct BenchmarkRequest: Sendable {
     /// Replaces the vector on every rank by the sum of all ranks' vectors.
     public typealias AllReduce = @Sendable (Vector, Communicator) throws -> Void
 
-    /// Without collectives, the codecs are timed alone. Otherwise each collective is timed without a codec and with each.
+    /// Without collectives, the codecs are timed alone. Otherwise each collective is timed without a codec and with
+    /// each.
     public var codecs: [CodecConfiguration]
     /// Names as for `relaxed bench collectives --algorithm`, such as `ring-allreduce` or `gossip:topology=torus`.
     public var collectives: [String]
@@ -37,8 +38,8 @@ public struct BenchmarkRequest: Sendable {
         self.collectives = collectives
     }
 
-    /// Measures all contestants. When `stop` is requested, it returns what it has. Throws `InputError` if the request is
-    /// unusable or does not fit into memory.
+    /// Measures all contestants. When `stop` is requested, it returns what it has. Throws `InputError` if the request
+    /// is unusable or does not fit into memory.
     public func run(stop: StopRequest = StopRequest()) throws -> BenchmarkResult {
         let timesCodecsAlone = collectives.isEmpty && ownCollectives.isEmpty
         try require(!timesCodecsAlone || !codecs.isEmpty, "codecs", "needs a codec, unless there is a collective")

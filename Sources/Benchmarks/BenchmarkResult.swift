@@ -1,4 +1,4 @@
-// Holds what a `BenchmarkRequest` has measured. Any thread may use these plain values.
+// Holds what a `BenchmarkRequest` has measured.
 
 import Compression
 import Measurement

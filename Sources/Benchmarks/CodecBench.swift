@@ -60,9 +60,9 @@ package struct CodecBench: Sendable {
         return nil
     }
 
-    /// Measures the sweeps in the rounds of `harness`, which share each sweep's time. An outcome is nil if a stop request
-    /// came before it. Without `input`, the sweeps encode the loaded tensor. `guarding` runs each measurement, and may
-    /// explain its errors.
+    /// Measures the sweeps in the rounds of `harness`, which share each sweep's time. An outcome is nil if a stop
+    /// request came before it. Without `input`, the sweeps encode the loaded tensor. `guarding` runs each measurement,
+    /// and may explain its errors.
     package func run(
         _ sweeps: [CodecSweep], of input: CodecInput? = nil, in harness: inout BenchHarness,
         guarding: (CodecConfiguration, () throws -> Void) throws -> Void = { try $1() }

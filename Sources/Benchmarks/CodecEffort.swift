@@ -1,4 +1,4 @@
-// Chooses how often `relaxed bench codecs` repeats each measurement. Any thread may use these value types.
+// Chooses how often `relaxed bench codecs` repeats each measurement.
 
 /// How often one codec is measured on one vector or tensor.
 package struct CodecEffort: Sendable {

@@ -1,5 +1,4 @@
-// Makes the vectors that `relaxed bench codecs` encodes. They are random or read from a file. Any thread may use this
-// code.
+// Makes the vectors that `relaxed bench codecs` encodes. They are random or read from a file.
 
 import Kernels
 

@@ -74,7 +74,8 @@ package struct CodecSweep: Sendable {
         package let bound: Double?
     }
 
-    /// Every worker times the codec. With `findsErrors`, worker 0 then measures its errors. The outcome is nil otherwise.
+    /// Every worker times the codec. With `findsErrors`, worker 0 then measures its errors. The outcome is nil
+    /// otherwise.
     func run(on arena: CodecArena, rank: Int, in lockstep: Lockstep, findsErrors: Bool) throws -> (Times, Outcome?) {
         var codec: (any Codec)?
         var message: Message?

@@ -1,4 +1,4 @@
-// Checks the arguments of the C functions, and converts them. Any thread may use this code.
+// Checks the arguments of the C functions, and converts them.
 
 import Platform
 

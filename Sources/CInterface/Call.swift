@@ -1,5 +1,4 @@
-// Wraps every function of relaxed.h: checks the process, and turns errors into result codes. Any thread may use this
-// code.
+// Wraps every function of relaxed.h: checks the process, and turns errors into result codes.
 //
 // This module is compiled for plain x86-64, so it can run before the processor's features have been checked.
 

@@ -1,4 +1,4 @@
-// Maps the handles of the C interface to objects. Any thread may use this code.
+// Maps the handles of the C interface to objects.
 
 import CRelaxed
 import Platform

@@ -1,4 +1,4 @@
-// Checks and copies the description of a caller's problem. Any thread may use this code.
+// Checks and copies the description of a caller's problem.
 
 import CRelaxed
 import Platform

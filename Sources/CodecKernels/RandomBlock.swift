@@ -1,5 +1,5 @@
-// Gives `DrawBits` to the wide kernels for AVX2. Their files cannot import Kernels, because KernelsAVX512 compiles them,
-// too.
+// Gives `DrawBits` to the wide kernels for AVX2. Their files cannot import Kernels, because KernelsAVX512 compiles
+// them, too.
 
 internal import Kernels
 

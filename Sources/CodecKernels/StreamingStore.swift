@@ -1,4 +1,4 @@
-// Defines the size from which vectors are written with non-temporal stores. Any thread may use this code.
+// Defines the size from which vectors are written with non-temporal stores.
 
 /// Non-temporal stores, which bypass the caches. They avoid reading the lines that they overwrite, and do not evict
 /// other data.

@@ -10,7 +10,8 @@ public enum CodecTime: Sendable, Equatable {
     case none
     /// Each call is charged with its real duration on this machine. The modelled time therefore differs between runs.
     case measured
-    /// This many seconds for each megabyte that is encoded, and the same for each that is decoded. A megabyte is 10^6 bytes, or 250,000 floats.
+    /// This many seconds for each megabyte that is encoded, and the same for each that is decoded. A megabyte is 10^6
+    /// bytes, or 250,000 floats.
     case perMegabyte(seconds: Double)
 
     /// The seconds to encode or decode this many floats once. Nil for `measured`, where the time is not known in
@@ -56,7 +57,8 @@ final class CodingClock {
     /// The estimated seconds of all encoding and decoding.
     var seconds: Double { timedCalls.seconds(ofAll: floats) }
 
-    /// Runs `body`, which encodes or decodes `count` floats, and returns its error. Sets `seconds` to the duration if the call is measured.
+    /// Runs `body`, which encodes or decodes `count` floats, and returns its error. Sets `seconds` to the duration if
+    /// the call is measured.
     @inline(__always) func time(
         _ count: Int, _ seconds: inout Double, _ body: () throws(CodecError) -> Void
     ) -> CodecError? {
@@ -104,7 +106,8 @@ public class CodedMessages {
     public let workers: Int
     public let hasFeedback: Bool
     public var codecTime: CodecTime { coding.codecTime }
-    /// Seconds of processor time spent on encoding and decoding. For short vectors this is an estimate from the elapsed time of some calls.
+    /// Seconds of processor time spent on encoding and decoding. For short vectors this is an estimate from the elapsed
+    /// time of some calls.
     public var codecSeconds: Double { coding.seconds }
     /// The number of floats that were encoded or decoded during `codecSeconds`.
     public var codedFloats: Int { coding.floats }
@@ -226,7 +229,8 @@ extension SiteCodec {
     }
 }
 
-/// Memory for encoded messages, which peers may read. Slots have the same size, and each begins with the length of its message.
+/// Memory for encoded messages, which peers may read. Slots have the same size, and each begins with the length of its
+/// message.
 final class MessageSlots {
     private let memory: PageBuffer<UInt8>
     private let count: Int

@@ -1,4 +1,4 @@
-// Names the ways to average compressed vectors, for training and for the benchmarks. Any thread may use these values.
+// Names the ways to average compressed vectors, for training and for the benchmarks.
 
 internal import SwitchModel
 

@@ -64,8 +64,8 @@ extension ExactPayload {
         try receive(head, and: tail, from: peer, adding: adding)
     }
 
-    /// The elements of `length` chunks, starting at `start`. If they wrap around, `head` is the part up to the end of the
-    /// vector and `tail` is the rest.
+    /// The elements of `length` chunks, starting at `start`. If they wrap around, `head` is the part up to the end of
+    /// the vector and `tail` is the rest.
     private func cyclicChunks(_ length: Int, from start: Int) -> (head: Range<Int>, tail: Range<Int>) {
         let end = start + length
         let count = communicator.count

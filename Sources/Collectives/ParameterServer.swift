@@ -9,8 +9,8 @@ public import Messaging
 extension Communicator {
     /// Replaces every rank's vector by the sum of the workers' vectors. The last rank is the server.
     ///
-    /// The server forms the sum in its own vector, in the order of the ranks, and ignores what the vector held before. All ranks must call this with
-    /// the same number of elements.
+    /// The server forms the sum in its own vector, in the order of the ranks, and ignores what the vector held before.
+    /// All ranks must call this with the same number of elements.
     public func parameterServerAllReduce(_ vector: FloatVector) throws {
         try unsafe parameterServerReduce(vector)
         try unsafe parameterServerBroadcast(vector)

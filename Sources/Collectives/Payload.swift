@@ -66,7 +66,8 @@ extension ExactPayload {
     }
 }
 
-/// Plain floats. The receiver reads them in the sender's memory, unless the message is so small that it travels in the mailbox.
+/// Plain floats. The receiver reads them in the sender's memory, unless the message is so small that it travels in the
+/// mailbox.
 ///
 /// A posted chunk must not change until `completeAll` has returned.
 @safe struct FloatPayload: ExactPayload {

@@ -8,7 +8,8 @@ internal import Kernels
 public import Messaging
 
 extension Communicator {
-    /// Replaces every rank's vector by the sum of all. In each round a rank exchanges its whole vector with another one.
+    /// Replaces every rank's vector by the sum of all. In each round a rank exchanges its whole vector with another
+    /// one.
     ///
     /// All ranks must call it with the same number of elements. They all get the same bits, since a + b = b + a.
     public func recursiveDoublingAllReduce(_ vector: FloatVector) throws {

@@ -105,7 +105,8 @@ extension Communicator {
 }
 
 extension Payload {
-    /// Runs the given steps of the ring. Steps 0 ..< N - 1 are the reduce-scatter, and the next N - 1 are the all-gather.
+    /// Runs the given steps of the ring. Steps 0 ..< N - 1 are the reduce-scatter, and the next N - 1 are the
+    /// all-gather.
     ///
     /// Each chunk is divided into `rings` parts, and only part `ring` is processed.
     func runRingSteps(_ steps: Range<Int>, ring: Int = 0, of rings: Int = 1) throws {

@@ -6,12 +6,12 @@
 public import Messaging
 
 extension Communicator {
-    /// Calls `combine` with the left neighbour's vector, then with the right neighbour's, both in place. Returns once the neighbours have read this
-    /// rank's vector.
+    /// Calls `combine` with the left neighbour's vector, then with the right neighbour's, both in place. Returns once
+    /// the neighbours have read this rank's vector.
     ///
-    /// `combine` must not change `vector`, because the neighbours are reading it. With N = 2 both neighbours are the same rank, and `combine` gets
-    /// its vector twice. With N = 1 it gets this rank's own vector twice, and nothing is sent. All ranks must call this with the same number of
-    /// elements.
+    /// `combine` must not change `vector`, because the neighbours are reading it. With N = 2 both neighbours are the
+    /// same rank, and `combine` gets its vector twice. With N = 1 it gets this rank's own vector twice, and nothing is
+    /// sent. All ranks must call this with the same number of elements.
     public func ringExchange(
         _ vector: UnsafeBufferPointer<Float>,
         _ combine: (_ side: RingSide, _ neighbour: UnsafeBufferPointer<Float>) -> Void

@@ -1,4 +1,4 @@
-// Names a collective that sums vectors without a codec. Any thread may use these plain values.
+// Names a collective that sums vectors without a codec.
 
 package import Messaging
 package import SwitchModel

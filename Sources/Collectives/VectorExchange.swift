@@ -192,7 +192,8 @@ extension Communicator {
         }
     }
 
-    /// Like `receiveAny`, for a message with a number and `count` floats. `body` gets the sender, the number and the floats in place.
+    /// Like `receiveAny`, for a message with a number and `count` floats. `body` gets the sender, the number and the
+    /// floats in place.
     public func receiveNumbered<Result>(
         count: Int, from peers: [Int], _ body: (_ peer: Int, _ number: UInt64, _ theirs: Span<Float>) -> Result
     ) throws(FabricError) -> Result {

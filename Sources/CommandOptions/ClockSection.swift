@@ -1,5 +1,4 @@
-// Declares options about time: the clock, the modelled network, and how long computations take. Any thread may use
-// them.
+// Declares options about time: the clock, the modelled network, and how long computations take.
 
 import Platform
 

@@ -1,4 +1,4 @@
-// Parses counts as people write them, such as `25M`. Any thread may use this code.
+// Parses counts as people write them, such as `25M`.
 
 public import Platform
 

@@ -1,4 +1,4 @@
-// Declares options about the data: files, formats, labels and test rows. Any thread may use them.
+// Declares options about the data: files, formats, labels and test rows.
 
 import Platform
 

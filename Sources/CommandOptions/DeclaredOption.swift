@@ -1,4 +1,4 @@
-// Declares an option of the command: its name, value, help and verbs. Any thread may use this code.
+// Declares an option of the command: its name, value, help and verbs.
 
 public import Platform
 

@@ -1,4 +1,4 @@
-// Declares options about the messages between workers. Any thread may use them.
+// Declares options about the messages between workers.
 
 import Platform
 

@@ -1,4 +1,4 @@
-// Declares options about files that a run reads or writes, other than data and records. Any thread may use them.
+// Declares options about files that a run reads or writes, other than data and records.
 
 import Platform
 

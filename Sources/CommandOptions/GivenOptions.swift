@@ -1,4 +1,4 @@
-// Lists all options of the command, and stores those given on one command line. Any thread may use them.
+// Lists all options of the command, and stores those given on one command line.
 
 public import Platform
 

@@ -1,4 +1,4 @@
-// Declares options about the model and its loss. Any thread may use them.
+// Declares options about the model and its loss.
 
 import Platform
 

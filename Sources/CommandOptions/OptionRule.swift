@@ -1,4 +1,4 @@
-// Checks which options exclude or need each other. Any thread may use this code.
+// Checks which options exclude or need each other.
 
 import Platform
 

@@ -1,4 +1,4 @@
-// Declares options about the output. Any thread may use them.
+// Declares options about the output.
 
 import Platform
 

@@ -1,5 +1,4 @@
-// Declares options about a training run: the algorithm, its workers, its steps, and when it stops. Any thread may use
-// them.
+// Declares options about a training run: the algorithm, its workers, its steps, and when it stops.
 
 import Platform
 

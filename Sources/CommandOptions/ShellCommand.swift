@@ -1,4 +1,4 @@
-// Formats a command of `relaxed` so that a shell can run it. Any thread may use this code.
+// Formats a command of `relaxed` so that a shell can run it.
 
 import Platform
 

@@ -1,5 +1,4 @@
-// Declares the options of the benchmarks. The options for the range of sizes use the same letters as nccl-tests. Any
-// thread may use them.
+// Declares the options of the benchmarks. The options for the range of sizes use the same letters as nccl-tests.
 
 import Platform
 

@@ -1,5 +1,5 @@
 // Declares options that only one or two verbs (subcommands of `relaxed`) have. A comment above each group names its
-// verbs. Any thread may use them.
+// verbs.
 
 import Platform
 

@@ -1,4 +1,4 @@
-// Lists the verbs of the command `relaxed`. Any thread may use them.
+// Lists the verbs of the command `relaxed`.
 
 /// A verb: the words after `relaxed` that name a subcommand.
 public enum Verb: String, Sendable, CaseIterable {

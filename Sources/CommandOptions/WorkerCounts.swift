@@ -1,4 +1,4 @@
-// Reads --workers, which is a single count, or lists and ranges of counts. Any thread may use this code.
+// Reads --workers, which is a single count, or lists and ranges of counts.
 
 public import Platform
 

@@ -25,7 +25,8 @@ public protocol Codec: AnyObject {
     var memoryBytes: Int { get }
     /// How workers average their vectors with this codec if the collective is set to `natural`.
     var aggregation: CodecAggregation { get }
-    /// A bound on alpha in E|Q(y) - y|^2 <= alpha |y|^2 for every y of this length (Remark 3.4.1); nil if there is none.
+    /// A bound on alpha in E|Q(y) - y|^2 <= alpha |y|^2 for every y of this length (Remark 3.4.1); nil if there is
+    /// none.
     var relativeErrorBound: Double? { get }
     /// A bound on E|Q(y) - y|^2 for this y; nil if none is known. Too slow for hot loops.
     func errorBound(for vector: Span<Float>) -> Double?
@@ -35,9 +36,9 @@ public protocol Codec: AnyObject {
 
     /// Encodes a vector of `count` floats and returns the number of bytes written, at most `maximumEncodedBytes`.
     ///
-    /// The same vector and draw give the same bytes on every machine, unless the codec `hasMemory`. Throws `notFinite` with the first index,
-    /// `tooLarge` if a sum that the codec needs overflows a float, `wrongCount` or `bufferTooSmall`. After an error the content of `bytes` is
-    /// undefined.
+    /// The same vector and draw give the same bytes on every machine, unless the codec `hasMemory`. Throws `notFinite`
+    /// with the first index, `tooLarge` if a sum that the codec needs overflows a float, `wrongCount` or
+    /// `bufferTooSmall`. After an error the content of `bytes` is undefined.
     func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError) -> Int
     /// Writes Q(y) to `vector`.
     ///

@@ -1,5 +1,4 @@
-// Parses a codec as written on the command line, such as `quantize:bits=4,bucket=512`. The result is a plain value,
-// which any thread may use.
+// Parses a codec as written on the command line, such as `quantize:bits=4,bucket=512`.
 
 public import Platform
 
@@ -16,8 +15,8 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
 
     /// Parses `NAME`, `NAME:key=value,key=value`, or `FIRST+SECOND`, where the first codec is a sparsifier.
     ///
-    /// `kinds` are the known codecs. To add your own, pass `CodecKind.builtIn + [CodecKind(MyCodec.facts) { ... }]`. Throws `InputError` for an
-    /// unknown codec or setting.
+    /// `kinds` are the known codecs. To add your own, pass `CodecKind.builtIn + [CodecKind(MyCodec.facts) { ... }]`.
+    /// Throws `InputError` for an unknown codec or setting.
     public init(
         parsing text: String, option: String = "\(Setting.codec)", of kinds: [CodecKind] = CodecKind.builtIn
     ) throws(InputError) {
@@ -53,7 +52,8 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
         hasher.combine(place)
     }
 
-    /// Returns a new instance for vectors of `count` floats. Throws `InputError` if the settings do not suit that length.
+    /// Returns a new instance for vectors of `count` floats. Throws `InputError` if the settings do not suit that
+    /// length.
     public func makeCodec(count: Int) throws(InputError) -> any Codec {
         // Message headers store the number of floats in 32 bits.
         guard count <= Int(UInt32.max) else {

@@ -1,4 +1,4 @@
-// Determines the random numbers that an encoding uses. Any thread may use this value type.
+// Determines the random numbers that an encoding uses.
 
 internal import Kernels
 
@@ -20,7 +20,8 @@ public struct CodecDraw: Sendable, Hashable {
 }
 
 extension CodecDraw {
-    /// Fills `floats` with random numbers in 0 ..< 1, in steps of 2^-24. Each depends only on the draw and on its index.
+    /// Fills `floats` with random numbers in 0 ..< 1, in steps of 2^-24. Each depends only on the draw and on its
+    /// index.
     public func fillUniform(_ floats: inout MutableSpan<Float>) {
         let bits = bits
         var index = 0

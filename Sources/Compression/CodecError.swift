@@ -1,4 +1,4 @@
-// Describes errors in vectors and encoded messages. Any thread may use these value types.
+// Describes errors in vectors and encoded messages.
 
 /// Why a codec refused a vector or a message.
 public enum CodecError: Error, Sendable, Equatable, CustomStringConvertible {

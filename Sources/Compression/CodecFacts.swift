@@ -1,5 +1,5 @@
 // Describes codecs: their names, settings, message sizes and error bounds. Each codec declares its description once, in
-// its own file. Any thread may use these value types.
+// its own file.
 
 public import Platform
 

@@ -1,4 +1,4 @@
-// Writes and checks the eight-byte header of every encoded vector. Any thread may use this code.
+// Writes and checks the eight-byte header of every encoded vector.
 
 /// The header of every message, little-endian:
 ///

@@ -1,4 +1,4 @@
-// Lists the built-in codecs, and makes each from its settings. Any thread may use these value types.
+// Lists the built-in codecs, and makes each from its settings.
 
 internal import Kernels
 public import Platform

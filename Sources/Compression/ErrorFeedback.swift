@@ -15,7 +15,8 @@ public import Platform
 /// top-k and sign. With a larger alpha, as for stochastic quantization to few bits in large buckets, it may grow
 /// without bound. Unbiased codecs need no feedback.
 public final class ErrorFeedback {
-    /// The wrapped codec, whose `count` must not change. This instance, or another of the same configuration, decodes the messages.
+    /// The wrapped codec, whose `count` must not change. This instance, or another of the same configuration, decodes
+    /// the messages.
     public var codec: any Codec { place.codec }
     private let place: FeedbackCodec
     private let memory: FeedbackMemory
@@ -29,10 +30,11 @@ public final class ErrorFeedback {
         memory = try FeedbackMemory(floatCounts: [place.floatCount])
     }
 
-    /// Encodes v_t = g_t + (gamma_(t-1) / gamma_t) delta_(t-1), stores delta_t = v_t - Q(v_t), and returns the number of bytes written.
+    /// Encodes v_t = g_t + (gamma_(t-1) / gamma_t) delta_(t-1), stores delta_t = v_t - Q(v_t), and returns the number
+    /// of bytes written.
     ///
-    /// Throws the errors of the codec's `encode`; `notFinite` has the index and the value in v_t. After an error the residual is zero, as after
-    /// `reset`.
+    /// Throws the errors of the codec's `encode`; `notFinite` has the index and the value in v_t. After an error the
+    /// residual is zero, as after `reset`.
     ///
     /// - Parameters:
     ///   - gradient: g_t, `codec.count` floats.

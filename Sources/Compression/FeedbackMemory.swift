@@ -35,7 +35,8 @@ public final class FeedbackMemory {
     /// gamma_(t-1) / gamma_t.
     private var scale: Float = 1
 
-    /// Starts with residuals of zero. `floatCounts` has the length of each (`FeedbackCodec.floatCount`). Throws if there is not enough memory.
+    /// Starts with residuals of zero. `floatCounts` has the length of each (`FeedbackCodec.floatCount`). Throws if
+    /// there is not enough memory.
     public init(floatCounts: [Int]) throws(InputError) {
         var starts = [0]
         starts.reserveCapacity(floatCounts.count + 1)
@@ -61,10 +62,11 @@ public final class FeedbackMemory {
         previousStepSize = stepSize
     }
 
-    /// Encodes v_t = g_t + (gamma_(t-1) / gamma_t) delta_(t-1) for one place, stores delta_t = v_t - Q(v_t), and returns the number of bytes written.
-    /// Call it once per place after each `begin`.
+    /// Encodes v_t = g_t + (gamma_(t-1) / gamma_t) delta_(t-1) for one place, stores delta_t = v_t - Q(v_t), and
+    /// returns the number of bytes written. Call it once per place after each `begin`.
     ///
-    /// Throws the errors of the codec's `encode`; `notFinite` has the index and the value in v_t. After an error the residual of the place is zero.
+    /// Throws the errors of the codec's `encode`; `notFinite` has the index and the value in v_t. After an error the
+    /// residual of the place is zero.
     public func encode(
         _ gradient: Span<Float>, at place: Int, by codec: FeedbackCodec, draw: CodecDraw,
         into bytes: inout MutableRawSpan

@@ -1,4 +1,4 @@
-// Reads from a sparsifier's settings how many elements it keeps. The result is a plain value, which any thread may use.
+// Reads from a sparsifier's settings how many elements it keeps.
 
 import Platform
 

@@ -1,5 +1,5 @@
 // Extracts the quantization values (knobs) and the codes from a message of `quantize`, for display (Figure 3.1 of the
-// book). Any thread may use these plain values.
+// book).
 
 /// One bucket of a quantized vector: float i decodes to `knobs[codes[i]]`.
 package struct KnobBucket: Sendable {

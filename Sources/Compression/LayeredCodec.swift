@@ -4,8 +4,8 @@ public import Platform
 
 /// A codec that treats the tensors of a model one by one, such as PowerSGD.
 public protocol LayeredCodec: Codec {
-    /// The codec with the same settings for a vector that consists of row-major tensors with these shapes, one after the
-    /// other. Nil if the shapes make no difference.
+    /// The codec with the same settings for a vector that consists of row-major tensors with these shapes, one after
+    /// the other. Nil if the shapes make no difference.
     func layered(_ shapes: [[Int]]) throws(InputError) -> (any Codec)?
 }
 

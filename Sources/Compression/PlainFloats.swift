@@ -3,7 +3,8 @@
 internal import CodecKernels
 
 extension Codec {
-    /// Writes the header and the floats of a vector, 8 + 4 d bytes, and returns that number. Throws if a float is not finite.
+    /// Writes the header and the floats of a vector, 8 + 4 d bytes, and returns that number. Throws if a float is not
+    /// finite.
     func encodePlain(
         _ vector: Span<Float>, _ header: CodecHeader, into bytes: inout MutableRawSpan
     ) throws(CodecError) -> Int {

@@ -1,7 +1,8 @@
-// Reads integers from messages. Any thread may run this code.
+// Reads integers from messages.
 
 extension RawSpan {
-    /// The little-endian integer at byte `offset`, which need not be aligned. Traps if the integer is not entirely within the bytes.
+    /// The little-endian integer at byte `offset`, which need not be aligned. Traps if the integer is not entirely
+    /// within the bytes.
     @inlinable public func littleEndian<Integer: FixedWidthInteger & BitwiseCopyable>(
         at offset: Int, as _: Integer.Type
     ) -> Integer {

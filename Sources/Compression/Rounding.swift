@@ -1,4 +1,4 @@
-// Defines rounding modes and their errors. Any thread may use these value types.
+// Defines rounding modes and their errors.
 
 /// How a codec chooses between the two representable values on either side of a float.
 @_documentation(visibility: internal)

@@ -6,8 +6,8 @@ import Kernels
 
 /// A codec that keeps some elements of a vector and sets the others to zero.
 ///
-/// A message is `CodecHeader`, the places (which elements are kept), then the values of these elements as float32. In a composition, the message of a
-/// second codec replaces the values.
+/// A message is `CodecHeader`, the places (which elements are kept), then the values of these elements as float32. In a
+/// composition, the message of a second codec replaces the values.
 protocol Sparsifier: Codec {
     var header: CodecHeader { get }
     /// The largest number of elements that a message keeps; exactly that number if `keepsFixedNumber`.

@@ -4,7 +4,8 @@
 public enum CodecAggregation {
     /// There is no shortcut: messages must be decoded before they are added.
     case none
-    /// Every worker gets all messages unchanged, and adds them up itself. Useful for short messages, such as those of sparse vectors.
+    /// Every worker gets all messages unchanged, and adds them up itself. Useful for short messages, such as those of
+    /// sparse vectors.
     case gathered
     /// Workers sum floats that the codec computes, and decode the sum once.
     case sums(any SummedCodec)

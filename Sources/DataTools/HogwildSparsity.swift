@@ -42,7 +42,8 @@ struct HogwildSparsity: Encodable {
         sampledRows = count
     }
 
-    /// The features of a rating are its user and its item. All ratings are counted, and a pair that is rated twice counts twice.
+    /// The features of a rating are its user and its item. All ratings are counted, and a pair that is rated twice
+    /// counts twice.
     init(_ dataset: RatingsDataset) {
         let counts = dataset.counts
         let rows = dataset.rowCount

@@ -1,4 +1,4 @@
-// Decides how many threads read data and evaluate models. Any thread may use this code.
+// Decides how many threads read data and evaluate models.
 
 internal import Glibc
 package import Platform

@@ -1,6 +1,7 @@
 public import Platform
 
-/// All ranks but the last are connected to each other, and the last is alone: rho is 1, and no training reaches consensus.
+/// All ranks but the last are connected to each other, and the last is alone: rho is 1, and no training reaches
+/// consensus.
 ///
 /// The last rank and rank 0 do exchange messages, with weight 0, so that the end of a run reaches every rank.
 @_documentation(visibility: internal)

@@ -1,4 +1,4 @@
-// Parses lists of edges, as people and graph tools write them. Any thread may use this code.
+// Parses lists of edges, as people and graph tools write them.
 
 internal import Platform
 

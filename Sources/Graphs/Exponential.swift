@@ -1,6 +1,7 @@
 public import Platform
 
-/// Rank n sends to n + 2^j mod N for each 2^j < N, about log2 N targets. Edges go one way. The matrix is doubly stochastic but not symmetric.
+/// Rank n sends to n + 2^j mod N for each 2^j < N, about log2 N targets. Edges go one way. The matrix is doubly
+/// stochastic but not symmetric.
 @_documentation(visibility: internal)
 public struct Exponential: Graph {
     public static let facts = GraphFacts(
@@ -29,7 +30,8 @@ public struct Exponential: Graph {
     }
 }
 
-/// In round t, rank n sends to n + 2^(t mod m) mod N, where m = ceil(log2 N), and takes the mean of its own model and the one it receives.
+/// In round t, rank n sends to n + 2^(t mod m) mod N, where m = ceil(log2 N), and takes the mean of its own model and
+/// the one it receives.
 ///
 /// If N is a power of 2, m rounds give the exact mean. For other N no number of rounds does.
 @_documentation(visibility: internal)

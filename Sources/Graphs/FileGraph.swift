@@ -1,13 +1,14 @@
 public import Platform
 
-/// A graph from a file with one edge per line: `rank,rank` or `rank,rank,weight` for an edge both ways, `rank>rank` for an edge from the first rank
-/// to the second.
+/// A graph from a file with one edge per line: `rank,rank` or `rank,rank,weight` for an edge both ways, `rank>rank` for
+/// an edge from the first rank to the second.
 ///
-/// The smallest number in the file is rank 0. Tabs, semicolons or spaces may replace the commas, and `#` begins a comment. Either all lines have a
-/// weight or none has; edges that go one way cannot have weights. A rank keeps 1 minus the sum of its weights for itself.
+/// The smallest number in the file is rank 0. Tabs, semicolons or spaces may replace the commas, and `#` begins a
+/// comment. Either all lines have a weight or none has; edges that go one way cannot have weights. A rank keeps 1 minus
+/// the sum of its weights for itself.
 ///
-/// The file may also have a header, the number of nodes in its first line, every edge in both directions, the diagonal and the zeros of a
-/// mixing matrix, or the attributes of NetworkX.
+/// The file may also have a header, the number of nodes in its first line, every edge in both directions, the diagonal
+/// and the zeros of a mixing matrix, or the attributes of NetworkX.
 @_documentation(visibility: internal)
 public struct FileGraph: Graph {
     public static let facts = GraphFacts(

@@ -22,7 +22,8 @@ public struct GraphFacts: Sendable {
 public protocol Graph: Sendable {
     static var facts: GraphFacts { get }
 
-    /// Makes the graph of N workers; `seed` determines random graphs. Throws if a setting or the number of workers does not suit the graph.
+    /// Makes the graph of N workers; `seed` determines random graphs. Throws if a setting or the number of workers does
+    /// not suit the graph.
     init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError)
 
     /// N, the number of workers.
@@ -31,7 +32,8 @@ public protocol Graph: Sendable {
     /// Number of rounds after which the edges repeat, at least 1. Default: 1.
     var period: Int { get }
 
-    /// The ranks to which `rank` sends in round `round` of the period, in this order. A rank listed twice receives two messages and counts double.
+    /// The ranks to which `rank` sends in round `round` of the period, in this order. A rank listed twice receives two
+    /// messages and counts double.
     func targets(of rank: Int, round: Int) -> [Int]
 
     /// The ranks to which `rank` sends, by time slot. An entry is nil if `rank` sends nothing in that slot. Default:
@@ -70,7 +72,8 @@ extension Graph {
 
     public var name: String { Self.facts.name }
 
-    /// The indices of `sources`, in the order in which `rank` receives from them: the source that sends to it earliest comes first.
+    /// The indices of `sources`, in the order in which `rank` receives from them: the source that sends to it earliest
+    /// comes first.
     public func receivingOrder(of rank: Int, round: Int) -> [Int] {
         Connections.receivingOrder(of: rank, from: sources(of: rank, round: round)) { slots(of: $0, round: round) }
     }
@@ -148,7 +151,8 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
 
     package static let syntax = SettingSyntax(plus: .separatesSettings)
 
-    /// Parses `NAME` or `NAME:key=value`. Commas separate settings; within the settings of an algorithm, `+` separates them.
+    /// Parses `NAME` or `NAME:key=value`. Commas separate settings; within the settings of an algorithm, `+` separates
+    /// them.
     public init(
         parsing text: some StringProtocol, at place: String = "topology", among known: [any Graph.Type] = builtIn
     ) throws(InputError) {

@@ -1,4 +1,4 @@
-// Recognises graph files that are not edge lists. Any thread may use this code.
+// Recognises graph files that are not edge lists.
 
 internal import Platform
 

@@ -2,22 +2,27 @@ public import Platform
 
 /// The rule that derives the mixing weights from a graph's edges.
 public enum MixingRule: String, CaseIterable, Sendable {
-    /// The graph's own weights, if it has any. Otherwise uniform if all ranks have the same number of neighbours, and Metropolis-Hastings if not.
+    /// The graph's own weights, if it has any. Otherwise uniform if all ranks have the same number of neighbours, and
+    /// Metropolis-Hastings if not.
     case standard
-    /// 1/(degree + 1) for each neighbour and for the rank itself, such as the book's 1/3 on the ring. Doubly stochastic if all degrees are equal.
+    /// 1/(degree + 1) for each neighbour and for the rank itself, such as the book's 1/3 on the ring. Doubly stochastic
+    /// if all degrees are equal.
     case uniform
-    /// Metropolis-Hastings: 1/(1 + max(degree, degree of the neighbour)) for each neighbour, and the rest for the rank itself (Xiao and Boyd 2004).
+    /// Metropolis-Hastings: 1/(1 + max(degree, degree of the neighbour)) for each neighbour, and the rest for the rank
+    /// itself (Xiao and Boyd 2004).
     case metropolis
     /// (W + I)/2, where W has the standard weights. No eigenvalue is negative.
     case lazy
-    /// The symmetric, non-negative weights with the smallest rho (Boyd et al. 2004), found by subgradient steps. Only for small N.
+    /// The symmetric, non-negative weights with the smallest rho (Boyd et al. 2004), found by subgradient steps. Only
+    /// for small N.
     case fastest
 }
 
-/// A graph with weights. In a round, x_i becomes sum_j A_ij x_j, where A_ij > 0 if i receives from j, and A_ii makes the row sum to 1.
+/// A graph with weights. In a round, x_i becomes sum_j A_ij x_j, where A_ij > 0 if i receives from j, and A_ii makes
+/// the row sum to 1.
 ///
-/// If A is doubly stochastic, the mean over all ranks does not change. `init` makes sure of that, except for a graph's own weights. In the book's X
-/// W, with one column per rank, W is the transpose of A.
+/// If A is doubly stochastic, the mean over all ranks does not change. `init` makes sure of that, except for a graph's
+/// own weights. In the book's X W, with one column per rank, W is the transpose of A.
 public struct Mixing: Sendable {
     public let graph: any Graph
     public let rule: MixingRule
@@ -104,7 +109,8 @@ public struct Mixing: Sendable {
         }
     }
 
-    /// Whether the weights between each pair of ranks are equal in both directions, in every round and except for rounding.
+    /// Whether the weights between each pair of ranks are equal in both directions, in every round and except for
+    /// rounding.
     public var isSymmetric: Bool {
         (0..<period).allSatisfy { round in
             var sums: [[Int]: Double] = [:]
@@ -144,8 +150,9 @@ public struct Mixing: Sendable {
 
 /// Finds edge weights by projected subgradient steps (Boyd, Diaconis and Xiao 2004, section 7).
 ///
-/// rho = max(lambda_2, -lambda_N) is convex in the edge weights. An eigenvector u of that eigenvalue gives the subgradient: -(u_i - u_j)^2 for
-/// lambda_2, and (u_i - u_j)^2 for -lambda_N. The weights found have a rho within about 1e-3 of the smallest.
+/// rho = max(lambda_2, -lambda_N) is convex in the edge weights. An eigenvector u of that eigenvalue gives the
+/// subgradient: -(u_i - u_j)^2 for lambda_2, and (u_i - u_j)^2 for -lambda_N. The weights found have a rho within about
+/// 1e-3 of the smallest.
 enum FastestMixing {
     /// The number of subgradient steps. Each step solves an eigenvalue problem, which takes N^3 time.
     private static func steps(_ n: Int) -> Int { max(400, 8_000 / max(1, n)) }
@@ -192,7 +199,8 @@ enum FastestMixing {
         }
     }
 
-    /// Makes the edge weights of every rank sum to at most 1. The excess is subtracted equally from its edges, but no weight becomes negative.
+    /// Makes the edge weights of every rank sum to at most 1. The excess is subtracted equally from its edges, but no
+    /// weight becomes negative.
     private static func restrict(_ weights: inout [Double], _ edges: [(a: Int, b: Int)], _ n: Int) {
         for rank in 0..<n {
             let own = edges.indices.filter { edges[$0].a == rank || edges[$0].b == rank }

@@ -3,8 +3,8 @@ public import Platform
 
 /// A connected random graph in which each rank has `degree` neighbours.
 ///
-/// Each rank gets `degree` stubs (half edges). They are paired at random, stub by stub, without loops or repeated edges (Steger and Wormald 1999). If
-/// that fails, which is rare, or the graph is not connected, it is drawn again.
+/// Each rank gets `degree` stubs (half edges). They are paired at random, stub by stub, without loops or repeated edges
+/// (Steger and Wormald 1999). If that fails, which is rare, or the graph is not connected, it is drawn again.
 @_documentation(visibility: internal)
 public struct RandomRegular: Graph {
     public static let facts = GraphFacts(

@@ -2,7 +2,8 @@ public import Platform
 
 /// N = rows x columns ranks, row by row. Each has one neighbour above, below, left and right, mod rows and mod columns.
 ///
-/// With two rows or two columns, both neighbours in that direction are the same rank, which counts once, as on the ring of two.
+/// With two rows or two columns, both neighbours in that direction are the same rank, which counts once, as on the ring
+/// of two.
 @_documentation(visibility: internal)
 public struct Torus: Graph {
     public static let facts = GraphFacts(

@@ -25,7 +25,8 @@ public func tanhBackward(_ delta: UnsafeMutablePointer<Float>, values: UnsafePoi
     unsafe mapLanes(into: delta, delta, values, count: count) { d, a in d * (1 - a * a) }
 }
 
-/// target[i] = GELU(z[i]) for `count` elements, in its tanh form: x (1 + tanh(sqrt(2/pi) (x + 0.044715 x^3))) / 2. `target` may be `z`.
+/// target[i] = GELU(z[i]) for `count` elements, in its tanh form: x (1 + tanh(sqrt(2/pi) (x + 0.044715 x^3))) / 2.
+/// `target` may be `z`.
 ///
 /// (1 + tanh(u)) / 2 is the sigmoid of 2u, which needs only one exp.
 @_documentation(visibility: internal)

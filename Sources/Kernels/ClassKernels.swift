@@ -31,7 +31,8 @@ package func addClassProducts(
     }
 }
 
-/// model[indices[i] * classes + k] += scale * derivatives[k] * values[i], for `count` distinct indices and all k below `classes`.
+/// model[indices[i] * classes + k] += scale * derivatives[k] * values[i], for `count` distinct indices and all k below
+/// `classes`.
 @_documentation(visibility: internal)
 public func addClassSteps(
     _ derivatives: UnsafePointer<Float>, scale: Float, to model: ParameterPointer, isShared: Bool,
@@ -163,7 +164,8 @@ private struct Outputs {
         for i in 0..<count {
             let weights = unsafe model + Int(indices[i]) &* classes
             let share = unsafe SIMD8<Float>(repeating: scale * values[i])
-            // All vectors are read before any is written: overlapping ones (see `Outputs`) would otherwise add the step twice.
+            // All vectors are read before any is written: overlapping ones (see `Outputs`) would otherwise add the step
+            // twice.
             let movedA = unsafe Access.loadEight(weights + a).addingProduct(share, stepA)
             let movedB = unsafe Access.loadEight(weights + b).addingProduct(share, stepB)
             let movedC = unsafe Access.loadEight(weights + c).addingProduct(share, stepC)

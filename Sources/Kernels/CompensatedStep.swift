@@ -21,8 +21,8 @@ public func descendCompensated(
     }
 }
 
-/// Like `descendCompensated`, but each element has its own factor lambda / sqrt(m + 1e-7), where m is the moving average of its g * g: m =
-/// decay * m + (1 - decay) * g * g.
+/// Like `descendCompensated`, but each element has its own factor lambda / sqrt(m + 1e-7), where m is the moving
+/// average of its g * g: m = decay * m + (1 - decay) * g * g.
 @_documentation(visibility: internal)
 public func descendCompensated(
     _ x: UnsafeMutablePointer<Float>, along gradient: UnsafePointer<Float>, from read: UnsafePointer<Float>,

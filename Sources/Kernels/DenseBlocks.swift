@@ -33,7 +33,8 @@ public func gatherRows(
     }
 }
 
-/// target[j] = source[j] / divisor, rounded to the nearest float, for `count` bytes. The divisor is an integer from 1 to 255.
+/// target[j] = source[j] / divisor, rounded to the nearest float, for `count` bytes. The divisor is an integer from 1
+/// to 255.
 @_documentation(visibility: internal)
 public func expand(
     _ source: UnsafePointer<UInt8>, divisor: Float, into target: UnsafeMutablePointer<Float>, count: Int

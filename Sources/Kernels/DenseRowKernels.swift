@@ -35,7 +35,8 @@ public func addRowSteps(
     _ width: Int, _ outputs: Int
 ) {
     var first = 0
-    // Four outputs share each load of x and have two partial sums each. If fewer outputs remain, the last one is computed repeatedly.
+    // Four outputs share each load of x and have two partial sums each. If fewer outputs remain, the last one is
+    // computed repeatedly.
     while first < outputs {
         let last = outputs &- 1
         let a = unsafe weights + first &* width

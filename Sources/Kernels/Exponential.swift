@@ -28,8 +28,8 @@ public func exponential(_ x: SIMD8<Float>) -> SIMD8<Float> {
 
 /// tanh(x) in each lane with a relative error below 4e-7; NaN gives NaN.
 ///
-/// Computes x times a ratio of polynomials in x^2 (degrees 6 and 3, minimax on [-7.9, 7.9], as in Eigen). This is precise near 0, too, where a
-/// formula with exp suffers from cancellation.
+/// Computes x times a ratio of polynomials in x^2 (degrees 6 and 3, minimax on [-7.9, 7.9], as in Eigen). This is
+/// precise near 0, too, where a formula with exp suffers from cancellation.
 @_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func hyperbolicTangent(_ x: SIMD8<Float>) -> SIMD8<Float> {
@@ -48,7 +48,8 @@ public func hyperbolicTangent(_ x: SIMD8<Float>) -> SIMD8<Float> {
     return clamped * p / q
 }
 
-/// target[i] = body(a[i], b[i]) for `count` elements, eight at a time. `target` may be `a` or `b`, but must not overlap them otherwise.
+/// target[i] = body(a[i], b[i]) for `count` elements, eight at a time. `target` may be `a` or `b`, but must not overlap
+/// them otherwise.
 ///
 /// The last lanes go through a padded copy, so that the result for an element does not depend on its position.
 @inlinable @inline(__always)

@@ -1,17 +1,17 @@
 // Computes the logistic function and its losses: in single precision for the inner loop of logistic regression, in
-// double precision for evaluation. Any thread may call these functions.
+// double precision for evaluation.
 
 public import Glibc
 
 /// 1 / (1 + exp(-x)) with a relative error below 4e-7 + 1e-7 |x| for |x| <= 79; NaN gives NaN. The code has no calls,
 /// tables or branches.
 ///
-/// exp is 2^n times a polynomial of degree 5 on [-1/2, 1/2] (minimax, relative error 8e-8), and n goes directly into the exponent bits. Beyond
-/// 79 the argument is clamped, so the result stays at 3e-35 or 1.
+/// exp is 2^n times a polynomial of degree 5 on [-1/2, 1/2] (minimax, relative error 8e-8), and n goes directly into
+/// the exponent bits. Beyond 79 the argument is clamped, so the result stays at 3e-35 or 1.
 ///
-/// Each row needs this result between reading and writing the model, so latency matters. The polynomial is therefore evaluated with Estrin's
-/// scheme, and n is rounded by adding 1.5 * 2^23, which leaves the integer in the low bits. That avoids a conversion, which would also trap on
-/// NaN.
+/// Each row needs this result between reading and writing the model, so latency matters. The polynomial is therefore
+/// evaluated with Estrin's scheme, and n is rounded by adding 1.5 * 2^23, which leaves the integer in the low bits.
+/// That avoids a conversion, which would also trap on NaN.
 @_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sigmoid(_ x: Float) -> Float {
@@ -36,8 +36,8 @@ public func sigmoid(_ x: Float) -> Float {
 
 /// The sum over rows of log(1 + exp(-y z)) with y = -1 or +1, in double precision. Not finite if a score is NaN.
 ///
-/// Multiplies the factors 1 + exp(-|z|) first, so that hundreds of rows share one logarithm. Where exp(-|z|) is so small that adding it to 1
-/// would lose precision, a series is used, with a relative error below 3e-13.
+/// Multiplies the factors 1 + exp(-|z|) first, so that hundreds of rows share one logarithm. Where exp(-|z|) is so
+/// small that adding it to 1 would lose precision, a series is used, with a relative error below 3e-13.
 @_documentation(visibility: internal)
 public func sumOfLogisticLosses(
     _ scores: UnsafePointer<Float>, labels: UnsafePointer<Float>, count: Int

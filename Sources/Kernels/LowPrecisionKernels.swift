@@ -96,7 +96,8 @@ public func sparseAdd<Code: ParameterCode, Rounding: UnbiasedRounding>(
     if k < count { unsafe rounding.add(scale * upToEight(values + k, count &- k), to: codes, indices + k, count &- k) }
 }
 
-/// The low-precision version of `sparseAddDecaying`: (code + scale * values[k]) / (1 + decay * weights[j]) with j = indices[k].
+/// The low-precision version of `sparseAddDecaying`: (code + scale * values[k]) / (1 + decay * weights[j]) with
+/// j = indices[k].
 @_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sparseAddDecaying<Code: ParameterCode, Rounding: UnbiasedRounding>(

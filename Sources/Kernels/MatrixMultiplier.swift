@@ -1,4 +1,5 @@
-// Computes the matrix products of dense models. Each worker has its own multiplier, so products share no lock and no memory.
+// Computes the matrix products of dense models. Each worker has its own multiplier, so products share no lock and no
+// memory.
 
 package import Platform
 
@@ -8,7 +9,8 @@ package import Platform
 
 /// Multiplies row-major matrices on the calling thread. All extents are at least 1, and C is m x n and contiguous.
 ///
-/// The order of each sum depends only on n and k. So a row of C depends neither on the other rows of A nor on the processor.
+/// The order of each sum depends only on n and k. So a row of C depends neither on the other rows of A nor on the
+/// processor.
 @safe package struct MatrixMultiplier: ~Copyable {
     /// The most rows in a block of B.
     private static let blockDepth = 256

@@ -3,7 +3,8 @@
 
 internal import CPlatformShims
 
-/// target[i] = source[i] for `count` elements, with stores that bypass the caches, so that the target is not read first.
+/// target[i] = source[i] for `count` elements, with stores that bypass the caches, so that the target is not read
+/// first.
 @_documentation(visibility: internal)
 public func copyPastCaches(into target: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, count: Int) {
     let misplaced = Int(UInt(bitPattern: target) % 16) / 4

@@ -6,8 +6,9 @@
 
 /// x -= stepSize * (scale * gradient + decay * x), for `count` elements.
 ///
-/// - `lost`: the rounding errors of x so far, `count` elements that start at 0; nil to ignore them. They are added to the next step, so
-///   that steps below half a unit in the last place of x are not lost (compensated summation, Kahan 1965).
+/// - `lost`: the rounding errors of x so far, `count` elements that start at 0; nil to ignore them. They are added to
+///   the next step, so that steps below half a unit in the last place of x are not lost (compensated summation, Kahan
+///   1965).
 @_documentation(visibility: internal)
 public func descend(
     _ x: UnsafeMutablePointer<Float>, along gradient: UnsafePointer<Float>, scale: Float, decay: Float,
@@ -16,7 +17,8 @@ public func descend(
     unsafe step(x, stepSize, count, lost) { i in unsafe (decay * x[i]).addingProduct(scale, gradient[i]) }
 }
 
-/// Heavy-ball momentum (Polyak 1964): velocity = momentum * velocity + g, then x -= stepSize * velocity, with g = scale * gradient + decay * x.
+/// Heavy-ball momentum (Polyak 1964): velocity = momentum * velocity + g, then x -= stepSize * velocity, with
+/// g = scale * gradient + decay * x.
 @_documentation(visibility: internal)
 public func descendHeavyBall(
     _ x: UnsafeMutablePointer<Float>, velocity: UnsafeMutablePointer<Float>, along gradient: UnsafePointer<Float>,
@@ -30,8 +32,8 @@ public func descendHeavyBall(
     }
 }
 
-/// Nesterov momentum: like the heavy ball, but x -= stepSize * (g + momentum * velocity) with the new velocity. As in Sutskever et al. (2013), x
-/// is the point at which the gradient is taken.
+/// Nesterov momentum: like the heavy ball, but x -= stepSize * (g + momentum * velocity) with the new velocity. As in
+/// Sutskever et al. (2013), x is the point at which the gradient is taken.
 @_documentation(visibility: internal)
 public func descendNesterov(
     _ x: UnsafeMutablePointer<Float>, velocity: UnsafeMutablePointer<Float>, along gradient: UnsafePointer<Float>,

@@ -1,4 +1,4 @@
-// Computes floats modulo a period, for messages that carry only this remainder. Any thread may call these functions.
+// Computes floats modulo a period, for messages that carry only this remainder.
 
 /// Computes the phase of each element, from -1/2 to 1/2: target[i] = source[i] / period, minus the nearest integer.
 @_documentation(visibility: internal)

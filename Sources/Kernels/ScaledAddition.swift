@@ -1,4 +1,4 @@
-// Adds multiples of vectors. Any thread may call these functions.
+// Adds multiples of vectors.
 
 /// target[i] += factor * source[i] with one rounding, for `count` elements. The arrays must not overlap.
 @_documentation(visibility: internal)
@@ -17,7 +17,8 @@ public func addDifference(
     for i in 0..<count { unsafe target[i] = target[i].addingProduct(factor, a[i] - b[i]) }
 }
 
-/// target[i] += a * u[i], then += b * v[i], each with one rounding. Same result as two calls of `add`, in one pass over the target.
+/// target[i] += a * u[i], then += b * v[i], each with one rounding. Same result as two calls of `add`, in one pass over
+/// the target.
 @_documentation(visibility: internal)
 public func add(
     into target: UnsafeMutablePointer<Float>, _ a: Float, _ u: UnsafePointer<Float>, _ b: Float,
@@ -26,8 +27,8 @@ public func add(
     for i in 0..<count { unsafe target[i] = target[i].addingProduct(a, u[i]).addingProduct(b, v[i]) }
 }
 
-/// target[i] = own * x[i] + a * u[i] for `count` elements, rounded as if own * x[i] had been stored before the second term was added. The target
-/// must overlap neither array.
+/// target[i] = own * x[i] + a * u[i] for `count` elements, rounded as if own * x[i] had been stored before the second
+/// term was added. The target must overlap neither array.
 @_documentation(visibility: internal)
 public func mix(
     into target: UnsafeMutablePointer<Float>, _ own: Float, _ x: UnsafePointer<Float>, _ a: Float,

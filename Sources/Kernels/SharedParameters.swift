@@ -6,7 +6,8 @@ internal import Synchronization
 
 /// A model of d parameters, stored as relaxed atomic floats in pages of its own. Initially zero.
 ///
-/// Relaxed ordering suffices for every access: see SparseKernels.swift. Operations on the whole model must run while no worker writes.
+/// Relaxed ordering suffices for every access: see SparseKernels.swift. Operations on the whole model must run while no
+/// worker writes.
 @_documentation(visibility: internal)
 @safe public final class SharedParameters: @unchecked Sendable {
     // Sendable: the buffer never moves or changes size, and its elements are only accessed as relaxed atomics.
@@ -133,7 +134,8 @@ internal import Synchronization
         for j in 0..<count { unsafe pointer[j].store(other.pointer[j].load(ordering: .relaxed), ordering: .relaxed) }
     }
 
-    /// Interleaves the pages over memory nodes, so that no single node serves all workers. With one node, puts all pages there.
+    /// Interleaves the pages over memory nodes, so that no single node serves all workers. With one node, puts all
+    /// pages there.
     public func interleave(overNodes nodes: [Int]) { buffer?.bind(NodeRanges(0..<count, over: nodes)) }
 
     /// Puts each range of coordinates on its node.

@@ -3,11 +3,11 @@
 
 internal import Glibc
 
-/// Replaces scores z (`rows` x `classes`, contiguous) by scale * (softmax(z) - one-hot label), and returns the sum of the losses
-/// log(sum_k exp(z_k)) - z_label.
+/// Replaces scores z (`rows` x `classes`, contiguous) by scale * (softmax(z) - one-hot label), and returns the sum of
+/// the losses log(sum_k exp(z_k)) - z_label.
 ///
-/// The largest score of a row is subtracted first, so that nothing overflows. Probabilities have a relative error of 3e-7, down to 1e-38. Labels
-/// are integers in 0..<classes.
+/// The largest score of a row is subtracted first, so that nothing overflows. Probabilities have a relative error of
+/// 3e-7, down to 1e-38. Labels are integers in 0..<classes.
 @_documentation(visibility: internal)
 public func softmaxGradient(
     _ scores: UnsafeMutablePointer<Float>, labels: UnsafePointer<Float>, rows: Int, classes: Int, scale: Float
@@ -25,8 +25,8 @@ public func softmaxGradient(
     return loss
 }
 
-/// Replaces the scores z of one row by softmax(z) - one-hot label. Returns false if a score is not finite; the results are then not finite
-/// either.
+/// Replaces the scores z of one row by softmax(z) - one-hot label. Returns false if a score is not finite; the results
+/// are then not finite either.
 @_documentation(visibility: internal)
 public func softmaxDerivatives(_ scores: UnsafeMutablePointer<Float>, label: Int, classes: Int) -> Bool {
     precondition(label >= 0 && label < classes, "label \(label) of \(classes) classes")

@@ -1,9 +1,10 @@
 // Contains the inner loops for sparse rows: the dot product of a row with the model, and the addition of a multiple of
 // the row to the model. Every worker thread runs them.
 //
-// Memory model: the model is an array of relaxed atomic floats. Relaxed ordering suffices because a parameter publishes no other data. A racing
-// reader may see an old or a new value of each coordinate, but never a torn one. A racing read-modify-write may lose the other thread's update,
-// which Hogwild accepts. The same loops serve a single writer or the holder of a lock.
+// Memory model: the model is an array of relaxed atomic floats. Relaxed ordering suffices because a parameter publishes
+// no other data. A racing reader may see an old or a new value of each coordinate, but never a torn one. A racing
+// read-modify-write may lose the other thread's update, which Hogwild accepts. The same loops serve a single writer or
+// the holder of a lock.
 //
 // The loops use four independent scalar accumulators. A relaxed load or store is a plain move, and for sparse rows,
 // scalar loads are as fast as the gather instructions of AVX2 and AVX-512. So there are no racing vector accesses, and
@@ -81,7 +82,8 @@ public func gather(
     for k in 0..<count { unsafe coordinates[k] = model[Int(indices[k])].load(ordering: .relaxed) }
 }
 
-/// sum over k of coordinates[k] * values[k]. Bit-identical to `sparseDot` on the model from which the coordinates were gathered.
+/// sum over k of coordinates[k] * values[k]. Bit-identical to `sparseDot` on the model from which the coordinates were
+/// gathered.
 @_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func gatheredDot(_ coordinates: UnsafePointer<Float>, _ values: UnsafePointer<Float>, _ count: Int) -> Float {
@@ -132,7 +134,8 @@ package func sparseAdd(
     }
 }
 
-/// model[j] = (model[j] + scale * values[k]) / (1 + decay * weights[j]) with j = indices[k], for `count` distinct indices.
+/// model[j] = (model[j] + scale * values[k]) / (1 + decay * weights[j]) with j = indices[k], for `count` distinct
+/// indices.
 ///
 /// This is the implicit step of a quadratic penalty with weight `weights[j]` on each touched coordinate (see
 /// `decayingIncrement`). It is stable for any decay >= 0.
@@ -194,7 +197,8 @@ public func decayingIncrement(_ x: Float, moving step: Float, decay: Float) -> F
     return step.addingProduct(-decay, x) / (1 + decay)
 }
 
-/// coordinate += a * b, as a relaxed load and a relaxed store. The update is not atomic as a whole and may be lost in a race.
+/// coordinate += a * b, as a relaxed load and a relaxed store. The update is not atomic as a whole and may be lost in a
+/// race.
 @_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func addProduct(_ a: Float, _ b: Float, to coordinate: ParameterPointer) {

@@ -1,6 +1,6 @@
-// Prefetches the weights that a later sparse row will read. Any thread may run this code. A prefetch changes no result
-// and never faults, so an index may lie beyond the model. `CoreCache.isExceeded(byParameters:)` says whether a model is
-// large enough for prefetching to help.
+// Prefetches the weights that a later sparse row will read. A prefetch changes no result and never faults, so an index
+// may lie beyond the model. `CoreCache.isExceeded(byParameters:)` says whether a model is large enough for prefetching
+// to help.
 
 public import CPlatformShims
 

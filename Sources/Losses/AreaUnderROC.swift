@@ -3,7 +3,8 @@
 internal import Kernels
 internal import Platform
 
-/// Returns the area under the ROC curve: the probability that a positive row has a higher score than a negative one, where ties count half.
+/// Returns the area under the ROC curve: the probability that a positive row has a higher score than a negative one,
+/// where ties count half.
 ///
 /// `scores` and `labels` (+1 or -1) must have the same length. nil if a class is missing.
 @_documentation(visibility: internal)
@@ -52,8 +53,8 @@ struct RankKey {
 private struct PairCounts {
     var positives = 0
     var negatives = 0
-    /// Twice the Mann-Whitney statistic. Each pair of a positive and a negative row counts 2 if the positive row has the
-    /// higher score, and 1 if they tie.
+    /// Twice the Mann-Whitney statistic. Each pair of a positive and a negative row counts 2 if the positive row has
+    /// the higher score, and 1 if they tie.
     var twicePairs = 0.0
 
     /// The counts for rows that all have the same score.

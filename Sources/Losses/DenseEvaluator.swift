@@ -3,8 +3,8 @@ public import Platform
 
 /// Computes the loss, accuracy or R2, and the full gradient of a dense objective on one set of rows.
 ///
-/// The rows are divided into slices that depend only on the data, and partial sums are added in the order of the slices. The same parameters
-/// therefore give the same bits with any number of workers.
+/// The rows are divided into slices that depend only on the data, and partial sums are added in the order of the
+/// slices. The same parameters therefore give the same bits with any number of workers.
 @_documentation(visibility: internal)
 @safe public final class DenseEvaluator {
     /// The largest size of all partial gradients together, in bytes.
@@ -25,7 +25,8 @@ public import Platform
     /// The number of partial gradients that fit into the budget, from 1 to 16. Small data sets use fewer.
     private static func gradientCount(parameters: Int) -> Int { max(1, min(16, gradientBudget / (4 * parameters))) }
 
-    /// Evaluates `objective` on `rows`, whose memory must stay valid while the evaluator exists. `name` is for messages.
+    /// Evaluates `objective` on `rows`, whose memory must stay valid while the evaluator exists. `name` is for
+    /// messages.
     ///
     /// Throws if the rows do not fit the objective, or if there is not enough memory.
     public init(
@@ -100,8 +101,8 @@ public import Platform
         try gradients.resize(to: min(Self.gradientCount(parameters: count), blocks) * count)
     }
 
-    /// Writes the gradient of the objective, penalty included, to `gradient`, which must have `parameterCount` elements. All workers of the team take
-    /// part.
+    /// Writes the gradient of the objective, penalty included, to `gradient`, which must have `parameterCount`
+    /// elements. All workers of the team take part.
     public func gradient(at parameters: Span<Float>, into gradient: inout [Double]) throws(InputError) {
         let count = objective.parameterCount
         precondition(gradient.count == count, "\(gradient.count) coordinates for \(count)")

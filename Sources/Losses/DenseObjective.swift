@@ -15,14 +15,15 @@ public protocol DenseObjective: Sendable {
     /// Returns the parameters at the start of training. The same seed gives the same bits on every machine.
     func initialParameters(seed: UInt64) -> [Float]
 
-    /// Throws if `rows` cannot be used for training or evaluation, because the number of features is wrong or labels are invalid. `name` is for the
-    /// message.
+    /// Throws if `rows` cannot be used for training or evaluation, because the number of features is wrong or labels
+    /// are invalid. `name` is for the message.
     func check(_ rows: LabelledRows, name: String) throws(InputError)
 
     /// Returns the penalty at `parameters`.
     func penalty(at parameters: Span<Float>) -> Double
 
-    /// Makes one worker's workspace for minibatches of up to `maximumRows` rows. Larger minibatches are divided into blocks of that size.
+    /// Makes one worker's workspace for minibatches of up to `maximumRows` rows. Larger minibatches are divided into
+    /// blocks of that size.
     ///
     /// Throws if memory or the matrix library is not available.
     func makeWorkspace(maximumRows: Int) throws(InputError) -> any DenseWorkspace
@@ -34,8 +35,8 @@ public protocol DenseObjective: Sendable {
 /// `gradient` have `parameterCount` elements.
 @_documentation(visibility: internal)
 public protocol DenseWorkspace: AnyObject, Sendable {
-    /// Writes the gradient of the mean loss over consecutive rows, penalty included, to `gradient`, and returns that mean loss without the penalty.
-    /// If the returned loss is not finite, the gradient must not be used.
+    /// Writes the gradient of the mean loss over consecutive rows, penalty included, to `gradient`, and returns that
+    /// mean loss without the penalty. If the returned loss is not finite, the gradient must not be used.
     func gradient(
         at parameters: Span<Float>, of rows: LabelledRows, in range: Range<Int>, into gradient: inout MutableSpan<Float>
     ) -> Double
@@ -48,7 +49,8 @@ public protocol DenseWorkspace: AnyObject, Sendable {
     /// Returns the sums over consecutive rows from which an evaluation is computed.
     func sums(at parameters: Span<Float>, of rows: LabelledRows, in range: Range<Int>) -> DenseSums
 
-    /// Writes the predictions for consecutive rows, row after row: scores before the softmax, or values. Labels are not read.
+    /// Writes the predictions for consecutive rows, row after row: scores before the softmax, or values. Labels are not
+    /// read.
     func predict(
         at parameters: Span<Float>, for rows: LabelledRows, in range: Range<Int>,
         into predictions: inout MutableSpan<Float>)
@@ -142,7 +144,8 @@ extension DenseObjective {
         unsafe packed = unsafe rows
     }
 
-    /// Makes a view of the rows of `dataset`, valid while the data set exists. Its labels are classes, or one target per row.
+    /// Makes a view of the rows of `dataset`, valid while the data set exists. Its labels are classes, or one target
+    /// per row.
     public init(_ dataset: DenseDataset) {
         let rows = unsafe dataset.rows
         unsafe self.init(

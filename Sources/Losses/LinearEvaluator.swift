@@ -4,8 +4,8 @@ public import Platform
 
 /// Computes the loss, accuracy, AUC or R2, and the full gradient of a linear model on one data set.
 ///
-/// The rows are divided into slices that depend only on the data, and partial sums are added in the order of the slices. The same model therefore
-/// gives the same bits with any number of workers.
+/// The rows are divided into slices that depend only on the data, and partial sums are added in the order of the
+/// slices. The same model therefore gives the same bits with any number of workers.
 @_documentation(visibility: internal)
 public final class LinearEvaluator {
     /// The largest size of all partial gradients together, in bytes.
@@ -69,8 +69,8 @@ public final class LinearEvaluator {
         try gradients.resize(to: slices * objective.parameterCount(features: features))
     }
 
-    /// Writes the gradient of the objective, penalty included, to `gradient`, which must have as many elements as the model has parameters. All
-    /// workers of `team` take part.
+    /// Writes the gradient of the objective, penalty included, to `gradient`, which must have as many elements as the
+    /// model has parameters. All workers of `team` take part.
     public func gradient(
         of model: SharedParameters, team: WorkerTeam, into gradient: inout [Double]
     ) throws(InputError) {
@@ -118,7 +118,8 @@ public final class LinearEvaluator {
         var right: Int
     }
 
-    /// Fills `scores` and `sums` for the rows of each part. `model` is nil if all its parameters are zero, because then all scores are zero too.
+    /// Fills `scores` and `sums` for the rows of each part. `model` is nil if all its parameters are zero, because then
+    /// all scores are zero too.
     private func pass(_ model: SharedParameters?, _ ranges: [Range<Int>], team: WorkerTeam) {
         let rows = unsafe data.rows
         let features = features

@@ -19,8 +19,8 @@ public struct LinearObjective: Sendable, Codable, Equatable {
         self.intercept = intercept
     }
 
-    /// Returns an upper bound on the smoothness constant L of the objective, from the mean squared norm of the rows, including the 1 for the
-    /// intercept.
+    /// Returns an upper bound on the smoothness constant L of the objective, from the mean squared norm of the rows,
+    /// including the 1 for the intercept.
     ///
     /// The mean loss contributes at most 1/4 (logistic) or 1 times that norm, and the penalty adds l2.
     public func curvature(meanRowNormSquared: Double) -> Double {
@@ -48,8 +48,8 @@ public final class SparsePenalty: Sendable {
         weights = try Self.weights(counts: data.rowsOfFeatures(), rowCount: data.rowCount)
     }
 
-    /// Returns M / n_j for each feature; 0 for features that are in no row. The counts are integers, because counting in
-    /// floats would stop at 2^24.
+    /// Returns M / n_j for each feature; 0 for features that are in no row. The counts are integers, because counting
+    /// in floats would stop at 2^24.
     static func weights(counts: borrowing PageBuffer<UInt32>, rowCount: Int) throws(InputError) -> PageBuffer<Float> {
         let buffer = try PageBuffer<Float>(count: counts.count)
         let rows = unsafe counts.pointer
@@ -65,7 +65,8 @@ public final class SparsePenalty: Sendable {
 /// step in place.
 @_documentation(visibility: internal)
 @frozen @unsafe public struct LinearStep: @unchecked Sendable {
-    // Sendable: no thread writes to rows and penalty while a view exists, and all accesses to the model are relaxed atomics.
+    // Sendable: no thread writes to rows and penalty while a view exists, and all accesses to the model are relaxed
+    // atomics.
 
     public let loss: LossKind
     /// The number of weights.
@@ -126,7 +127,8 @@ public final class SparsePenalty: Sendable {
         if unsafe interceptIndex >= 0 { unsafe sums[interceptIndex] += derivative }
     }
 
-    /// Takes an SGD step: w -= stepSize * (derivative * x + this row's share of the penalty), b -= stepSize * derivative.
+    /// Takes an SGD step: w -= stepSize * (derivative * x + this row's share of the penalty), b -=
+    /// stepSize * derivative.
     @inlinable @inline(__always) public func apply(_ row: Int, derivative: Float, stepSize: Float) {
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row &+ 1] &- start

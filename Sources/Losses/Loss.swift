@@ -60,7 +60,8 @@ public enum LossKind: String, CaseIterable, Codable, Sendable, BitwiseCopyable {
     /// Whether the targets are classes (-1 and +1) rather than real numbers.
     public var isClassification: Bool { self != .squared }
 
-    /// dF/dz in single precision, for the worker loops. The processor predicts the branch, because it is the same for all rows.
+    /// dF/dz in single precision, for the worker loops. The processor predicts the branch, because it is the same for
+    /// all rows.
     @inlinable @inline(__always) public func derivative(_ prediction: Float, _ target: Float) -> Float {
         switch self {
         case .logistic: LogisticLoss.derivative(prediction, target)

@@ -2,7 +2,8 @@ public import DataRows
 public import Kernels
 public import Synchronization
 
-/// Like `LinearStep`, for low-precision parameters: one worker's view of its rows and of the model, with its own rounding.
+/// Like `LinearStep`, for low-precision parameters: one worker's view of its rows and of the model, with its own
+/// rounding.
 @_documentation(visibility: internal)
 @frozen @unsafe public struct LowPrecisionStep<Code: ParameterCode, Rounding: UnbiasedRounding> {
     /// The corresponding step for float parameters. Only its rows, loss, intercept and penalty are used.
@@ -31,7 +32,8 @@ public import Synchronization
         return unsafe sum * unit
     }
 
-    /// Takes an SGD step and rounds: w -= stepSize * (derivative * x + this row's share of the penalty), b -= stepSize * derivative.
+    /// Takes an SGD step and rounds: w -= stepSize * (derivative * x + this row's share of the penalty), b -=
+    /// stepSize * derivative.
     @inlinable @inline(__always) public func apply(_ row: Int, derivative: Float, stepSize: Float) {
         let rows = unsafe floats.rows
         let start = unsafe rows.rowOffsets[row]

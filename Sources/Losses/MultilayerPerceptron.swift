@@ -19,9 +19,9 @@ public enum OutputLoss: String, CaseIterable, Codable, Sendable {
 
 /// A multi-layer perceptron; without hidden layers, softmax regression or linear least squares.
 ///
-/// f(x) = (1/M) sum_m F(z(x; row m), label m) + (l2 / 2) norm(weights)^2, where z_0 = row and z_(k+1) = W_k a(z_k) + b_k. The activation a applies
-/// only to hidden layers, and biases are not penalised. The flat parameter vector has W_k (outputs x inputs, row-major) and b_k for each layer in
-/// order.
+/// f(x) = (1/M) sum_m F(z(x; row m), label m) + (l2 / 2) norm(weights)^2, where z_0 = row and z_(k+1) = W_k
+/// a(z_k) + b_k. The activation a applies only to hidden layers, and biases are not penalised. The flat parameter
+/// vector has W_k (outputs x inputs, row-major) and b_k for each layer in order.
 public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
     public let inputs: Int
     /// The widths of the hidden layers, starting after the input.
@@ -40,7 +40,8 @@ public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
 
     public var predictionsPerRow: Int { outputs }
 
-    /// Throws if a width is below 1 or above 2^31 - 1, if a softmax has fewer than 2 classes, or if there are too many parameters to count.
+    /// Throws if a width is below 1 or above 2^31 - 1, if a softmax has fewer than 2 classes, or if there are too many
+    /// parameters to count.
     public init(
         inputs: Int, hidden: [Int] = [], outputs: Int, activation: Activation = .relu, loss: OutputLoss, l2: Double = 0
     ) throws(InputError) {
@@ -96,9 +97,11 @@ public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
         }
     }
 
-    /// Returns zeros if there are no hidden layers, because the objective is then convex. Otherwise biases are 0 and weights are uniform in +-limit.
+    /// Returns zeros if there are no hidden layers, because the objective is then convex. Otherwise biases are 0 and
+    /// weights are uniform in +-limit.
     ///
-    /// The limit is He's sqrt(6 / inputs) before a ReLU or GELU, and Glorot's sqrt(6 / (inputs + outputs)) before a tanh and in the last layer.
+    /// The limit is He's sqrt(6 / inputs) before a ReLU or GELU, and Glorot's sqrt(6 / (inputs + outputs)) before a
+    /// tanh and in the last layer.
     public func initialParameters(seed: UInt64) -> [Float] {
         var parameters = [Float](repeating: 0, count: parameterCount)
         guard !hidden.isEmpty else { return parameters }

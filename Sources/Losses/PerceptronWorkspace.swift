@@ -140,7 +140,8 @@ internal import Platform
         unsafe parameters.withUnsafeBufferPointer { unsafe body($0.baseAddress!) }
     }
 
-    /// Calls `body` for each block of rows. Consecutive rows of floats are used in place. Others are copied first, and bytes converted to floats.
+    /// Calls `body` for each block of rows. Consecutive rows of floats are used in place. Others are copied first, and
+    /// bytes converted to floats.
     private func forEachBlock(
         of rows: LabelledRows, _ selection: Selection, withLabels: Bool, _ body: (Block) -> Void
     ) {

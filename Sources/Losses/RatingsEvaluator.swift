@@ -30,7 +30,8 @@ public final class RatingsEvaluator {
         counts = shape.l2 > 0 ? data.counts(users: shape.users, items: shape.items) : ([], [])
     }
 
-    /// Returns the metrics at `x` on all ratings or on a sample of them. Predictions omit the terms of unknown users and items.
+    /// Returns the metrics at `x` on all ratings or on a sample of them. Predictions omit the terms of unknown users
+    /// and items.
     public func evaluate(_ x: Span<Float>, team: WorkerTeam, onSample: Bool = false) -> Evaluation {
         precondition(x.count == shape.parameterCount, "\(x.count) parameters for \(shape.parameterCount)")
         let parts = sums.count
@@ -74,7 +75,8 @@ public final class RatingsEvaluator {
         return result
     }
 
-    /// Writes the gradient of the objective, penalty included, to `gradient`, which must have one element per parameter.
+    /// Writes the gradient of the objective, penalty included, to `gradient`, which must have one element per
+    /// parameter.
     public func gradient(of x: Span<Float>, into gradient: inout [Double]) {
         precondition(gradient.count == x.count, "\(gradient.count) coordinates for \(x.count)")
         let share = 1 / Double(max(1, data.rowCount))
@@ -90,7 +92,8 @@ public final class RatingsEvaluator {
         }
     }
 
-    /// Returns the penalty: the mean over the ratings of (l2 / 2) times the squared norm of the parameters that each rating uses.
+    /// Returns the penalty: the mean over the ratings of (l2 / 2) times the squared norm of the parameters that each
+    /// rating uses.
     public func penalty(_ x: Span<Float>) -> Double {
         if shape.l2 == 0 { return 0 }
         func sum(_ counts: [Int], factors: Int, biases: Int) -> Double {

@@ -4,7 +4,8 @@ public import Platform
 
 /// Computes the loss, the accuracy, the scores and the full gradient of a softmax over sparse rows.
 ///
-/// All sums are in an order that depends only on the data, so the same parameters give the same bits with any number of workers.
+/// All sums are in an order that depends only on the data, so the same parameters give the same bits with any number of
+/// workers.
 @_documentation(visibility: internal)
 public final class SoftmaxEvaluator {
     /// Number of rows per worker whose scores are in memory at once.
@@ -83,7 +84,8 @@ public final class SoftmaxEvaluator {
         try derivatives.resize(to: data.rowCount * objective.classes)
     }
 
-    /// Writes the gradient of the objective, penalty included, to `gradient`, which must have one element per parameter.
+    /// Writes the gradient of the objective, penalty included, to `gradient`, which must have one element per
+    /// parameter.
     public func gradient(at parameters: Span<Float>, into gradient: inout [Double]) throws(InputError) {
         precondition(gradient.count == parameters.count, "\(gradient.count) coordinates for \(parameters.count)")
         precondition(data.featureCount <= features, "\(data.featureCount) features, the model has \(features)")
@@ -141,7 +143,8 @@ public final class SoftmaxEvaluator {
         }
     }
 
-    /// Runs `body` with the scores of the rows in each range, which has at most `blockRows` rows. The workers share the ranges.
+    /// Runs `body` with the scores of the rows in each range, which has at most `blockRows` rows. The workers share the
+    /// ranges.
     private func forEachBlock(
         _ ranges: [Range<Int>], _ parameters: Span<Float>,
         _ body: @Sendable (_ block: Int, _ rows: Range<Int>, _ scores: UnsafeMutablePointer<Float>) -> Void

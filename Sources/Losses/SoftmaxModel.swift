@@ -26,8 +26,8 @@ public struct SoftmaxObjective: Sendable, Codable, Equatable {
     /// Returns the length of the parameter vector for `features` features.
     public func parameterCount(features: Int) -> Int { classes * (features + (intercept ? 1 : 0)) }
 
-    /// Returns an upper bound on the smoothness constant L of the objective, from the mean squared norm of the rows, including the 1 for the
-    /// intercept. The second derivative of log sum exp is at most 1/2.
+    /// Returns an upper bound on the smoothness constant L of the objective, from the mean squared norm of the rows,
+    /// including the 1 for the intercept. The second derivative of log sum exp is at most 1/2.
     public func curvature(meanRowNormSquared: Double) -> Double { 0.5 * meanRowNormSquared + l2 }
 
     /// Returns the penalty, (l2 / 2) norm(W)^2.

@@ -1,4 +1,4 @@
-// Starts and ends MPI, which a process can do only once. Any thread may use this code.
+// Starts and ends MPI, which a process can do only once.
 
 import CMPI
 import FoundationEssentials

@@ -1,4 +1,4 @@
-// Defines the named values that algorithms add to a run record. Any thread may use these plain values.
+// Defines the named values that algorithms add to a run record.
 
 /// A named value that only one algorithm reports. Records and tables show it without knowing the algorithm.
 public struct AlgorithmFigure: Sendable {

@@ -1,4 +1,4 @@
-// Finds the evaluations between which a run reached a loss. Any thread may use these plain values.
+// Finds the evaluations between which a run reached a loss.
 
 /// The first evaluation that meets a target, and the one before it.
 package struct Crossing: Sendable {

@@ -31,7 +31,8 @@ struct LoggedDelays: Sendable {
         missedAtUnknownPlace = peerUpdates
     }
 
-    /// Adds a stretch of training. `probes` are the logs of all workers. With `time`, only that part of the stretch counts.
+    /// Adds a stretch of training. `probes` are the logs of all workers. With `time`, only that part of the stretch
+    /// counts.
     mutating func add(rank: Int, of probes: [UpdateProbe], during time: ClosedRange<UInt64>? = nil) {
         let ownLog = probes[rank]
         guard ownLog.count > 1 else { return }

@@ -1,4 +1,4 @@
-// Defines the notes and warnings that a command prints with its results. Any thread may use these plain values.
+// Defines the notes and warnings that a command prints with its results.
 
 /// A remark on a run or on its data. The record stores it, and each front end shows it in its own way.
 public struct Note: Codable, Sendable, Hashable, CustomStringConvertible {

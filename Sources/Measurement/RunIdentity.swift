@@ -1,4 +1,4 @@
-// Defines the identity of a training run. Any thread may use these plain values.
+// Defines the identity of a training run.
 
 package import Platform
 

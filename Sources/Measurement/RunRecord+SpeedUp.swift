@@ -1,4 +1,4 @@
-// Defines how a run compares with the run of one worker. Any thread may use these plain values.
+// Defines how a run compares with the run of one worker.
 
 extension RunRecord {
     /// The speed-up of a run over a run with one worker. Both runs have the same seed and the same other settings,
@@ -28,7 +28,8 @@ extension RunRecord {
         package init(inUpdatesPerSecond: Double) { self.inUpdatesPerSecond = inUpdatesPerSecond }
     }
 
-    /// The speed-up over the fastest single worker of any algorithm. Nil unless `relaxed staleness` also ran one worker.
+    /// The speed-up over the fastest single worker of any algorithm. Nil unless `relaxed staleness` also ran one
+    /// worker.
     @_documentation(visibility: internal)
     public var speedUpOverFastest: SpeedUp? {
         get { figures["speedUpOverFastest"] }

@@ -1,4 +1,4 @@
-// Defines how a record stores the theorem that gave the run its step size. Any thread may use these plain values.
+// Defines how a record stores the theorem that gave the run its step size.
 
 extension RunRecord {
     /// A step size from a theorem of the book, and the constants that it depends on.

@@ -1,5 +1,4 @@
-// Defines the record of one training run, which `--json` prints and `report` reads. Any thread may use these plain
-// values.
+// Defines the record of one training run, which `--json` prints and `report` reads.
 
 /// One evaluation of the model during a run.
 public struct TrainingPoint: Codable, Sendable, Equatable {

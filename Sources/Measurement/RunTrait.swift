@@ -1,4 +1,4 @@
-// Defines the facts that the parts of a run state about themselves in its record. Any thread may use this code.
+// Defines the facts that the parts of a run state about themselves in its record.
 
 /// A fact about a run's algorithm or exchange. Reports decide by these facts, and never by the name of a part.
 package enum RunTrait: String, CaseIterable, Sendable {

@@ -132,7 +132,8 @@ internal import Platform
         for (tau, times) in other.large.sorted(by: { $0.key < $1.key }) { add(min(tau, other.largest), times) }
     }
 
-    /// Everything recorded, for a recorder in another process: `largeSum`, `largest`, then pairs of a value and its count.
+    /// Everything recorded, for a recorder in another process: `largeSum`, `largest`, then pairs of a value and its
+    /// count.
     package var contents: [UInt64] {
         get {
             let exact = (0..<Self.exactValues).filter { count(of: $0) > 0 }.flatMap { [$0, count(of: $0)] }

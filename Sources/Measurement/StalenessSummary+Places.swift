@@ -1,4 +1,4 @@
-// Relates the staleness of a run to the places of its workers on the machine. Any thread may use these plain values.
+// Relates the staleness of a run to the places of its workers on the machine.
 
 package import Platform
 

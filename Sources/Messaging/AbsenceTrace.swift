@@ -1,4 +1,4 @@
-// Reads the file of `--faults trace:FILE`, which says when workers are absent. Any thread may use these plain values.
+// Reads the file of `--faults trace:FILE`, which says when workers are absent.
 
 internal import Platform
 

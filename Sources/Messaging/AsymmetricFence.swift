@@ -43,7 +43,8 @@ public import Synchronization
         return unsafe word.pointee.load(ordering: .relaxed)
     }
 
-    /// The token of the thread that sleeps on `word`, or 0 if none does. `found` is the result of `loadSleeperWord`. Pairs with `beforeFinalCheck`.
+    /// The token of the thread that sleeps on `word`, or 0 if none does. `found` is the result of `loadSleeperWord`.
+    /// Pairs with `beforeFinalCheck`.
     package func sleeper(at word: UnsafeMutablePointer<Atomic<UInt32>>, found: UInt32) -> UInt32 {
         if idle == 0 { return found }
         atomicMemoryFence(ordering: .sequentiallyConsistent)

@@ -50,7 +50,8 @@ internal import SwitchModel
     /// The native transport's messages; nil on a modelled clock. Calls go here directly and not through `transport`,
     /// because a message takes only about 40 ns.
     private let native: NativeMessages?
-    /// The native transport; nil on a modelled clock. Unmanaged to avoid reference counting: `transport` keeps it alive.
+    /// The native transport; nil on a modelled clock. Unmanaged to avoid reference counting: `transport` keeps it
+    /// alive.
     private let nativeWindows: Unmanaged<NativeTransport>?
     /// Whether the clock is modelled (`wall` or `virtual`): the switch model determines how long messages take.
     public let isModel: Bool
@@ -86,14 +87,15 @@ internal import SwitchModel
 
     // MARK: Time
 
-    /// Seconds since the run began, pauses excluded: virtual time on the virtual clock, else real time. The native clock starts at an arbitrary
-    /// value, so only differences between its times have a meaning.
+    /// Seconds since the run began, pauses excluded: virtual time on the virtual clock, else real time. The native
+    /// clock starts at an arbitrary value, so only differences between its times have a meaning.
     public var now: Double { native?.now ?? transport.now }
 
     /// Like `now`, but excludes the time by which this machine lags behind the model on the wall clock.
     package var modelledSeconds: Double { transport.modelledSeconds }
 
-    /// Whether `Fabric.endWallWaits` has ended all waits for the wall clock. Steps after that take less time than the model prescribes.
+    /// Whether `Fabric.endWallWaits` has ended all waits for the wall clock. Steps after that take less time than the
+    /// model prescribes.
     public var hasEndedWallWaits: Bool { signals.endsWallWaits }
 
     /// The longest time by which a wait on the wall clock has overrun since the last `beginTogether`, in seconds.
@@ -101,11 +103,12 @@ internal import SwitchModel
 
     /// Runs `body` as this rank's computation.
     ///
-    /// On the virtual clock the computation takes `seconds` (default: the processor time of `body`) times the straggler's factor. On the wall clock
-    /// it takes at least that long. On the native clock it takes as long as `body`.
+    /// On the virtual clock the computation takes `seconds` (default: the processor time of `body`) times the
+    /// straggler's factor. On the wall clock it takes at least that long. On the native clock it takes as long as
+    /// `body`.
     ///
-    /// `seconds` must be finite and at least 0. With `isStep` a new step of the straggler model begins; without it the computation belongs to the
-    /// current step.
+    /// `seconds` must be finite and at least 0. With `isStep` a new step of the straggler model begins; without it the
+    /// computation belongs to the current step.
     public func compute<Result>(
         seconds: Double? = nil, isStep: Bool = true, _ body: () throws -> Result
     ) throws -> Result {
@@ -118,10 +121,11 @@ internal import SwitchModel
         return result
     }
 
-    /// Like `compute`, but ends early and returns nil as soon as a message from `peer` has arrived. The caller can then receive that message.
+    /// Like `compute`, but ends early and returns nil as soon as a message from `peer` has arrived. The caller can then
+    /// receive that message.
     ///
-    /// `body` always runs to its end. The native clock cannot end a computation early: it returns nil if such a message has arrived by the end of
-    /// `body`.
+    /// `body` always runs to its end. The native clock cannot end a computation early: it returns nil if such a message
+    /// has arrived by the end of `body`.
     public func compute<Result>(
         seconds: Double? = nil, untilMessageFrom peer: Int, _ body: () throws -> Result
     ) throws -> Result? {
@@ -158,10 +162,12 @@ internal import SwitchModel
     /// Records the staleness of this rank's latest gradient for `Fabric.timeline`.
     public func note(staleness: UInt64) { fabric.scheduler?.recorder?.note(staleness: staleness, of: rank) }
 
-    /// Runs `body` without charging its duration to the modelled clock. On the wall clock the next wait is shorter by that time.
+    /// Runs `body` without charging its duration to the modelled clock. On the wall clock the next wait is shorter by
+    /// that time.
     public func unpriced(_ body: () -> Void) { transport.unpriced(body) }
 
-    /// Waits until this rank's send port is free, that is until its messages are on their way. Returns at once on the native clock.
+    /// Waits until this rank's send port is free, that is until its messages are on their way. Returns at once on the
+    /// native clock.
     public func awaitSendPort() throws(FabricError) {
         enter(.transfer)
         try call { () throws(FabricError) in try transport.awaitSendPort() }
@@ -179,11 +185,12 @@ internal import SwitchModel
 
     // MARK: Messages
 
-    /// Sends `bytes` to `peer` without waiting for the peer to read them. The memory must not change until `complete` or `completeAll` has returned.
+    /// Sends `bytes` to `peer` without waiting for the peer to read them. The memory must not change until `complete`
+    /// or `completeAll` has returned.
     ///
-    /// A message of up to a kilobyte is copied into the mailbox; the peer reads a longer one in the sender's memory. Waits while `messagesUnderWay`
-    /// earlier messages to `peer` are unread. If a program throws an error of its own while peers may read its memory, it must call `withdraw` before
-    /// it frees that memory.
+    /// A message of up to a kilobyte is copied into the mailbox; the peer reads a longer one in the sender's memory.
+    /// Waits while `messagesUnderWay` earlier messages to `peer` are unread. If a program throws an error of its own
+    /// while peers may read its memory, it must call `withdraw` before it frees that memory.
     @discardableResult
     public func post(_ bytes: UnsafeRawBufferPointer, to peer: Int) throws(FabricError) -> Posted {
         try check(peer)
@@ -195,7 +202,8 @@ internal import SwitchModel
         } catch { throw leaveRun(error) }
     }
 
-    /// Waits until the peer has read a posted message, so that the caller may change its memory. Takes no modelled time.
+    /// Waits until the peer has read a posted message, so that the caller may change its memory. Takes no modelled
+    /// time.
     public func complete(_ posted: Posted) throws(FabricError) {
         do {
             if let native { return try native.complete(posted) }
@@ -211,7 +219,8 @@ internal import SwitchModel
         } catch { throw leaveRun(error) }
     }
 
-    /// Sends `bytes` to `peer` and calls `body` with the message of the same length that `peer` sends. Both messages travel at the same time.
+    /// Sends `bytes` to `peer` and calls `body` with the message of the same length that `peer` sends. Both messages
+    /// travel at the same time.
     ///
     /// Returns when both have been read; otherwise like `post` and `receive`.
     public func exchange<Result>(
@@ -223,9 +232,11 @@ internal import SwitchModel
         return result
     }
 
-    /// Sends `byteCount` bytes that `fill` writes in place, in memory on the receiver's node. Returns when they are written.
+    /// Sends `byteCount` bytes that `fill` writes in place, in memory on the receiver's node. Returns when they are
+    /// written.
     ///
-    /// Waits while `messagesUnderWay` earlier messages to `peer` are unread. The duration of `fill` is not charged to the modelled clock.
+    /// Waits while `messagesUnderWay` earlier messages to `peer` are unread. The duration of `fill` is not charged to
+    /// the modelled clock.
     public func send(
         byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
     ) throws(FabricError) {
@@ -281,10 +292,12 @@ internal import SwitchModel
         return result
     }
 
-    /// Like `receive`, but for the message that arrives first from any of `peers`, which must not be empty. `body` gets the sender's rank.
+    /// Like `receive`, but for the message that arrives first from any of `peers`, which must not be empty. `body` gets
+    /// the sender's rank.
     ///
-    /// On the native clock, if several messages have arrived, the peers take turns so that none waits forever. On the modelled clocks the earliest
-    /// message is received; on the virtual clock the lowest rank wins a tie. Throws once all of `peers` have ended.
+    /// On the native clock, if several messages have arrived, the peers take turns so that none waits forever. On the
+    /// modelled clocks the earliest message is received; on the virtual clock the lowest rank wins a tie. Throws once
+    /// all of `peers` have ended.
     public func receiveAny<Result>(
         byteCount: Int? = nil, from peers: [Int], _ body: (_ peer: Int, UnsafeRawBufferPointer) -> Result
     ) throws(FabricError) -> Result {
@@ -307,14 +320,16 @@ internal import SwitchModel
         return try unsafe receive(byteCount: byteCount, from: peer, body)
     }
 
-    /// Tells `peer` that this rank has read all messages received from it. Needed after `receive` with `releasing: false`.
+    /// Tells `peer` that this rank has read all messages received from it. Needed after `receive` with
+    /// `releasing: false`.
     public func release(from peer: Int) throws(FabricError) {
         try check(peer)
         if let native { return native.release(from: peer) }
         transport.release(from: peer)
     }
 
-    /// Waits for the next message from `peer` and returns its bytes, which stay in place until `finishMessage` releases them.
+    /// Waits for the next message from `peer` and returns its bytes, which stay in place until `finishMessage` releases
+    /// them.
     @usableFromInline func awaitMessage(byteCount: Int?, from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
         try check(peer)
         enter(.transfer)
@@ -347,10 +362,11 @@ internal import SwitchModel
         enter(.computing)
     }
 
-    /// Waits for all ranks like `barrier`, to begin a measurement. On the wall clock all ranks continue at the same real time, and
-    /// `largestLatenessSeconds` starts again at 0.
+    /// Waits for all ranks like `barrier`, to begin a measurement. On the wall clock all ranks continue at the same
+    /// real time, and `largestLatenessSeconds` starts again at 0.
     ///
-    /// Returns the time at which the measurement begins. A rank that wakes up later makes up for the delay in its next wait.
+    /// Returns the time at which the measurement begins. A rank that wakes up later makes up for the delay in its next
+    /// wait.
     @discardableResult public func beginTogether() throws(FabricError) -> Double {
         try call { () throws(FabricError) in try transport.beginTogether() }
     }
@@ -411,7 +427,8 @@ internal import SwitchModel
         if isModel { lastReadSeconds = transport.now }
     }
 
-    /// Waits until the condition holds, then calls `read` with the window's vector. Returns the window's version at that time.
+    /// Waits until the condition holds, then calls `read` with the window's vector. Returns the window's version at
+    /// that time.
     func pull(
         _ window: WindowMemory, byteCount: Int, beforePorts: Bool, when condition: ((WindowState) -> Bool)?,
         _ read: (Vector) -> Void
@@ -531,8 +548,8 @@ internal import SwitchModel
 
     private func over() -> FabricError { leaveRun(fabric.failure.forPeers) }
 
-    /// Ends this rank's part in the run because of an error in the program itself. `Fabric.run` throws that error if it is the first. When this
-    /// returns, no peer reads memory that this rank has posted.
+    /// Ends this rank's part in the run because of an error in the program itself. `Fabric.run` throws that error if it
+    /// is the first. When this returns, no peer reads memory that this rank has posted.
     public func withdraw(because error: any Error) {
         fabric.failure.note(rank: rank, error)
         signals.leave(rank)

@@ -1,7 +1,7 @@
 internal import Synchronization
 
-/// A dissemination barrier of ceil(log2 N) rounds: in round k, rank r signals rank r + 2^k and waits for rank r - 2^k (mod N). No two ranks write to
-/// the same cache line, and with two ranks the barrier costs one line transfer each way.
+/// A dissemination barrier of ceil(log2 N) rounds: in round k, rank r signals rank r + 2^k and waits for rank r - 2^k
+/// (mod N). No two ranks write to the same cache line, and with two ranks the barrier costs one line transfer each way.
 ///
 /// Like `MemoryRendezvous`, this is only a view. The fabric owns the memory, which outlives the view.
 @safe struct DisseminationBarrier: @unchecked Sendable {

@@ -87,7 +87,8 @@ public final class Fabric: Sendable {
         }
     }
 
-    /// Tests whether there is enough memory for the stacks of `count` ranks, and throws if not. Call it before you prepare the ranks' data.
+    /// Tests whether there is enough memory for the stacks of `count` ranks, and throws if not. Call it before you
+    /// prepare the ranks' data.
     public static func check(count: Int, clock: FabricClock) throws(InputError) {
         if clock.isVirtual && relaxed_is_sanitized() == 0 { _ = try FiberRanks(count: count) }
     }
@@ -199,13 +200,13 @@ public final class Fabric: Sendable {
         }
     }
 
-    /// Ends all current and future waits for the wall clock, so that the ranks soon reach their next steps and can agree to stop. From then on a
-    /// computation takes only as long as its code, and a message arrives as soon as it is sent. Any thread may call this. Has no effect on the other
-    /// clocks.
+    /// Ends all current and future waits for the wall clock, so that the ranks soon reach their next steps and can
+    /// agree to stop. From then on a computation takes only as long as its code, and a message arrives as soon as it is
+    /// sent. Any thread may call this. Has no effect on the other clocks.
     public func endWallWaits() { failure.signals.endWallWaits() }
 
-    /// Closes all windows: they take no more updates, and pushes that are still in flight on the wall clock are lost. Any thread may call this, but
-    /// not on the virtual clock.
+    /// Closes all windows: they take no more updates, and pushes that are still in flight on the wall clock are lost.
+    /// Any thread may call this, but not on the virtual clock.
     public func closeWindows() {
         for window in windows.withLock({ Array($0.values) }) {
             window.withLock {

@@ -76,8 +76,8 @@ final class FabricFailure: Sendable {
         sleepers.wakeAllForEnd()
     }
 
-    /// Records that `rank` has left the run: it sends nothing more and reads no peer's memory. Wakes the ranks that wait for it, and passes on its
-    /// `endsBefore`.
+    /// Records that `rank` has left the run: it sends nothing more and reads no peer's memory. Wakes the ranks that
+    /// wait for it, and passes on its `endsBefore`.
     func leave(_ rank: Int, endsBefore: UInt64 = .max) {
         // Relaxed: the flag below releases this value. The loop replaces `Atomic.max`, which compares as signed numbers
         // in Swift 6.3.

@@ -43,8 +43,8 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
         self.description = description
     }
 
-    /// Reads faults in the notation of `forms`, such as `loss:0.1+stop:3:200:100`. Throws if the text has another form or names a rank that does not
-    /// exist.
+    /// Reads faults in the notation of `forms`, such as `loss:0.1+stop:3:200:100`. Throws if the text has another form
+    /// or names a rank that does not exist.
     public init(parsing text: String, ranks: Int, seed: UInt64, option: String = "\(Setting.faults)")
         throws(InputError)
     {

@@ -19,7 +19,8 @@ internal import Synchronization
 /// ranks would write to it.
 @_documentation(visibility: internal)
 @safe public struct MemoryRendezvous: @unchecked Sendable {
-    // Sendable: only the rank itself writes to its place, before it releases the phase. The others read the place after they have acquired the phase.
+    // Sendable: only the rank itself writes to its place, before it releases the phase. The others read the place after
+    // they have acquired the phase.
 
     /// The maximum number of bytes that a rank can show as a copy.
     package static let mostBytes = 2_048
@@ -148,7 +149,8 @@ internal import Synchronization
         unsafe tree!.meet(beginPhase(), showing: memory, summing: summing, endsBefore: &endsBefore)
     }
 
-    /// Waits for this rank's group at a level of the `RankTree`. All ranks must make the same calls. Requires `Communicator.meetsByTree`.
+    /// Waits for this rank's group at a level of the `RankTree`. All ranks must make the same calls. Requires
+    /// `Communicator.meetsByTree`.
     @inline(never) package func waitForGroup(level: Int) { tree!.wait(beginPhase(), level: level) }
 
     /// Tells the other ranks that this one has finished with their memory, and waits until all have finished. This

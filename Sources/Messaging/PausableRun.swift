@@ -88,8 +88,8 @@ public final class PausableRun<Result: Sendable> {
 
     /// Lets the ranks continue. Returns true when they have paused, false when they have ended.
     ///
-    /// Throws the error of the first rank that failed. Its peers do not hang: a call that waits for it throws `FabricError.rankFailed` with its rank.
-    /// Calls `whileWaiting` on the calling thread ten times a second.
+    /// Throws the error of the first rank that failed. Its peers do not hang: a call that waits for it throws
+    /// `FabricError.rankFailed` with its rank. Calls `whileWaiting` on the calling thread ten times a second.
     public func advance(whileWaiting: () -> Void = {}) throws -> Bool {
         let fabric = ranks.fabric
         switch stage {
@@ -164,8 +164,8 @@ extension Communicator {
         public var messages = 0
     }
 
-    /// One rank's traffic: messages that it sent and received, and data that it pushed to and pulled from windows. An average counts as a push and a
-    /// pull.
+    /// One rank's traffic: messages that it sent and received, and data that it pushed to and pulled from windows. An
+    /// average counts as a push and a pull.
     public struct AllTraffic: Sendable, Equatable, BitwiseCopyable {
         public internal(set) var sent = Traffic()
         public internal(set) var received = Traffic()

@@ -65,7 +65,8 @@ internal import Synchronization
             seen = unsafe generation.word.pointee.load(ordering: .relaxed)
             state.paused += 1
         }
-        // Acquires what the coordinator did meanwhile: pairs with the release in `open`. A failure opens the gate as well.
+        // Acquires what the coordinator did meanwhile: pairs with the release in `open`. A failure opens the gate as
+        // well.
         while unsafe !isOver() && generation.word.pointee.load(ordering: .acquiring) == seen {
             generation.wait(while: seen)
         }

@@ -3,7 +3,8 @@ public import Platform
 
 /// A vector of d floats in memory pages of its own. One rank at a time uses it.
 public final class Vector: @unchecked Sendable {
-    // Sendable: the owner decides which rank uses it; messages, windows and pauses order one rank's use before another's.
+    // Sendable: the owner decides which rank uses it; messages, windows and pauses order one rank's use before
+    // another's.
 
     private var memory: PageBuffer<Float>
 

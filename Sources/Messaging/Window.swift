@@ -36,7 +36,8 @@ public struct Window {
     /// where no other operation on the window can run.
     public var serverState: Vector { memory.serverState }
 
-    /// The number of updates so far, read without the lock. It may already be outdated. Only for the native clock in one process.
+    /// The number of updates so far, read without the lock. It may already be outdated. Only for the native clock in
+    /// one process.
     package var recentVersion: UInt64 { memory.version }
 
     /// Whether a pull that waits for `condition` could read now. Call this only inside the `apply` closure of a push,
@@ -138,8 +139,9 @@ public struct Window {
         try communicator.push(memory, byteCount: byteCount, apply)
     }
 
-    /// Sets this window and `own`, which this rank owns, to their mean. Both vectors travel at the same time, and the mean is taken when they have
-    /// arrived. It counts as one update of each window. Returns how many updates this window had before.
+    /// Sets this window and `own`, which this rank owns, to their mean. Both vectors travel at the same time, and the
+    /// mean is taken when they have arrived. It counts as one update of each window. Returns how many updates this
+    /// window had before.
     @discardableResult
     public func average(with own: Window) throws(FabricError) -> UInt64 {
         precondition(own.owner == communicator.rank, "rank \(communicator.rank) averages a window of rank \(own.owner)")
@@ -207,8 +209,8 @@ extension Communicator {
     /// So it may only use the window itself, and data that belongs to this window and this rank. It is not called if
     /// the run ends first, or if the window is closed.
     ///
-    /// On the native clock, the push is applied during `awaitPosted`. Posted pushes go unnoticed by a rank that waits for a
-    /// condition in `Window.pull`.
+    /// On the native clock, the push is applied during `awaitPosted`. Posted pushes go unnoticed by a rank that waits
+    /// for a condition in `Window.pull`.
     public func post(
         _ windows: [Window], _ apply: @escaping (_ place: Int, _ x: Vector, _ arrival: Window.Arrival) -> Void
     ) throws(FabricError) {

@@ -10,7 +10,8 @@ internal import Synchronization
     let vector: Vector
     let serverState: Vector
     let signals: FailureSignals
-    /// By default a fair lock, so that a rank that has just pushed cannot push again before a rank that is already waiting.
+    /// By default a fair lock, so that a rank that has just pushed cannot push again before a rank that is already
+    /// waiting.
     private let lock: FairLock
     /// The number of updates that each rank has made. Each count has its own cache line, and only its rank writes it.
     private let updates: PageBuffer<UInt64>
@@ -21,7 +22,8 @@ internal import Synchronization
     private let guarded: UnsafeMutablePointer<Guarded>
 
     private struct Guarded: ~Copyable {
-        /// Updates so far. Relaxed: only the holder of the lock writes it, and readers without the lock need no other data.
+        /// Updates so far. Relaxed: only the holder of the lock writes it, and readers without the lock need no other
+        /// data.
         let version = Atomic<UInt64>(0)
         /// The smallest `endsBefore` of all ranks that have used this window.
         var endsBefore = UInt64.max

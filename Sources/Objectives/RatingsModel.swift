@@ -31,7 +31,8 @@ public struct RatingsModel: Sendable {
         self.items = items
     }
 
-    /// Returns a message with the number of predictions outside the scale of the training ratings; nil if there are none.
+    /// Returns a message with the number of predictions outside the scale of the training ratings; nil if there are
+    /// none.
     public func scaleNote(on predictions: [Float]) -> String? {
         guard let range else { return nil }
         let count = Blocks.sum(of: predictions.count) { block in block.count { !range.contains(predictions[$0]) } }
@@ -41,8 +42,8 @@ public struct RatingsModel: Sendable {
             + "\(range.upperBound)"
     }
 
-    /// Returns the `count` items with the highest predicted ratings for a user, best first, without those in `rated`. `user` is nil for an unknown
-    /// user.
+    /// Returns the `count` items with the highest predicted ratings for a user, best first, without those in `rated`.
+    /// `user` is nil for an unknown user.
     public func best(_ count: Int, for user: Int?, without rated: Set<UInt32> = []) -> [(item: Int, rating: Float)] {
         let user = user.map { UInt32($0) } ?? Rating.unknown
         let all = predictions(shape.items) { (user, UInt32($0)) }.enumerated().filter {

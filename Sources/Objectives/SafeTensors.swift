@@ -1,7 +1,8 @@
 internal import Datasets
 public import Platform
 
-/// Named tensors of 32- and 64-bit floats with text metadata, in the format of https://github.com/huggingface/safetensors.
+/// Named tensors of 32- and 64-bit floats with text metadata, in the format of
+/// https://github.com/huggingface/safetensors.
 @_documentation(visibility: internal)
 public struct SafeTensors: Sendable, Equatable {
     /// How numbers are stored in the file. The raw value is the format's name for the type.
@@ -12,7 +13,8 @@ public struct SafeTensors: Sendable, Equatable {
         var byteCount: Int { self == .float ? 4 : 8 }
     }
 
-    /// A row-major array. The product of its shape is the number of values. In the file, each value is rounded to the tensor's type.
+    /// A row-major array. The product of its shape is the number of values. In the file, each value is rounded to the
+    /// tensor's type.
     public struct Tensor: Sendable, Equatable {
         public var shape: [Int]
         public var values: [Double]
@@ -125,7 +127,8 @@ public struct SafeTensors: Sendable, Equatable {
 
     /// Parses the bytes of a file. `name` is for messages.
     ///
-    /// Every tensor must be F32 or F64, no key may be repeated, and the tensors must fill the file without gaps or overlaps, as the format requires.
+    /// Every tensor must be F32 or F64, no key may be repeated, and the tensors must fill the file without gaps or
+    /// overlaps, as the format requires.
     public init(parsing bytes: ArraySlice<UInt8>, name: String) throws(InputError) {
         let (header, dataStart) = try SafeTensorsHeader.parse(bytes, name: name)
         let data = bytes.dropFirst(dataStart)

@@ -79,8 +79,8 @@ public enum SavedModel: Sendable {
         }
     }
 
-    /// Whether the first bytes are those of a safetensors file: the length of the header, whose highest byte is always 0, and then the header's
-    /// opening brace.
+    /// Whether the first bytes are those of a safetensors file: the length of the header, whose highest byte is always
+    /// 0, and then the header's opening brace.
     static func isDense(_ head: [UInt8]) -> Bool { head.count > 8 && head[7] == 0 && head[8] == UInt8(ascii: "{") }
 
     /// Whether the first bytes may be text. That includes UTF-16, which is refused later with its own message.

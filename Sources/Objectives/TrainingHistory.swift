@@ -1,4 +1,4 @@
-// Records which rows a saved model was trained on. Any thread may use this plain value.
+// Records which rows a saved model was trained on.
 
 internal import FoundationEssentials
 

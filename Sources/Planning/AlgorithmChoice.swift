@@ -1,4 +1,4 @@
-// Decides which algorithms run, and checks that they can use the settings. Any thread may use this code.
+// Decides which algorithms run, and checks that they can use the settings.
 
 package import Platform
 internal import Reporting

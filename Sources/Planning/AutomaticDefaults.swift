@@ -1,4 +1,4 @@
-// Chooses how a built-in model is trained if no algorithm is named. Any thread may use this code.
+// Chooses how a built-in model is trained if no algorithm is named.
 
 internal import Training
 

@@ -1,4 +1,4 @@
-// Defines the inputs of the defaults, so that a sweep can be resumed on another machine. Any thread may use this code.
+// Defines the inputs of the defaults, so that a sweep can be resumed on another machine.
 
 internal import Measurement
 internal import Messaging

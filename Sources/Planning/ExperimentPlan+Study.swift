@@ -6,7 +6,8 @@ internal import Platform
 internal import Training
 
 extension LoadedVariant {
-    /// Whether a host program is told of each evaluation. It may then end or change a run, which repeats could not follow.
+    /// Whether a host program is told of each evaluation. It may then end or change a run, which repeats could not
+    /// follow.
     private var maySteerRuns: Bool { (request.problem as? HostedProblem)?.facts.reportsPoints == true }
 
     /// The notes on repeats that are left out.

@@ -45,7 +45,8 @@ package struct LoadedVariant {
         updateProblemIdentity()
     }
 
-    /// Reads the rows with the threads of `team`. Checks that do not need the rows come first, because reading can take long.
+    /// Reads the rows with the threads of `team`. Checks that do not need the rows come first, because reading can take
+    /// long.
     package init(_ request: VariantRequest, on machine: Topology, team: WorkerTeam) throws {
         let start = try request.modelIn.map { path throws(InputError) in try StartingModel(path) }
         let input = try request.data.open(after: start?.reading)

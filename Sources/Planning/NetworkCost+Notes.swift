@@ -1,4 +1,4 @@
-// Describes a modelled network in words. Any thread may use this code.
+// Describes a modelled network in words.
 
 internal import Platform
 package import Reporting

@@ -1,4 +1,4 @@
-// Defines the value that tells `train` and `staleness` apart during planning. Any thread may use this code.
+// Defines the value that tells `train` and `staleness` apart during planning.
 
 /// The purpose of an experiment. It decides the default algorithms, worker counts and epochs.
 ///

@@ -1,5 +1,5 @@
-// Runs the staleness study for a Swift program, with the same plan as `relaxed staleness`. The caller's thread waits for
-// it.
+// Runs the staleness study for a Swift program, with the same plan as `relaxed staleness`. The caller's thread waits
+// for it.
 
 internal import Experiments
 public import Measurement
@@ -40,8 +40,8 @@ public struct StalenessRequest: Sendable {
         self.problem = problem
     }
 
-    /// Makes all runs and their twins. When `stop` is requested, it returns what it has. Throws `InputError` if the request
-    /// or the data is unusable.
+    /// Makes all runs and their twins. When `stop` is requested, it returns what it has. Throws `InputError` if the
+    /// request or the data is unusable.
     public func run(stop: StopRequest = StopRequest()) throws -> StalenessResult {
         let plan = try ExperimentPlan([variant(stop: stop)], resuming: nil)
         let experiment = Experiment(plan.series.map(\.runs), on: plan.machine, team: plan.team)

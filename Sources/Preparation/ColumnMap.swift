@@ -1,4 +1,4 @@
-// Says how the columns of a file become the features of a model. Any thread may use this code.
+// Says how the columns of a file become the features of a model.
 
 package import Datasets
 

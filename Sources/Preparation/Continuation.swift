@@ -1,4 +1,4 @@
-// Chooses the step size for continuing to train a saved model. Any thread may use this plain value.
+// Chooses the step size for continuing to train a saved model.
 
 internal import Datasets
 internal import Objectives

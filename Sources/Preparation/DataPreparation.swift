@@ -1,5 +1,4 @@
-// Holds the preprocessing that was fitted to the training rows, and stores it in a model's file. Any thread may use
-// this code.
+// Holds the preprocessing that was fitted to the training rows, and stores it in a model's file.
 
 public import Datasets
 public import Objectives

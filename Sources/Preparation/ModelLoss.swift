@@ -1,4 +1,4 @@
-// Names the losses of the built-in models. Any thread may use this code.
+// Names the losses of the built-in models.
 
 /// A loss, with its name on the command line.
 public enum ModelLoss: String, Codable, Sendable, CaseIterable {

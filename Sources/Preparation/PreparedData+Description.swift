@@ -1,4 +1,4 @@
-// Describes prepared rows and their model for the user and the record. Any thread may use this code.
+// Describes prepared rows and their model for the user and the record.
 
 package import Datasets
 package import Measurement

@@ -1,4 +1,4 @@
-// Holds rows that are either dense or sparse. Any thread may use this code.
+// Holds rows that are either dense or sparse.
 
 public import Datasets
 internal import Platform

@@ -1,4 +1,5 @@
-// The library product: re-exports what a Swift program needs to train, compress, measure, simulate and report without the command.
+// The library product: re-exports what a Swift program needs to train, compress, measure, simulate and report without
+// the command.
 
 @_exported public import Benchmarks
 @_exported public import Collectives

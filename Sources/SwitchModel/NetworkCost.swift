@@ -5,7 +5,8 @@ public enum PortSemantics: String, Sendable, CaseIterable, Encodable {
     /// Both ports are busy from the message's start until start + t_latency + t_transfer. This reproduces the total
     /// times in the book.
     case occupied
-    /// A port is busy only while it transfers data: the send port from start to start + t_transfer, the receive port t_latency later.
+    /// A port is busy only while it transfers data: the send port from start to start + t_transfer, the receive port
+    /// t_latency later.
     case pipelined
 }
 
@@ -33,7 +34,8 @@ public struct NetworkCost: Sendable, Hashable {
         func hash(into hasher: inout Hasher) { hasher.combine(links) }
     }
 
-    /// Throws `InputError` unless both constants are finite and not negative. The error names the options of the command.
+    /// Throws `InputError` unless both constants are finite and not negative. The error names the options of the
+    /// command.
     public init(
         latencySeconds: Double, secondsPerMegabyte: Double, ports: PortSemantics = .occupied
     ) throws(InputError) {
@@ -94,7 +96,8 @@ public struct NetworkCost: Sendable, Hashable {
     /// The uniform network with the longest latency and the longest transfer time of any pair.
     public var slowest: NetworkCost { links.map { NetworkCost($0.slowest, ports: ports) } ?? self }
 
-    /// The same network with all transfer times multiplied by `factor`. Throws unless they stay finite and not negative.
+    /// The same network with all transfer times multiplied by `factor`. Throws unless they stay finite and not
+    /// negative.
     public func scalingTransfers(by factor: Double) throws(InputError) -> NetworkCost {
         let uniform = try NetworkCost(
             latencySeconds: latencySeconds, secondsPerMegabyte: slowest.secondsPerMegabyte * factor, ports: ports)

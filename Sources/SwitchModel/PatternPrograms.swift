@@ -282,7 +282,8 @@ public struct VectorChunks: Sendable {
         megabytes = Double(offsets[count]) / 1e6
     }
 
-    /// Chunks of a vector as collectives divide it: chunk r has the elements `elements * r / count ..< elements * (r + 1) / count`.
+    /// Chunks of a vector as collectives divide it: chunk r has the elements
+    /// `elements * r / count ..< elements * (r + 1) / count`.
     public init(elements: Int, bytesPerElement: Int = 4, count: Int) {
         self.init(
             byteCounts: (0..<count).map {

@@ -103,7 +103,8 @@ extension Timeline {
     }
 }
 
-/// Queues of arrival times for ordered pairs of ranks. Memory is proportional to the messages in flight, not to all pairs.
+/// Queues of arrival times for ordered pairs of ranks. Memory is proportional to the messages in flight, not to all
+/// pairs.
 ///
 /// The pairs are in an open-addressing hash table with linear probing. A pair is removed with its last message.
 struct PendingMessages {

@@ -1,4 +1,4 @@
-// Measures the speed of a codec for the advice. Any thread may use this code.
+// Measures the speed of a codec for the advice.
 
 public import Compression
 internal import Kernels

@@ -1,4 +1,4 @@
-// States what is known about the orders in which SGD visits the rows. Any thread may use these plain values.
+// States what is known about the orders in which SGD visits the rows.
 
 /// How fast SGD converges with one order of the rows (section 6.6 of the book). The book's own theorems assume draws
 /// with replacement.

@@ -1,4 +1,4 @@
-// Searches a geometric ladder of step sizes for the best one. Any thread may use this code.
+// Searches a geometric ladder of step sizes for the best one.
 
 /// A search for the best step size, shared by pilot runs, `--tune` and `advise`. The search widens its range until the
 /// best step size is no longer at either end.

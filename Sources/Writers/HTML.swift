@@ -1,4 +1,4 @@
-// Escapes text for HTML pages, and formats tables. Any thread may use this code.
+// Escapes text for HTML pages, and formats tables.
 
 import Platform
 

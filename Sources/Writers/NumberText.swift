@@ -1,4 +1,4 @@
-// Turns numbers into digits. Any thread may use this code.
+// Turns numbers into digits.
 
 import Glibc
 
@@ -23,7 +23,8 @@ package enum NumberText {
         return format("%.*f", decimals, value)
     }
 
-    /// The shortest text that reads back as `value`, which must be finite. Whole numbers below 10^15 have no decimal point.
+    /// The shortest text that reads back as `value`, which must be finite. Whole numbers below 10^15 have no decimal
+    /// point.
     package static func exact(_ value: Double) -> String {
         if let whole = Int(exactly: value), abs(value) < 1e15 { return String(whole) }
         return value.description

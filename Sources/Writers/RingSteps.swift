@@ -1,4 +1,4 @@
-// Names the messages of a ring AllReduce, for its timeline. Any thread may use this code.
+// Names the messages of a ring AllReduce, for its timeline.
 
 import SwitchModel
 

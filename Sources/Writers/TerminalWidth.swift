@@ -1,4 +1,4 @@
-// Measures text for terminals. Any thread may use this code.
+// Measures text for terminals.
 
 extension String {
     /// The text without spaces at its end.

@@ -1,4 +1,4 @@
-// Writes the messages of a timeline as JSON. Any thread may use this code.
+// Writes the messages of a timeline as JSON.
 
 package import SwitchModel
 

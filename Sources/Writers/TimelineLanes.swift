@@ -1,5 +1,4 @@
-// Divides a timeline into lanes for ports and processors. All drawings of timelines use it. Any thread may use this
-// code.
+// Divides a timeline into lanes for ports and processors. All drawings of timelines use it.
 
 internal import SwitchModel
 
@@ -42,7 +41,8 @@ struct TimelineLanes {
         let place: Place
         var segments: [Segment] = []
 
-        /// Appends a segment, without the part that overlaps the previous one. Segments must be appended in order of time.
+        /// Appends a segment, without the part that overlaps the previous one. Segments must be appended in order of
+        /// time.
         fileprivate mutating func append(_ kind: Kind, from start: Double, to end: Double, index: Int) {
             let start = max(start, segments.last?.end ?? -.infinity)
             if start < end { segments.append(Segment(kind: kind, start: start, end: end, index: index)) }

@@ -1,4 +1,4 @@
-// Draws timelines as SVG, in the style of the book's figures. Any thread may use this code.
+// Draws timelines as SVG, in the style of the book's figures.
 
 package import SwitchModel
 

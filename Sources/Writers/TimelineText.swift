@@ -1,4 +1,4 @@
-// Draws timelines on a terminal, with one line per port or processor. Any thread may use this code.
+// Draws timelines on a terminal, with one line per port or processor.
 
 package import SwitchModel
 

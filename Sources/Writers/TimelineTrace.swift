@@ -1,4 +1,4 @@
-// Writes timelines in Chrome's trace format, which Perfetto and chrome://tracing open. Any thread may use this code.
+// Writes timelines in Chrome's trace format, which Perfetto and chrome://tracing open.
 
 package import SwitchModel
 

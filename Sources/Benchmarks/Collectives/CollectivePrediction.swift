@@ -1,4 +1,4 @@
-// Predicts the times of a sweep of collectives with the switch model. Any thread may use this code.
+// Predicts the times of a sweep of collectives with the switch model.
 
 import Collectives
 import Graphs

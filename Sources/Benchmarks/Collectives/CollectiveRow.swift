@@ -1,4 +1,4 @@
-// Stores the measurements of one collective at one size. Any thread may use this code.
+// Stores the measurements of one collective at one size.
 
 package import Platform
 package import SwitchModel
@@ -47,8 +47,8 @@ package struct CollectiveRow: Sendable {
     /// |result - mean|^2 / |mean|^2 in the verification run. Both are nil without a codec.
     package let compressionRatio: Double?
     package let relativeSquaredError: Double?
-    /// The memcpy rate of the slowest worker while all workers copy vectors of this size; nil on modelled clocks and for
-    /// size 0.
+    /// The memcpy rate of the slowest worker while all workers copy vectors of this size; nil on modelled clocks and
+    /// for size 0.
     package let copyBytesPerSecond: Double?
     /// The median time that the switch model predicts. Modelled clocks only.
     package let predictedSeconds: Double?
@@ -90,7 +90,8 @@ extension CollectiveRow {
     /// A codec's error slows the mixing by an amount that depends on the algorithm.
     private var roundsToTenth: Int? { algorithm.codec == nil ? mixing?.roundsToTenth : nil }
 
-    /// The lines that name the fastest collective at the largest N. Graphs compete in mixing, all others in one exchange.
+    /// The lines that name the fastest collective at the largest N. Graphs compete in mixing, all others in one
+    /// exchange.
     package static func answer(_ rows: [Self], isExact: Bool) -> [String] {
         let most = rows.map(\.workers).max()
         let place = rows.allSatisfy { $0.workers == most } ? "" : " at N = \(most ?? 0)"

@@ -96,8 +96,8 @@ package struct CollectiveSweep: Sendable {
         }
     }
 
-    /// Makes what all ranks share. Throws if the graph or the codec does not suit the collective, N or a size. Errors about
-    /// the collective are at `place`.
+    /// Makes what all ranks share. Throws if the graph or the codec does not suit the collective, N or a size. Errors
+    /// about the collective are at `place`.
     package mutating func prepare(at place: String) throws(InputError) {
         if let mixing = try collective.graph(workers: workers, seed: seed, at: place)?.mixing {
             // `ring-exchange` is also run with thousands of workers, whose eigenvalues would take long.
@@ -154,8 +154,8 @@ package struct CollectiveSweep: Sendable {
         }
     }
 
-    /// Runs one round, and returns a result for each size that was finished. `placement` places this process's ranks; it is nil if the
-    /// process has no ranks. If there are several processes, only process 0 gets results.
+    /// Runs one round, and returns a result for each size that was finished. `placement` places this process's ranks;
+    /// it is nil if the process has no ranks. If there are several processes, only process 0 gets results.
     package func run(placement: Placement?, isChecked: Bool) throws -> (round: [CollectiveRound], timeline: Timeline?) {
         let fabric = try Fabric(
             count: collective.ranks(workers: workers), clock: clock, straggler: straggler, placement: placement,

@@ -13,7 +13,8 @@ import SwitchModel
     private let hierarchy: Hierarchy?
     private let communicator: Communicator
     private let whole: Vector
-    /// As long as the vector; `pairs` copies what it receives into it. Empty on modelled clocks, where copies take no time.
+    /// As long as the vector; `pairs` copies what it receives into it. Empty on modelled clocks, where copies take no
+    /// time.
     private let spare: Vector
 
     init(_ sweep: CollectiveSweep, _ communicator: Communicator, vector: Vector, spare: Vector) {

@@ -6,8 +6,8 @@ import Messaging
 
 /// Heavy-tailed random numbers, which resemble gradients.
 struct HeavyTailedInput {
-    /// The numbers repeat after this many elements, because drawing more would take longer than the benchmark. The period
-    /// is prime, so that no two buckets or rows of a codec are equal.
+    /// The numbers repeat after this many elements, because drawing more would take longer than the benchmark. The
+    /// period is prime, so that no two buckets or rows of a codec are equal.
     private static let period = 65_521
 
     private let numbers: [Float]

@@ -1,5 +1,4 @@
-// Chooses the groups of the hierarchical AllReduce according to the cores on which the workers run. Any thread may use
-// this code.
+// Chooses the groups of the hierarchical AllReduce according to the cores on which the workers run.
 
 package import Platform
 import Reporting

@@ -1,5 +1,4 @@
-// Finds the collectives that a list of names stands for. The names and settings are those of training. Any thread may
-// use this code.
+// Finds the collectives that a list of names stands for. The names and settings are those of training.
 
 import Collectives
 package import Compression

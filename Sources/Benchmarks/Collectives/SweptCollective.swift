@@ -1,4 +1,4 @@
-// Lists the collectives that `relaxed bench collectives` can measure. Any thread may use them.
+// Lists the collectives that `relaxed bench collectives` can measure.
 
 package import Collectives
 package import Compression
@@ -55,7 +55,8 @@ package enum SweptCollective: Hashable, Sendable {
         }
     }
 
-    /// Whether its vectors or its graph can depend on the seed. Released commands also give one with a number of groups.
+    /// Whether its vectors or its graph can depend on the seed. Released commands also give one with a number of
+    /// groups.
     package var acceptsSeed: Bool {
         switch self {
         case .compressed, .lists, .hierarchical(groups: _?): true

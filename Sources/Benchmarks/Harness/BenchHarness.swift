@@ -5,8 +5,8 @@ package import Platform
 import Reporting
 package import Training
 
-/// Measures all cases of a benchmark once in each round. A case is thus timed at several moments, with different threads
-/// and memory, and next to its rivals. The spread of its rounds says how much it varies by chance.
+/// Measures all cases of a benchmark once in each round. A case is thus timed at several moments, with different
+/// threads and memory, and next to its rivals. The spread of its rounds says how much it varies by chance.
 package struct BenchHarness {
     /// The number of rounds if the user asks for no other.
     package static let usualRounds = 5
@@ -58,7 +58,8 @@ package struct BenchHarness {
         return found
     }
 
-    /// Probes the load, unless that was done just now. A file of many small tensors would otherwise mostly wait for this.
+    /// Probes the load, unless that was done just now. A file of many small tensors would otherwise mostly wait for
+    /// this.
     private mutating func probe(_ placement: Placement?, isForced: Bool = false) throws {
         guard let placement, isForced || monotonicNanoseconds() >= nextProbe else { return }
         try load.probe(placement)

@@ -1,4 +1,4 @@
-// Names the fastest contestant of a benchmark for each range of sizes. Any thread may use this code.
+// Names the fastest contestant of a benchmark for each range of sizes.
 
 import Glibc
 import Measurement
@@ -33,8 +33,8 @@ package struct Contest {
         var leads: [Double]
     }
 
-    /// The error of a logarithmic ratio that rounds cannot show, such as where code and data lie in memory. A single round
-    /// shows no spread at all, so it gets a larger error.
+    /// The error of a logarithmic ratio that rounds cannot show, such as where code and data lie in memory. A single
+    /// round shows no spread at all, so it gets a larger error.
     private static let leastError = (ofRounds: 0.03, ofOneRound: 0.1)
     /// The chance that one of two equal contestants is called faster at one size.
     private static let falseLead = 0.005

@@ -6,8 +6,8 @@ import Messaging
 package import Platform
 import Reporting
 
-/// Judges whether the machine is busy, by spinning on its cores. Unlike the kernel's counters, this also detects programs
-/// outside the container, and the CPU limit of a control group.
+/// Judges whether the machine is busy, by spinning on its cores. Unlike the kernel's counters, this also detects
+/// programs outside the container, and the CPU limit of a control group.
 package struct CoreLoad {
     /// The length of a probe. It spans several time slices of the scheduler.
     private static let probeSeconds = 0.012

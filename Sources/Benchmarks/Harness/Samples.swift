@@ -1,4 +1,4 @@
-// Summarises the times that a benchmark has measured. Any thread may use this code.
+// Summarises the times that a benchmark has measured.
 
 /// The mean and quantiles of the times of one operation, in seconds.
 package struct Samples: Encodable, Sendable {

@@ -1,4 +1,4 @@
-// Chooses elements of a vector independently, each with the same probability. Any thread may use this code.
+// Chooses elements of a vector independently, each with the same probability.
 
 public import Kernels
 public import Platform

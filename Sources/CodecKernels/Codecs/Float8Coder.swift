@@ -31,8 +31,8 @@ package enum Float8Format: String, Sendable, CaseIterable {
     func isFinite(_ byte: UInt8) -> Bool { byte & 0x7F <= (self == .e4m3 ? 0x7E : 0x7B) }
 }
 
-/// Rounds floats to a `Float8Format`. Each bucket is encoded as its scale, a float32, and a byte for each float. Without
-/// scales there are only the bytes.
+/// Rounds floats to a `Float8Format`. Each bucket is encoded as its scale, a float32, and a byte for each float.
+/// Without scales there are only the bytes.
 @safe package struct Float8Coder: ~Copyable {
     package var count: Int
     package let format: Float8Format

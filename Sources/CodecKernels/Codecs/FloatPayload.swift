@@ -11,7 +11,8 @@ public func copyFinite(into target: UnsafeMutableRawPointer, from source: Unsafe
     }
 }
 
-/// target[i] += scale * source[i] for `count` floats, aligned or not. Returns whether all floats of the source are finite.
+/// target[i] += scale * source[i] for `count` floats, aligned or not. Returns whether all floats of the source are
+/// finite.
 @_documentation(visibility: internal)
 public func addFinite(
     into target: UnsafeMutableRawPointer, from source: UnsafeRawPointer, scale: Float, count: Int

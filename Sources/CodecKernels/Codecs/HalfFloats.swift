@@ -26,10 +26,11 @@ public import Platform
 
     deinit { unsafe draw.deallocate() }
 
-    /// Rounds `count` floats to 16-bit floats times 2^exponent and returns the exponent. It is 0 unless float16 would overflow. Returns nil if a
-    /// float is not finite.
+    /// Rounds `count` floats to 16-bit floats times 2^exponent and returns the exponent. It is 0 unless float16 would
+    /// overflow. Returns nil if a float is not finite.
     ///
-    /// Floats beyond the format's largest number become that number. For bfloat16 it is within 1/128 of the largest float32.
+    /// Floats beyond the format's largest number become that number. For bfloat16 it is within 1/128 of the largest
+    /// float32.
     ///
     /// - `draws`: random bits for unbiased rounding, or nil to round to nearest, ties to even.
     public func encode(_ x: UnsafePointer<Float>, draws: DrawBits?, into out: UnsafeMutableRawPointer) -> Int? {

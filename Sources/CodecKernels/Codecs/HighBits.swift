@@ -5,9 +5,9 @@ internal import CPlatformShims
 
 /// Packs the `width` high bits of each float32.
 ///
-/// Floats come in units of 512 / gcd(width, 32). Float i of a unit belongs to lane i % 16. Each lane packs its codes into 32-bit words from the
-/// lowest bit on, and the words of the 16 lanes are interleaved. The floats after the last whole unit follow as one string of bits, the lowest
-/// bit of a byte first, padded with zeros.
+/// Floats come in units of 512 / gcd(width, 32). Float i of a unit belongs to lane i % 16. Each lane packs its codes
+/// into 32-bit words from the lowest bit on, and the words of the 16 lanes are interleaved. The floats after the last
+/// whole unit follow as one string of bits, the lowest bit of a byte first, padded with zeros.
 @_documentation(visibility: internal)
 public struct HighBits: Sendable {
     /// The number of bits sent per float, 1 ... 32.

@@ -4,7 +4,8 @@
 // eight multiply-adds, and the matrix is read once for every two vectors. If fewer rows or vectors are left, the tile
 // repeats the last one, which wastes work but avoids separate code.
 //
-// The matrix is stored row by row and may lack elements at the end, which count as zeros. The factors are stored vector by vector.
+// The matrix is stored row by row and may lack elements at the end, which count as zeros. The factors are stored vector
+// by vector.
 
 internal import Kernels
 
@@ -173,8 +174,8 @@ public func multiplyTransposed(
     }
 }
 
-/// target[i, j] = sum over k of left[k * rows + i] * right[k * columns + j], for the first `count` elements of a matrix of `rows` x `columns`.
-/// If `scale` is given, the sums times `scale` are added to the target instead.
+/// target[i, j] = sum over k of left[k * rows + i] * right[k * columns + j], for the first `count` elements of a matrix
+/// of `rows` x `columns`. If `scale` is given, the sums times `scale` are added to the target instead.
 @_documentation(visibility: internal)
 public func expandFactors(
     left: UnsafePointer<Float>, right: UnsafePointer<Float>, rank: Int, rows: Int, columns: Int,
@@ -236,10 +237,11 @@ public func expandLargeFactors(
     }
 }
 
-/// Makes `rank` vectors of `length` floats orthonormal, in their order. A vector that depends linearly on earlier ones becomes zero.
+/// Makes `rank` vectors of `length` floats orthonormal, in their order. A vector that depends linearly on earlier ones
+/// becomes zero.
 ///
-/// Uses modified Gram-Schmidt and applies it twice, because one pass leaves an error that grows with the linear dependence. Each vector is
-/// scaled first, so that its squares neither overflow nor underflow.
+/// Uses modified Gram-Schmidt and applies it twice, because one pass leaves an error that grows with the linear
+/// dependence. Each vector is scaled first, so that its squares neither overflow nor underflow.
 @_documentation(visibility: internal)
 public func orthonormalize(_ vectors: UnsafeMutablePointer<Float>, rank: Int, length: Int) {
     for k in 0..<rank {

@@ -13,8 +13,8 @@ public import Platform
 /// all floats that reach a slightly lower magnitude. The exact threshold is then found among these floats. If the
 /// sample is misleading (many equal values, or bad luck), the threshold is found in the whole vector.
 ///
-/// Finding an exact threshold takes up to eleven passes. Each pass counts how many floats reach each of seven candidates,
-/// which determines three more of the threshold's 31 bits. No branch depends on the floats.
+/// Finding an exact threshold takes up to eleven passes. Each pass counts how many floats reach each of seven
+/// candidates, which determines three more of the threshold's 31 bits. No branch depends on the floats.
 @_documentation(visibility: internal)
 @safe public struct MagnitudeSelector: ~Copyable {
     public var selection: SparseSelection

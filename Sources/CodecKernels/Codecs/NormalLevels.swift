@@ -3,8 +3,8 @@
 
 /// The 2^bits levels that round a standard normal number with the least mean squared error (Max 1960).
 ///
-/// Each level is the mean of the numbers that are nearest to it. The levels are symmetric, so only the positive ones are
-/// stored. They are part of the encoded form of `eden`, and must not change.
+/// Each level is the mean of the numbers that are nearest to it. The levels are symmetric, so only the positive ones
+/// are stored. They are part of the encoded form of `eden`, and must not change.
 ///
 /// `@unchecked Sendable`: the tables are written only by the initialiser, and are never freed.
 @safe package struct NormalLevels: @unchecked Sendable {

@@ -8,10 +8,12 @@ public import Platform
     internal import KernelsAVX512
 #endif
 
-/// Keeps each x with probability p = min(1, |x| / scale). A kept x becomes +-scale if p < 1 and stays as it is otherwise, so that the mean is x.
+/// Keeps each x with probability p = min(1, |x| / scale). A kept x becomes +-scale if p < 1 and stays as it is
+/// otherwise, so that the mean is x.
 ///
-/// The scale is chosen so that the probabilities add up to a given number. Among all probabilities with that sum, these have the least variance:
-/// the sum of |x| (scale - |x|) over all |x| below the scale. A random number has 31 bits, so p is accurate to 2^-31.
+/// The scale is chosen so that the probabilities add up to a given number. Among all probabilities with that sum, these
+/// have the least variance: the sum of |x| (scale - |x|) over all |x| below the scale. A random number has 31 bits, so
+/// p is accurate to 2^-31.
 @_documentation(visibility: internal)
 @safe public struct OptimalSampler: ~Copyable {
     public var selection: SparseSelection

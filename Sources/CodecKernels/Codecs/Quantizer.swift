@@ -96,7 +96,8 @@ public import Platform
     /// the first float that is not, or of the start of its bucket.
     ///
     /// - `draws`: random bits, or nil to round to nearest.
-    /// - `residual`: the residual r for error feedback, or nil. With it, v = x + feedback * r is encoded, and r becomes v - Q(v).
+    /// - `residual`: the residual r for error feedback, or nil. With it, v = x + feedback * r is encoded, and r becomes
+    ///   v - Q(v).
     public func encode(
         _ x: UnsafePointer<Float>, residual: UnsafeMutablePointer<Float>?, feedback: Float, draws: DrawBits?,
         into out: UnsafeMutableRawPointer
@@ -110,7 +111,8 @@ public import Platform
         // other work while it waits for the current bucket's divisions. Large vectors are limited by memory bandwidth
         // instead, and are 10% faster without this look-ahead.
         let findsRangeEarly = count < StreamingStore.leastCount
-        // Encodes all whole buckets in one call: for buckets of 512 floats, separate calls and their checks would take a fifth of the time.
+        // Encodes all whole buckets in one call: for buckets of 512 floats, separate calls and their checks would take
+        // a fifth of the time.
         let isPacked = scaling == .range && bits <= 8 && 8 % bits == 0 && bucket % floatsPerUnit == 0
         let wholeBuckets = isPacked ? count / bucket : 0
         let finishedBuckets =
@@ -221,8 +223,8 @@ public import Platform
                 // If `step` was rounded up, the value of the last code may overflow.
                 while bits > 1 && !low.addingProduct(levels, step).isFinite { step = step.nextDown }
             } else {
-                // A tiny step may be denormal, with few significant bits. It is rounded up if necessary, and the encoder divides by the rounded
-                // step.
+                // A tiny step may be denormal, with few significant bits. It is rounded up if necessary, and the
+                // encoder divides by the rounded step.
                 scale = 0x1p64
                 step = range / levels
                 range = high * scale - low * scale
@@ -285,7 +287,8 @@ public import Platform
         var from = unsafe bytes
         var start = 0
         if scaling == .range && bucket % floatsPerUnit == 0 {
-            // Decodes all whole buckets in one call: for buckets of 512 floats, separate calls and their checks would take a sixth of the time.
+            // Decodes all whole buckets in one call: for buckets of 512 floats, separate calls and their checks would
+            // take a sixth of the time.
             let wholeBuckets = count / bucket
             let finishedBuckets = unsafe decodeUnits(
                 from, wholeBuckets, bucket / floatsPerUnit, nil, streaming, adding, scale, y)
@@ -326,8 +329,8 @@ public import Platform
         return nil
     }
 
-    /// Decodes the floats of a bucket from `first` on. Returns the end of their bits, or nil if a code is invalid or the padding of the last
-    /// byte is not zero.
+    /// Decodes the floats of a bucket from `first` on. Returns the end of their bits, or nil if a code is invalid or
+    /// the padding of the last byte is not zero.
     private func decodeTail(
         _ bytes: UnsafeRawPointer, _ first: Int, _ size: Int, _ adding: Bool, _ scale: Float,
         _ y: UnsafeMutablePointer<Float>

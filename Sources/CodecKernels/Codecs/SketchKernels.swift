@@ -15,7 +15,8 @@ public import Kernels
     @usableFromInline let bits: DrawBits
     @usableFromInline let width: UInt64
 
-    /// The hashes of a row of a table. `row` is below 2^20, and `width`, the number of floats in a row, is at most 2^31.
+    /// The hashes of a row of a table. `row` is below 2^20, and `width`, the number of floats in a row, is at most
+    /// 2^31.
     public init(seed: UInt64, step: UInt64, row: Int, width: Int) {
         bits = DrawBits(seed: seed, rank: 0, step: step, purpose: UInt32(row))
         self.width = UInt64(width)
@@ -88,7 +89,8 @@ public func sketchEstimates(
     }
 }
 
-/// The median over the rows for eight elements. The rows are `sketchBlock` floats apart, and insertion sort reorders them in place.
+/// The median over the rows for eight elements. The rows are `sketchBlock` floats apart, and insertion sort reorders
+/// them in place.
 @inline(__always)
 private func medianOfRows(_ space: UnsafeMutableRawPointer, rows: Int) -> SIMD8<Float> {
     var r = 1

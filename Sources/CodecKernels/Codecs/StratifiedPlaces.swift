@@ -1,4 +1,4 @@
-// Chooses the elements that random-k keeps. Any thread may use this code.
+// Chooses the elements that random-k keeps.
 
 public import Kernels
 

@@ -1,4 +1,4 @@
-// Names the five floats that describe how a bucket is quantized. Any thread may use these indices.
+// Names the five floats that describe how a bucket is quantized.
 
 /// Indices into the constants of a bucket, which `Quantizer` passes to the SIMD kernels as an array of floats.
 ///

@@ -3,8 +3,8 @@
 
 internal import CPlatformShims
 
-/// Draws 8 * `rows` geometric numbers: how many elements are skipped before the next kept one. Each is floor(log u / log(1 - p)) for u uniform
-/// in (0, 1].
+/// Draws 8 * `rows` geometric numbers: how many elements are skipped before the next kept one. Each is floor(log
+/// u / log(1 - p)) for u uniform in (0, 1].
 ///
 /// Uses only additions, multiplications and divisions of doubles, which give the same bits on every machine.
 ///
@@ -32,7 +32,8 @@ public func wideGeometric(
         let words = unsafe unsafeBitCast(drawn.next(), to: SIMD8<UInt64>.self)
         let uniform = unsafe SIMD8<Double>(repeating: 2) - unsafeBitCast(words &>> 12 | one, to: SIMD8<Double>.self)
         let bits = unsafe unsafeBitCast(uniform, to: SIMD8<UInt64>.self)
-        // u = 2^(exponent + 1/2) m with m between sqrt(1/2) and sqrt(2). log m = log((1 + f) / (1 - f)) is computed as a series in f.
+        // u = 2^(exponent + 1/2) m with m between sqrt(1/2) and sqrt(2). log m = log((1 + f) / (1 - f)) is computed as
+        // a series in f.
         let mantissa = unsafe unsafeBitCast(bits & low | one, to: SIMD8<Double>.self)
         let exponent = unsafe unsafeBitCast(bits &>> 52 | top, to: SIMD8<Double>.self) - bias + half
         let f = (mantissa - root) / (mantissa + root)

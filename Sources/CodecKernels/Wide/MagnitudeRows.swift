@@ -181,8 +181,8 @@ public func wideSampleMagnitudes(
     return found
 }
 
-/// Returns how many of `count` floats have at least the magnitude `threshold`, and stores the sum of the other magnitudes in `sum`, in double
-/// precision.
+/// Returns how many of `count` floats have at least the magnitude `threshold`, and stores the sum of the other
+/// magnitudes in `sum`, in double precision.
 @_documentation(visibility: internal)
 public func wideSumSmaller(
     _ x: UnsafePointer<Float>, count: Int, threshold: Float, sum: UnsafeMutablePointer<Double>
@@ -216,8 +216,8 @@ public func wideSumSmaller(
 /// must have room for all elements. The residual r is 0 where |u| >= `chosen`, and u elsewhere. `chosen` is a bit
 /// pattern, at most 2^31.
 ///
-/// - `masks`: room for a word for each 64 floats. Elements are appended eight words later, when their stores and comparisons have
-///   completed, which makes mispredicted branches cheaper.
+/// - `masks`: room for a word for each 64 floats. Elements are appended eight words later, when their stores and
+///   comparisons have completed, which makes mispredicted branches cheaper.
 @_documentation(visibility: internal)
 public func wideCollectSums(
     _ x: UnsafePointer<Float>, feedback u: UnsafeMutablePointer<Float>, factor: Float, chosen: UInt32, count: Int,

@@ -101,8 +101,8 @@ private func encodeBucket(
     return scale
 }
 
-/// Packs one bit per float, set if x < 0, and returns the sum of |x|. With error feedback, does this for v = x plus the addend, and stores v in
-/// `feedback`.
+/// Packs one bit per float, set if x < 0, and returns the sum of |x|. With error feedback, does this for v = x plus the
+/// addend, and stores v in `feedback`.
 @inline(__always)
 private func packSigns(
     _ x: UnsafePointer<Float>, _ count: Int, _ feedback: UnsafeMutablePointer<Float>, _ addend: Addend,
@@ -117,8 +117,8 @@ private func packSigns(
         var v = unsafe load(x + i)
         if fused {
             v = unsafe relaxed_fma16(lessSigns(load(feedback + i), scale), factor, v)
-            // The code uses the sign bit of v, so v must not be -0.0. A sum is -0.0 only if both terms are, and a residual never is. But a
-            // negative product may underflow to -0.0; adding zero turns that into 0.0.
+            // The code uses the sign bit of v, so v must not be -0.0. A sum is -0.0 only if both terms are, and a
+            // residual never is. But a negative product may underflow to -0.0; adding zero turns that into 0.0.
             if addend.added == .scaledResidual { v = v + Floats() }
             unsafe storeFloats(v, to: feedback + i)
         }

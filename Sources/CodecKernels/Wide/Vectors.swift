@@ -69,8 +69,8 @@ struct RandomRows {
         private let key: SIMD4<UInt64>
     #endif
 
-    /// Starts at the row whose first block is `block`. `state` holds base and key of the `DrawBits`, two words each; nil if nothing will be
-    /// drawn.
+    /// Starts at the row whose first block is `block`. `state` holds base and key of the `DrawBits`, two words each;
+    /// nil if nothing will be drawn.
     @inline(__always) init(_ state: UnsafePointer<UInt64>?, block: UInt64, part: Int) {
         guard let state = unsafe state else {
             #if KERNELS_AVX512
@@ -180,7 +180,8 @@ struct RandomWords {
     }
 }
 
-/// Packs codes lane by lane: each lane fills 32-bit words from the lowest bit on, and the words of the 16 lanes are interleaved.
+/// Packs codes lane by lane: each lane fills 32-bit words from the lowest bit on, and the words of the 16 lanes are
+/// interleaved.
 @unsafe struct LanePacker {
     private var to: UnsafeMutableRawPointer
     private var word = LaneWords()

@@ -53,8 +53,8 @@ package final class SparseSum {
         chunks = (0..<chunkCount).map { _ in SparseVector(width: sentWidth) }
         ends = (1...chunkCount).map { elements * $0 / chunkCount }
         places = ends
-        // Merging takes longer than applying single floats one by one. But in recursive doubling, two ranks must get the
-        // same list although they add in opposite orders.
+        // Merging takes longer than applying single floats one by one. But in recursive doubling, two ranks must get
+        // the same list although they add in opposite orders.
         joins = if case .flat(.recursiveDoubling) = collective { false } else { isBetweenThreads && width == 1 }
     }
 
@@ -119,8 +119,9 @@ package final class SparseSum {
         return unsafe rest
     }
 
-    /// The ring for lists that are joined. A joined list is as long as its terms, so a reduce-scatter would save nothing.
-    /// Instead, each rank's whole list travels around the ring in N - 1 steps, and chunk n receives that of rank n.
+    /// The ring for lists that are joined. A joined list is as long as its terms, so a reduce-scatter would save
+    /// nothing. Instead, each rank's whole list travels around the ring in N - 1 steps, and chunk n receives that of
+    /// rank n.
     private func circulation(of own: SparseVector, over communicator: Communicator) throws -> SparseVector {
         var passed = own
         for distance in 1..<communicator.count {

@@ -149,7 +149,8 @@ struct BenchCollectivesCommand: VerbCommand {
         return measured
     }
 
-    /// The median time of a round trip of 8 bytes between two workers, as `bench mailboxes` measures it. Nil after a stop.
+    /// The median time of a round trip of 8 bytes between two workers, as `bench mailboxes` measures it. Nil after a
+    /// stop.
     private func pingPongSeconds(stop: StopRequest) throws -> Double? {
         let team = try WorkerTeam(placement: given.place(workers: 2).placement)
         do {

@@ -47,8 +47,8 @@ extension Array where Element: BenchRow {
 }
 
 extension OutputPlan {
-    /// Writes the warnings and the results of a benchmark, and ends its output. Throws exit code 1 if a result is wrong, or the signal's
-    /// exit code if the harness was stopped.
+    /// Writes the warnings and the results of a benchmark, and ends its output. Throws exit code 1 if a result is
+    /// wrong, or the signal's exit code if the harness was stopped.
     func finish(
         _ rows: [some BenchRow], _ record: JSONObject, _ environment: RunEnvironment, _ running: RunningOutput?,
         warnings own: [String] = [], _ harness: BenchHarness

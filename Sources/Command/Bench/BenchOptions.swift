@@ -1,4 +1,4 @@
-// Chooses the vector sizes for all benchmarks. The options are those of nccl-tests. Any thread may use these values.
+// Chooses the vector sizes for all benchmarks. The options are those of nccl-tests.
 
 import Benchmarks
 import CommandOptions

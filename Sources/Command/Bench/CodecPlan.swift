@@ -61,8 +61,8 @@ struct CodecPlan {
 }
 
 extension CodecConfiguration {
-    /// Runs `body`, which encodes some numbers with this codec. If the codec refuses the numbers, throws a `Refusal` that
-    /// explains why. `place` tells the user where the numbers came from.
+    /// Runs `body`, which encodes some numbers with this codec. If the codec refuses the numbers, throws a `Refusal`
+    /// that explains why. `place` tells the user where the numbers came from.
     func explainingRefusal(at place: String, _ body: () throws -> Void) throws {
         if let error = try refusal(at: place, body) { throw Refusal(error: error) }
     }

@@ -12,7 +12,8 @@ import Reporting
 struct EncodedFile: JSONRecord {
     private let entries: [TensorContainer.Entry]
 
-    /// Encodes the tensors of the checkpoint `path` that `--tensors` selects, and writes them to `out` with its metadata.
+    /// Encodes the tensors of the checkpoint `path` that `--tensors` selects, and writes them to `out` with its
+    /// metadata.
     ///
     /// A tensor whose numbers the codec refuses, such as a mask with -inf, is stored unchanged. Throws if this leaves
     /// nothing to encode.

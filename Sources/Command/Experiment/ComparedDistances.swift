@@ -1,4 +1,4 @@
-// Turns `--placement distances` into a sweep over the distances of a machine. Any thread may use these plain values.
+// Turns `--placement distances` into a sweep over the distances of a machine.
 
 import CommandOptions
 import Platform

@@ -1,5 +1,4 @@
-// Separates the settings of an algorithm in `--algorithm` from the options that only this algorithm gets. Any thread
-// may use these plain values.
+// Separates the settings of an algorithm in `--algorithm` from the options that only this algorithm gets.
 
 import CommandOptions
 import Platform

@@ -1,5 +1,4 @@
-// Expands the sweeps of a command line into ordinary command lines. It reads no files and prints nothing. Any thread
-// may use this code.
+// Expands the sweeps of a command line into ordinary command lines. It reads no files and prints nothing.
 
 import CommandOptions
 import Planning

@@ -1,4 +1,4 @@
-// Reads what a sweep varies: `--sweep NAME=A,B,C` and its short forms. Any thread may use these plain values.
+// Reads what a sweep varies: `--sweep NAME=A,B,C` and its short forms.
 
 import CommandOptions
 import Platform

@@ -1,4 +1,4 @@
-// Describes the options that a host program can use, and refuses the others. Any thread may use this code.
+// Describes the options that a host program can use, and refuses the others.
 
 import ArgumentParser
 import CommandOptions

@@ -11,7 +11,8 @@ import Platform
 import Reporting
 package import Training
 
-/// The console of a command inside a host program. It leaves the streams, the signals and the BLAS of the process alone.
+/// The console of a command inside a host program. It leaves the streams, the signals and the BLAS of the process
+/// alone.
 package final class Host: Console {
     package enum Outcome: Sendable, Equatable {
         /// The command has finished. Some runs may have diverged, which their records show.

@@ -49,8 +49,8 @@ struct Survey {
         // Training comes first, so that unusable data are refused at once.
         parts = [
             Part(name: "training", share: 0.55, rounds: budget >= 20 ? 5 : 1) { seconds, round in
-                // A round has three runs per worker count. Its control runs and fewest pairs take as long as twelve more
-                // runs. The divisor below is twice that total, which leaves half of the time for evaluations.
+                // A round has three runs per worker count. Its control runs and fewest pairs take as long as twelve
+                // more runs. The divisor below is twice that total, which leaves half of the time for evaluations.
                 ["staleness", "--algorithm", SurveyFacts.algorithms.joined(separator: ","), "--with-train"] + rows
                     + ["--workers", counts.map { "\($0)" }.joined(separator: ","), "--seed", "\(round + 1)"]
                     + (most > 1 ? ["--budget", Quantity.plain(max(1e-3, seconds), digits: 2) + "s"] : [])

@@ -159,7 +159,8 @@ public final class CountSketchCodec: SummedCodec {
         }
     }
 
-    /// Throws `wrongCount` if the vector or the table has the wrong length, and `tooLarge` if the table has a NaN or an infinity.
+    /// Throws `wrongCount` if the vector or the table has the wrong length, and `tooLarge` if the table has a NaN or an
+    /// infinity.
     public func recover(
         from table: inout MutableSpan<Float>, share: Float, draw: CodecDraw, into vector: inout MutableSpan<Float>
     ) throws(CodecError) {

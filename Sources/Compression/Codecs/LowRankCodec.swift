@@ -59,7 +59,8 @@ public final class LowRankCodec: SummedCodec {
     /// - Parameters:
     ///   - count: floats in a vector.
     ///   - rank: at least 1.
-    ///   - rows: at least 1; nil for a matrix that is as square as possible. Rows that would contain only padding are omitted.
+    ///   - rows: at least 1; nil for a matrix that is as square as possible. Rows that would contain only padding are
+    ///     omitted.
     ///   - start: whether an encoding continues from the previous one.
     public init(count: Int, rank: Int = 4, rows: Int? = nil, start: Start = .warm) throws(InputError) {
         precondition(rank >= 1 && rank <= UInt16.max, "rank \(rank)")

@@ -6,7 +6,8 @@ internal import Platform
 
 /// Clears the low k bits of every float32 and sends the other 32 - k.
 ///
-/// With k = 23, floats are truncated to a power of two. With k of 24 or more, only the sign and a part of the exponent remain.
+/// With k = 23, floats are truncated to a power of two. With k of 24 or more, only the sign and a part of the exponent
+/// remain.
 ///
 /// Encoded form: `CodecHeader` (setting: k), then ceil((32 - k) d / 8) bytes, as `HighBits` describes.
 @_documentation(visibility: internal)

@@ -6,12 +6,13 @@ public import Platform
 /// Sends scale * sign(x), with one scale per bucket. This is the book's 1-bit quantization (section 3.1.1), which is
 /// biased.
 ///
-/// sign(0) is +1, also for -0.0. With the `l1` norm, the scale of a bucket of n elements is the mean of |x|. Then |Q(y) - y|^2 = |y|^2 - l1(y)^2/n,
-/// at most (1 - 1/n) |y|^2: a contraction. With `l2`, the scale is the bucket's l2 norm, as in some papers, and the error grows with n: it is at most
-/// (n - 1) |y|^2.
+/// sign(0) is +1, also for -0.0. With the `l1` norm, the scale of a bucket of n elements is the mean of |x|. Then
+/// |Q(y) - y|^2 = |y|^2 - l1(y)^2/n, at most (1 - 1/n) |y|^2: a contraction. With `l2`, the scale is the bucket's l2
+/// norm, as in some papers, and the error grows with n: it is at most (n - 1) |y|^2.
 ///
-/// Encoded form, 8 + 4 ceil(d/n) + ceil(d/8) bytes: `CodecHeader` (setting: n/8, or 0 for the whole vector; bit 15 for `l2`), then for each bucket
-/// its scale as a float32 and its sign bits, 1 for x < 0, the lowest bit of a byte first. Zeros fill the last byte.
+/// Encoded form, 8 + 4 ceil(d/n) + ceil(d/8) bytes: `CodecHeader` (setting: n/8, or 0 for the whole vector; bit 15 for
+/// `l2`), then for each bucket its scale as a float32 and its sign bits, 1 for x < 0, the lowest bit of a byte first.
+/// Zeros fill the last byte.
 @_documentation(visibility: internal)
 public final class SignCodec: FusedFeedbackCodec, ResizableCodec {
     public static let facts = CodecFacts(

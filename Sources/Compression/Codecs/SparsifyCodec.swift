@@ -43,7 +43,8 @@ public final class SparsifyCodec: Sparsifier {
     public enum Probability: Sendable, Hashable {
         /// One probability for all elements, in 1e-9 ... 1.
         case uniform(Double)
-        /// The probabilities with the least variance. `density` is the share of elements to keep on average, above 0 and at most 1.
+        /// The probabilities with the least variance. `density` is the share of elements to keep on average, above 0
+        /// and at most 1.
         case optimal(density: Double)
     }
 

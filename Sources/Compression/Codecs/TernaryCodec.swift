@@ -4,14 +4,16 @@
 internal import CodecKernels
 public import Platform
 
-/// Rounds every float x of a bucket to m sign(x) with probability |x| / m, and otherwise to 0. m is the largest magnitude of the bucket.
+/// Rounds every float x of a bucket to m sign(x) with probability |x| / m, and otherwise to 0. m is the largest
+/// magnitude of the bucket.
 ///
 /// The codec is unbiased. The mean squared error is exactly the sum of |x| (m - |x|), so it is small if all magnitudes
 /// are similar. A draw uses 16 random bits per float, so the mean is accurate to 2^-17 of m.
 ///
-/// Encoded form: `CodecHeader` (setting 0), the bucket length as UInt32 (0: the whole vector), then the buckets one after the other, each
-/// 4 + ceil(n / 4) bytes for its n floats: m in float32, then 0, 1 or 2 for -1, 0 or 1 in 2 bits as `Quantizer` describes. (Five values per byte
-/// would save a fifth, but cost a division or a table lookup for every byte.)
+/// Encoded form: `CodecHeader` (setting 0), the bucket length as UInt32 (0: the whole vector), then the buckets one
+/// after the other, each 4 + ceil(n / 4) bytes for its n floats: m in float32, then 0, 1 or 2 for -1, 0 or 1 in 2 bits
+/// as `Quantizer` describes. (Five values per byte would save a fifth, but cost a division or a table lookup for every
+/// byte.)
 @_documentation(visibility: internal)
 public final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
     public static let facts = CodecFacts(

@@ -6,8 +6,8 @@ public import Platform
 
 /// Keeps the elements of at least a given magnitude, unchanged. The codec is biased, and the length of messages varies.
 ///
-/// The threshold is a number, or a multiple of the root mean square. Zeros are never kept. With a threshold of c times the root mean square,
-/// |Q(y) - y|^2 <= c^2 |y|^2; it is always <= |y|^2.
+/// The threshold is a number, or a multiple of the root mean square. Zeros are never kept. With a threshold of c times
+/// the root mean square, |Q(y) - y|^2 <= c^2 |y|^2; it is always <= |y|^2.
 ///
 /// Encoded form, 8 + 4 b + 6 k bytes for k elements kept and b = ceil(d/65536) blocks: the same as for `top-k`.
 @_documentation(visibility: internal)

@@ -1,4 +1,4 @@
-// Computes the checksum of containers with zlib. Any thread may use these value types.
+// Computes the checksum of containers with zlib.
 
 internal import CChecksum
 internal import CZlib

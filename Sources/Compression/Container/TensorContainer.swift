@@ -1,4 +1,4 @@
-// Parses a container of encoded tensors, and decodes them. Any thread may use these value types.
+// Parses a container of encoded tensors, and decodes them.
 
 package import Platform
 

@@ -1,5 +1,4 @@
-// Maps the labels of a binary objective to -1 and +1, and records which labels became -1 and which +1. Any thread may
-// use this code.
+// Maps the labels of a binary objective to -1 and +1, and records which labels became -1 and which +1.
 
 public import Platform
 
@@ -32,8 +31,8 @@ public struct BinaryClasses: Sendable, Equatable {
 extension SparseDataset {
     /// The same rows with labels -1 and +1, sharing the nonzeros. Release the raw data set to free its labels.
     ///
-    /// Rows of a single class are accepted, since a model may be evaluated on them. Throws if the labels do not fit the rule, or if no row has one of
-    /// the labels of `PositiveRule.labels`.
+    /// Rows of a single class are accepted, since a model may be evaluated on them. Throws if the labels do not fit the
+    /// rule, or if no row has one of the labels of `PositiveRule.labels`.
     public func binary(positive rule: PositiveRule = .conventional) throws(InputError) -> SparseDataset {
         try binary(binaryClasses(rule))
     }

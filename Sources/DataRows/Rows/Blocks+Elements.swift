@@ -1,4 +1,4 @@
-// Builds and searches arrays on all cores. Any thread may use this code.
+// Builds and searches arrays on all cores.
 
 public import Platform
 public import Synchronization

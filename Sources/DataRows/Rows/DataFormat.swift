@@ -12,8 +12,8 @@ public enum DataFormat: String, Sendable, CaseIterable {
     case npy
     /// NumPy arrays in a zip file.
     case npz
-    /// A user, an item and a rating in each line, read by `RatingsReader`. Only Matrix Market files and files with `::` between fields, as from
-    /// MovieLens, are recognised.
+    /// A user, an item and a rating in each line, read by `RatingsReader`. Only Matrix Market files and files with `::`
+    /// between fields, as from MovieLens, are recognised.
     case ratings
 
     /// Whether the data become a dense matrix, read by `DenseReader`.

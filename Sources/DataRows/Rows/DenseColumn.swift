@@ -1,4 +1,4 @@
-// Describes a column of a dense data set. Any thread may use this code.
+// Describes a column of a dense data set.
 
 /// The name of a column, and the kind of its numbers. The kind decides how `Standardisation` scales the column.
 @_documentation(visibility: internal)

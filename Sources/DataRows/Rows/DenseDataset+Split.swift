@@ -4,7 +4,8 @@ internal import Kernels
 public import Platform
 
 extension DenseDataset {
-    /// Holds out a share of the rows, drawn at random, for testing. The others are for training. Both keep the order of the file.
+    /// Holds out a share of the rows, drawn at random, for testing. The others are for training. Both keep the order of
+    /// the file.
     ///
     /// Throws if the training set or the test set would be empty.
     /// - Precondition: the share is above 0 and below 1.
@@ -45,7 +46,8 @@ extension DenseDataset {
             + "\(percent(own[most])) of the others: \(Setting.holdOut) 20% holds out rows at random"
     }
 
-    /// Holds out rows k, 2k, 3k, … of the file, counted from 1, for testing. The others are for training. Both keep the order of the file.
+    /// Holds out rows k, 2k, 3k, … of the file, counted from 1, for testing. The others are for training. Both keep the
+    /// order of the file.
     ///
     /// Throws if there are fewer than k rows.
     /// - Precondition: k is at least 2.

@@ -2,7 +2,8 @@
 
 public import Platform
 
-/// A row-major matrix in the narrowest type that loses nothing. Doubles are kept so that columns can be centred before they are rounded to floats.
+/// A row-major matrix in the narrowest type that loses nothing. Doubles are kept so that columns can be centred before
+/// they are rounded to floats.
 @usableFromInline package enum DenseValues: Sendable {
     /// Each byte stands for the float that is nearest to byte / divisor.
     case bytes(ValuePages<UInt8>, divisor: Float)

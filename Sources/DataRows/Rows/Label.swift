@@ -1,4 +1,4 @@
-// Represents a label exactly as it is written in a file. Any thread may use this code.
+// Represents a label exactly as it is written in a file.
 
 /// The label of a row. Integers of up to 64 bits are kept exactly, because labels may be IDs.
 public struct Label: Hashable, Sendable {

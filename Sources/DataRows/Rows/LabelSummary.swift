@@ -1,8 +1,9 @@
-// Counts the labels of a data set. Any thread may use this code.
+// Counts the labels of a data set.
 
 internal import Platform
 
-/// The labels of a data set: the distinct ones with their counts, or only their range if there are too many to be classes.
+/// The labels of a data set: the distinct ones with their counts, or only their range if there are too many to be
+/// classes.
 @_documentation(visibility: internal)
 public enum LabelSummary: Sendable, Equatable {
     /// A distinct label and the number of rows that have it.

@@ -1,4 +1,4 @@
-// Groups rows by their value in a column, for `--partition by:COLUMN`. Any thread may use these plain values.
+// Groups rows by their value in a column, for `--partition by:COLUMN`.
 
 package import Platform
 

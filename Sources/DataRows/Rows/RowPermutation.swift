@@ -1,4 +1,4 @@
-// Computes a random order of rows, so that it need not be stored. Any thread may use this code.
+// Computes a random order of rows, so that it need not be stored.
 
 internal import Kernels
 

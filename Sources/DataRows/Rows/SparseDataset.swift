@@ -34,8 +34,8 @@ public import Platform
 
 /// Rows of sparse features with a label each, in compressed sparse row form.
 ///
-/// Immutable; views with other labels share the pages of the nonzeros. Takes `8 * nonzeroCount + 12 * rowCount + 8` bytes, and up to `10 * rowCount`
-/// more if 32-bit floats do not hold the labels.
+/// Immutable; views with other labels share the pages of the nonzeros. Takes `8 * nonzeroCount + 12 * rowCount + 8`
+/// bytes, and up to `10 * rowCount` more if 32-bit floats do not hold the labels.
 public final class SparseDataset: Sendable {
     /// The source of the rows: a path or `standard input`.
     public let name: String

@@ -1,4 +1,5 @@
-// Draws a sample of the training rows, and holds out a part of it. The main thread calls it, and all cores hash the rows.
+// Draws a sample of the training rows, and holds out a part of it. The main thread calls it, and all cores hash the
+// rows.
 
 package import Platform
 

@@ -1,4 +1,4 @@
-// Parses all forms of `--partition`. Any thread may use these plain values.
+// Parses all forms of `--partition`.
 
 public import Platform
 

@@ -12,8 +12,8 @@ public enum RowOrder: String, CaseIterable, Codable, Sendable {
     /// order. Training converges as with `shuffled`. If the rows are stored in this order, reading is as fast as with
     /// `blocks`.
     case shuffleOnce = "shuffle-once"
-    /// Blocks of 64 consecutive rows, in a new order in each epoch. Memory access is much faster, but the order is less random if neighbouring rows
-    /// are alike.
+    /// Blocks of 64 consecutive rows, in a new order in each epoch. Memory access is much faster, but the order is less
+    /// random if neighbouring rows are alike.
     case blocks
     /// Independent uniform draws from all rows, as theory assumes. An epoch has as many draws as the worker has rows.
     case withReplacement = "with-replacement"
@@ -116,7 +116,8 @@ public struct Partition: Sendable, Equatable {
     public private(set) var beginning = (block: 0, row: 0)
     /// With `shuffled`: whether odd epochs reverse the epoch before them. Set it before the first epoch.
     package var reversesOddEpochs = false
-    /// With `withReplacement`: the distribution of the draws, or nil for the uniform one. Set it before the first epoch.
+    /// With `withReplacement`: the distribution of the draws, or nil for the uniform one. Set it before the first
+    /// epoch.
     package var distribution: AliasTable?
     private let buffer: PageBuffer<UInt32>
     /// For `shuffleOnce`: the random order of the rows, and the schedule of its blocks.

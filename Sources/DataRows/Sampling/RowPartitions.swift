@@ -12,7 +12,8 @@ public enum Partitioning: Sendable, Equatable, CustomStringConvertible {
     case consecutive
     /// Each worker has 1/N of the rows, in the order of their labels.
     case sorted
-    /// The rows of each class are divided into shares drawn from a symmetric Dirichlet distribution. With a small alpha, a worker has few classes.
+    /// The rows of each class are divided into shares drawn from a symmetric Dirichlet distribution. With a small
+    /// alpha, a worker has few classes.
     case dirichlet(alpha: Double)
     /// Like `sorted`, but in the order of the values in a column.
     case column(String)

@@ -1,4 +1,5 @@
-// Moves rows to a random order in memory, so that neighbours are a random sample of all rows. The coordinator calls it before a run.
+// Moves rows to a random order in memory, so that neighbours are a random sample of all rows. The coordinator calls it
+// before a run.
 
 internal import Kernels
 public import Platform

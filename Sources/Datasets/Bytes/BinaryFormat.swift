@@ -1,4 +1,4 @@
-// Recognises well-known file formats that could otherwise be mistaken for raw numbers. Any thread may use this code.
+// Recognises well-known file formats that could otherwise be mistaken for raw numbers.
 
 internal import Platform
 

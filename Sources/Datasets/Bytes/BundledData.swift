@@ -1,11 +1,11 @@
-// Finds the real data set that ships with the project. Any thread may use this code.
+// Finds the real data set that ships with the project.
 
 internal import CBundledData
 internal import FoundationEssentials
 public import Platform
 
-/// The flights-late data: flights from New York in 2013, labelled +1 if they were more than 15 minutes late. There are 263,149 training rows, 64,197
-/// test rows and 9,983 binary features.
+/// The flights-late data: flights from New York in 2013, labelled +1 if they were more than 15 minutes late. There are
+/// 263,149 training rows, 64,197 test rows and 9,983 binary features.
 ///
 /// The source is the data package nycflights13 (CC0). The test rows are the flights on days that are divisible by 5.
 public enum BundledData {

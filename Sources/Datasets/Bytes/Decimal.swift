@@ -1,4 +1,5 @@
-// Converts decimal text to the nearest Float or Double: the innermost loop of reading. Each worker thread runs it on its own chunk.
+// Converts decimal text to the nearest Float or Double: the innermost loop of reading. Each worker thread runs it on
+// its own chunk.
 //
 // A number is a mantissa of at most 18 digits times a power of ten. Computing it in Double takes at most three
 // roundings (mantissa, power, product), and dropping the digits after the 18th causes a smaller error than one
@@ -16,7 +17,8 @@ package enum Decimal {
         return unsafe UnsafePointer(table)
     }()
 
-    /// Whether rounding this Double to Float may give the wrong result: it is within 8 ulp of the midpoint between two Floats.
+    /// Whether rounding this Double to Float may give the wrong result: it is within 8 ulp of the midpoint between two
+    /// Floats.
     @inline(__always) static func isDoubtful(_ value: Double) -> Bool {
         (value.bitPattern & 0x1FFF_FFFF) &- 0x0FFF_FFF8 <= 16
     }

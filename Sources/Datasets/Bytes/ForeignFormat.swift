@@ -1,5 +1,4 @@
-// Recognises unsupported formats that could otherwise be mistaken for a table or for sparse rows. Any thread may use
-// this code.
+// Recognises unsupported formats that could otherwise be mistaken for a table or for sparse rows.
 
 enum ForeignFormat {
     static let remedy = "read other formats in Python, and call relaxed_sgd.train((rows, labels))"

@@ -7,7 +7,8 @@ internal import Glibc
 internal import Platform
 internal import Synchronization
 
-/// As long as this exists, reading beyond the end of the mapped file ends the process with code 2 and one line on standard error.
+/// As long as this exists, reading beyond the end of the mapped file ends the process with code 2 and one line on
+/// standard error.
 ///
 /// Any other SIGBUS goes to the previous handler. At most 64 mappings are guarded at a time; further ones are not.
 package struct MappingGuard: ~Copyable {
@@ -17,7 +18,8 @@ package struct MappingGuard: ~Copyable {
 
     private let slot: Int?
 
-    /// Guards the bytes of a mapping, which must not be read after the guard is gone. `name` is the name of the file in the error.
+    /// Guards the bytes of a mapping, which must not be read after the guard is gone. `name` is the name of the file in
+    /// the error.
     package init(_ mapping: UnsafeRawBufferPointer, name: String) {
         let found = "a file that was truncated while it was read"
         let error = InputError(at: name, found: found, expected: TextFile.untouched)
@@ -33,7 +35,8 @@ package struct MappingGuard: ~Copyable {
 @safe private final class Guards: Sendable {
     static let all = Guards()
 
-    /// A guarded mapping. The fields are atomics because the handler reads them and may not take a lock. If `begin` is 0, the slot is free.
+    /// A guarded mapping. The fields are atomics because the handler reads them and may not take a lock. If `begin` is
+    /// 0, the slot is free.
     @safe struct Slot: ~Copyable {
         let begin = Atomic<UInt>(0)
         let end = Atomic<UInt>(0)
@@ -96,8 +99,8 @@ package struct MappingGuard: ~Copyable {
         unsafe sigaction(SIGBUS, &action, previous)
     }
 
-    /// Called by the handler. If the address is in a guarded mapping, ends the process. Otherwise restores the previous action, and the access faults
-    /// again.
+    /// Called by the handler. If the address is in a guarded mapping, ends the process. Otherwise restores the previous
+    /// action, and the access faults again.
     private func end(at address: UInt) {
         for k in 0..<Self.slotCount {
             // The acquire pairs with the releasing store in `enter`, and makes the slot's other fields visible.

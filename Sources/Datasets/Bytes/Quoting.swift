@@ -1,4 +1,4 @@
-// Shows text from a file in messages. Any thread may use this code.
+// Shows text from a file in messages.
 
 /// The text in quotes, cut off after about 40 characters. Bytes that do not print become `\x00`.
 func quoted(_ token: [UInt8]) -> String {

@@ -1,4 +1,4 @@
-// Tells whether a file has changed. Any thread may use this code.
+// Tells whether a file has changed.
 
 internal import Glibc
 

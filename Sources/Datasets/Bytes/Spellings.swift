@@ -1,5 +1,4 @@
-// Matches categories and classes despite the different spellings that other programs give them. Any thread may use this
-// code.
+// Matches categories and classes despite the different spellings that other programs give them.
 
 /// Looks up the index of a string in a list, ignoring differences of spelling. No-break spaces count as spaces, and
 /// `true` and `false` may have any case.

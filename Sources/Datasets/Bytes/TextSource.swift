@@ -7,7 +7,8 @@ internal import Platform
 /// A source of text in large portions of whole lines, called rounds. Each round is valid until the next one is
 /// requested.
 protocol TextSource: AnyObject {
-    /// The next round, never empty; nil at the end of the text. 32 bytes after the round are readable, and no digit follows the end of the text.
+    /// The next round, never empty; nil at the end of the text. 32 bytes after the round are readable, and no digit
+    /// follows the end of the text.
     func nextRound() throws(InputError) -> UnsafeBufferPointer<UInt8>?
     /// Releases earlier rounds and prepares the next one. A worker calls this while the others parse the current round.
     func prepareNext()

@@ -28,7 +28,8 @@ extension WorkerTeam {
         // Only one worker uses the source until the run ends.
         nonisolated(unsafe) let source = source
         unsafe chunks.withUnsafeMutableBufferPointer { chunks in
-            // Each element is claimed by one worker, and the end of the team's run orders all accesses before the code that follows.
+            // Each element is claimed by one worker, and the end of the team's run orders all accesses before the code
+            // that follows.
             nonisolated(unsafe) let chunks = unsafe chunks
             run { _ in
                 while true {

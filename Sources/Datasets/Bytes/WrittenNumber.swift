@@ -1,5 +1,4 @@
-// Parses numbers as people and spreadsheets write them: 1,036 · 1.036,5 · $215.00 · 12.5% · (3.2) · −3.2 · 1.2D+01. Any
-// thread may use this code.
+// Parses numbers as people and spreadsheets write them: 1,036 · 1.036,5 · $215.00 · 12.5% · (3.2) · −3.2 · 1.2D+01.
 
 /// The character before the fraction of a number.
 @_documentation(visibility: internal)
@@ -166,7 +165,8 @@ struct WrittenNumber {
         return hasOtherMark ? 3 : 0
     }
 
-    /// Copies the digits, with `.` as the decimal mark; returns false if there are none, or if thousands separators are in the wrong places.
+    /// Copies the digits, with `.` as the decimal mark; returns false if there are none, or if thousands separators are
+    /// in the wrong places.
     mutating func takeMantissa(
         _ decimal: DecimalMark, into plain: inout InlineArray<128, UInt8>, _ count: inout Int
     ) -> Bool {

@@ -85,7 +85,8 @@ internal import Platform
     }
 }
 
-/// An open zip file, read entry by entry: the bytes of an entry must be read before the next is requested. libarchive verifies the checksums.
+/// An open zip file, read entry by entry: the bytes of an entry must be read before the next is requested. libarchive
+/// verifies the checksums.
 @safe final class ZipArchive: Decoder {
     private let file: ZipFile
     private let archive: OpaquePointer

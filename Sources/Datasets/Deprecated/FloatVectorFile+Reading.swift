@@ -7,7 +7,8 @@ extension FloatVectorFile {
     /// The first bytes of NumPy's format.
     private static let magic: [UInt8] = [0x93] + "NUMPY".utf8
 
-    /// The finite numbers of `path`, or of standard input for `-`: raw, or an NPY file of a one-dimensional `<f4` array.
+    /// The finite numbers of `path`, or of standard input for `-`: raw, or an NPY file of a one-dimensional `<f4`
+    /// array.
     ///
     /// Throws `InputError` if an element is not finite, or if the file has another format. A file named `.f32` is raw
     /// even if its first bytes are those of another format.
@@ -40,7 +41,8 @@ extension FloatVectorFile {
         return values
     }
 
-    /// The numbers after the header of an NPY file of version 1, 2 or 3. The header must have the type `<f4` and the right length.
+    /// The numbers after the header of an NPY file of version 1, 2 or 3. The header must have the type `<f4` and the
+    /// right length.
     private static func numPyContent(_ bytes: ArraySlice<UInt8>, name: String) throws(InputError) -> ArraySlice<UInt8> {
         let start = bytes.startIndex + magic.count
         guard bytes.count > 12, (1...3).contains(bytes[start]) else {

@@ -1,4 +1,4 @@
-// Names the ways to scale the columns of any data. Any thread may use this code.
+// Names the ways to scale the columns of any data.
 
 /// How columns are scaled. In sparse rows, a column that is 0 in at least half of the rows keeps its zeros.
 public enum ColumnScaling: String, Codable, Sendable, CaseIterable {

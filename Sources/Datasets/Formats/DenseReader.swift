@@ -18,7 +18,8 @@ public struct DenseReader: Sendable {
 
     /// How to interpret the file.
     public struct Options: Sendable {
-        /// Where the labels are: a column of a CSV file, by name or by number from 1; an IDX or NPY file; or an array of an NPZ file.
+        /// Where the labels are: a column of a CSV file, by name or by number from 1; an IDX or NPY file; or an array
+        /// of an NPZ file.
         ///
         /// By default, a CSV or NPY file has no labels. The labels of an IDX file `…-images-idx3-…` are in
         /// `…-labels-idx1-…` next to it, if that file exists. The labels of an NPZ file are in its array `y` or `Y`, if
@@ -36,7 +37,8 @@ public struct DenseReader: Sendable {
         /// Additional strings that mean a missing value in a CSV file. Empty fields and `NA`, `N/A`, `NaN`, `null` and
         /// `?`, in upper or lower case, always do. A number in this list matches every field with the same value.
         public var missing: [String] = []
-        /// The separator of the fields in a table: an ASCII character; a blank for runs of blanks and tabs. Default: determined from the first lines.
+        /// The separator of the fields in a table: an ASCII character; a blank for runs of blanks and tabs. Default:
+        /// determined from the first lines.
         public var separator: UInt8?
         /// The decimal mark of a table. Default: determined from the first lines.
         public var decimal: DecimalMark?
@@ -51,8 +53,8 @@ public struct DenseReader: Sendable {
         /// The names of all columns in the training file (`DenseDataset.fileColumns`), used if this file has no header.
         public var likeColumns: [String]?
         /// Whether every row of a CSV file is needed, as for predictions. If a label is missing, the file is then read
-        /// without any labels. A line such as `,,` is a row of missing values, unless only such lines follow. By default,
-        /// rows without a label or without any value are left out.
+        /// without any labels. A line such as `,,` is a row of missing values, unless only such lines follow. By
+        /// default, rows without a label or without any value are left out.
         public var needsEveryRow = false
         /// Whether to add a note on the columns that the training data do not use, apart from those in `ignored`.
         package var notesUnusedColumns = false
@@ -91,8 +93,9 @@ public struct DenseReader: Sendable {
 
     /// Reads open data. The labels are as in the file.
     ///
-    /// Throws if the data are truncated, damaged or in another format; if a row has a different number of fields than the first; if a column or an
-    /// array is missing; if the numbers of rows and labels differ; or if a number is infinite as a 32-bit float.
+    /// Throws if the data are truncated, damaged or in another format; if a row has a different number of fields than
+    /// the first; if a column or an array is missing; if the numbers of rows and labels differ; or if a number is
+    /// infinite as a 32-bit float.
     /// - Precondition: the data are dense.
     public func read(_ input: DataInput) throws(InputError) -> Loaded {
         let start = monotonicNanoseconds()

@@ -1,4 +1,4 @@
-// Records how the training data of a model were read. Any thread may use this plain value.
+// Records how the training data of a model were read.
 
 internal import FoundationEssentials
 package import Platform

@@ -1,4 +1,4 @@
-// Tells LIBSVM text, tables and ratings apart by their first lines. Any thread may use this code.
+// Tells LIBSVM text, tables and ratings apart by their first lines.
 
 /// Detects the format of a text by a majority vote of its first lines, so that a title or an unusual row cannot mislead
 /// it.

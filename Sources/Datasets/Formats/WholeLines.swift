@@ -1,4 +1,4 @@
-// Divides a text among threads at the ends of its lines. Any thread may use this code.
+// Divides a text among threads at the ends of its lines.
 
 /// Returns the whole lines that begin within the byte range `share`, which must not be empty. If the shares partition a
 /// text, each line belongs to exactly one.

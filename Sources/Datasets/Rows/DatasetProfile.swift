@@ -21,7 +21,8 @@ public struct DatasetProfile: Sendable {
     public let labels: LabelSummary
     /// The features that occur, by descending number of rows. Ties are sorted by feature index.
     public let features: [FeatureCount]
-    /// The expected number of features that two random rows have in common: the sum over features of (share of rows with it)^2.
+    /// The expected number of features that two random rows have in common: the sum over features of (share of rows
+    /// with it)^2.
     ///
     /// It is an upper bound on the probability that two overlapping updates touch a common coordinate.
     public let expectedSharedFeatures: Double

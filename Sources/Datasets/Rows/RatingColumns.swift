@@ -1,4 +1,4 @@
-// Finds the columns of the user, the item and the rating by their names. Any thread may use this code.
+// Finds the columns of the user, the item and the rating by their names.
 
 internal import Platform
 

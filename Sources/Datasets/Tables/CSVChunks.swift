@@ -41,7 +41,8 @@ struct CSVChunk {
 
     /// Cuts the text from `start` on into chunks of about `chunkBytes`.
     ///
-    /// Quoted fields may contain newlines, so a newline ends a record only if the number of quotes before it is even. A doubled quote counts as two.
+    /// Quoted fields may contain newlines, so a newline ends a record only if the number of quotes before it is even. A
+    /// doubled quote counts as two.
     static func cut(
         _ text: UnsafeBufferPointer<UInt8>, from start: Int, chunkBytes: Int, team: WorkerTeam
     ) -> [CSVChunk] {
@@ -73,7 +74,8 @@ struct CSVChunk {
         return chunks
     }
 
-    /// The position after the first newline outside quotes at or after `position`; the end of the text if there is none.
+    /// The position after the first newline outside quotes at or after `position`; the end of the text if there is
+    /// none.
     private static func endOfRecord(
         _ text: UnsafeBufferPointer<UInt8>, from position: Int, isQuoted: Bool
     ) -> Int {

@@ -1,4 +1,5 @@
-// Parses a chunk of CSV text: first numbers, then the categories of text columns. Each worker thread fills the rows of its own chunks.
+// Parses a chunk of CSV text: first numbers, then the categories of text columns. Each worker thread fills the rows of
+// its own chunks.
 
 internal import Glibc
 
@@ -25,8 +26,9 @@ internal import Glibc
 
     /// Fills rows from `firstRow` on and returns their number.
     ///
-    /// A field that is not a plain number becomes NaN and marks its column in `textColumns`. The fields of marked columns are not parsed.
-    /// The bytes of each record whose label is missing, and of each empty row, are added to `unlabelled`.
+    /// A field that is not a plain number becomes NaN and marks its column in `textColumns`. The fields of marked
+    /// columns are not parsed. The bytes of each record whose label is missing, and of each empty row, are added to
+    /// `unlabelled`.
     func parse(
         into target: CSVTarget, firstRow: Int, textColumns: inout [Bool], remainders: inout [LabelRemainder],
         unlabelled: inout [Range<Int>]

@@ -1,5 +1,4 @@
-// Implements the syntax of CSV files: separator, decimal mark, missing values and quotes (RFC 4180). Any thread may use
-// this code.
+// Implements the syntax of CSV files: separator, decimal mark, missing values and quotes (RFC 4180).
 
 internal import Glibc
 internal import Platform
@@ -111,7 +110,8 @@ struct CSVFault: Error {
 @unsafe struct CSVCursor {
     /// The start of the whole text, from which the positions of faults count.
     let base: UnsafePointer<UInt8>
-    /// The end of a record or of the text. 32 bytes from here must be readable, and no digit may follow the end of the text.
+    /// The end of a record or of the text. 32 bytes from here must be readable, and no digit may follow the end of the
+    /// text.
     let end: UnsafePointer<UInt8>
     let separator: UInt8
     var p: UnsafePointer<UInt8>
@@ -179,7 +179,8 @@ struct CSVFault: Error {
         return isLast
     }
 
-    /// Reads the next field, quoted or not. Afterwards the cursor is at the separator, newline or end that follows the field.
+    /// Reads the next field, quoted or not. Afterwards the cursor is at the separator, newline or end that follows the
+    /// field.
     mutating func field() throws(CSVFault) -> CSVField {
         let start = unsafe p
         unsafe skipBlanks()

@@ -1,4 +1,4 @@
-// Finds the columns of a table by their names. Any thread may use this plain value.
+// Finds the columns of a table by their names.
 
 /// The names of a table's columns, with a lookup in constant time.
 struct ColumnNames {

@@ -1,5 +1,4 @@
-// Decides whether the strings of a column are dates, and whether the day or the month comes first. Any thread may use
-// this code.
+// Decides whether the strings of a column are dates, and whether the day or the month comes first.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Decides which lines without any value are rows of a table. Any thread may use this code.
+// Decides which lines without any value are rows of a table.
 
 /// Which lines without any value count as rows. All values of such a row are missing.
 enum EmptyRows {

@@ -1,5 +1,4 @@
-// Holds the options for parsing a table, which come from the file format and from the user. Any thread may use this
-// code.
+// Holds the options for parsing a table, which come from the file format and from the user.
 
 /// What is known about a table before it is read. `Table` detects the rest.
 struct TableOptions {

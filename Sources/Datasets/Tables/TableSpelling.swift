@@ -1,4 +1,4 @@
-// Records how a table was written, and applies that to later tables. Any thread may use this plain value.
+// Records how a table was written, and applies that to later tables.
 
 /// The separator, the header and the decimal mark with which a table was read, whether they were given or detected.
 ///

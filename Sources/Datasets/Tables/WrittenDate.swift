@@ -1,4 +1,4 @@
-// Parses dates and times of day, as ISO 8601 and spreadsheets write them. Any thread may use this code.
+// Parses dates and times of day, as ISO 8601 and spreadsheets write them.
 
 /// A date or a time of day, such as `2024-02-29`, `2024-02-29T13:05:00+01:00`, `20240229T130500`, `29.02.2024`,
 /// `29-Feb-24`, `February 29, 2024`, `2/29/24 1:05 PM` or `13:05`. A month such as `2024-02` stands for its first day.

@@ -1,4 +1,4 @@
-// Chooses the century of years that have two digits. Any thread may use this plain value.
+// Chooses the century of years that have two digits.
 
 /// The 100 consecutive years for which years of two digits stand. It follows from the training rows, and not from
 /// today's date, so that a file always means the same.

@@ -1,4 +1,4 @@
-// Converts the floats of 8 bits in checkpoints. Any thread may use this code.
+// Converts the floats of 8 bits in checkpoints.
 
 /// A format of floats with 8 bits (Micikevicius et al. 2022).
 package struct ByteFloat: Sendable {

@@ -1,4 +1,4 @@
-// Describes how a checkpoint is split into files, and writes its index. Any thread may use these plain values.
+// Describes how a checkpoint is split into files, and writes its index.
 
 internal import FoundationEssentials
 package import Platform

@@ -1,10 +1,10 @@
-// Parses and writes the header of a safetensors file (https://github.com/huggingface/safetensors). Any thread may use
-// this code.
+// Parses and writes the header of a safetensors file (https://github.com/huggingface/safetensors).
 
 internal import FoundationEssentials
 package import Platform
 
-/// The JSON object that lists the tensors of a file. Its length comes before it, in 8 bytes, and the elements follow it.
+/// The JSON object that lists the tensors of a file. Its length comes before it, in 8 bytes, and the elements follow
+/// it.
 package struct SafeTensorsHeader: Sendable {
     package var metadata: [String: String] { content.metadata }
     private var content = Content()
@@ -33,8 +33,8 @@ package struct SafeTensorsHeader: Sendable {
         return (0..<8).map { UInt8(truncatingIfNeeded: text.count >> (8 * $0)) } + text
     }
 
-    /// The header of the file `bytes`, and the number of bytes before the elements. No key may be repeated. `name` is for
-    /// messages.
+    /// The header of the file `bytes`, and the number of bytes before the elements. No key may be repeated. `name` is
+    /// for messages.
     package static func parse(_ bytes: some RandomAccessCollection<UInt8>, name: String) throws(InputError) -> (
         header: Self, dataStart: Int
     ) {

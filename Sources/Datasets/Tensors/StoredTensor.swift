@@ -1,4 +1,4 @@
-// Describes one tensor of a file. These are plain values, which any thread may use.
+// Describes one tensor of a file.
 
 /// The name, shape and type of a tensor in a file.
 package struct StoredTensor: Sendable, Equatable {

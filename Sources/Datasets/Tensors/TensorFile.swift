@@ -36,8 +36,8 @@ package final class TensorFile {
 
     static let formats = "safetensors, .npy, .npz or raw little-endian float32 numbers"
 
-    /// Opens `path`, or standard input for `-`, and recognises the format by the first bytes. A file named `.f32` is raw
-    /// unless it begins like an NPY file.
+    /// Opens `path`, or standard input for `-`, and recognises the format by the first bytes. A file named `.f32` is
+    /// raw unless it begins like an NPY file.
     package convenience init(_ path: String) throws(InputError) {
         try self.init(FileBytes(path, expected: "a file of \(Self.formats)"), path: path)
     }

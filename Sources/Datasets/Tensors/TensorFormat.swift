@@ -1,4 +1,4 @@
-// Writes the headers of tensor files. Any thread may use this code.
+// Writes the headers of tensor files.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Selects tensors by their names. Any thread may use this code.
+// Selects tensors by their names.
 
 internal import Glibc
 package import Platform

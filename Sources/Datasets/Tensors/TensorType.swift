@@ -1,4 +1,4 @@
-// Names the types of elements in tensor files, and converts floats of these types. Any thread may use this code.
+// Names the types of elements in tensor files, and converts floats of these types.
 
 internal import CodecKernels
 internal import Kernels

@@ -3,8 +3,8 @@
 internal import Measurement
 internal import Training
 
-/// A strategy of the pilot: it draws samples of the rows, and chooses a step size from trials on them. `Bench/Checks/Defaults`
-/// evaluates the strategies.
+/// A strategy of the pilot: it draws samples of the rows, and chooses a step size from trials on them.
+/// `Bench/Checks/Defaults` evaluates the strategies.
 protocol PilotRule {
     func search(_ setup: StepLadder.Setup) throws -> PilotResult
 }

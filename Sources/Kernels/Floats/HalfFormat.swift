@@ -13,7 +13,8 @@ public enum HalfFormat: Sendable {
     public var fractionBits: Int { self == .fp16 ? 10 : 7 }
     /// The smallest positive number.
     public var smallest: Double { self == .fp16 ? 0x1p-24 : 0x1p-133 }
-    /// The largest exponent that `HalfFloats.encode` returns. The format's largest number times 2^largestExponent still fits in a float32.
+    /// The largest exponent that `HalfFloats.encode` returns. The format's largest number times 2^largestExponent still
+    /// fits in a float32.
     public var largestExponent: Int { self == .fp16 ? 112 : 0 }
 
     /// The smallest exponent for which x / 2^exponent fits in float16. Always 0 for bfloat16.

@@ -2,8 +2,8 @@
 
 internal import CPlatformShims
 
-/// The sum of the squares of `count` floats in double precision, where they neither overflow nor underflow. Not finite if one of the floats is
-/// not.
+/// The sum of the squares of `count` floats in double precision, where they neither overflow nor underflow. Not finite
+/// if one of the floats is not.
 ///
 /// Uses sixteen partial sums in a fixed order, which is the same on every machine.
 @_documentation(visibility: internal)

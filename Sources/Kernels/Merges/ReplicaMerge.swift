@@ -1,7 +1,8 @@
 // Merges a replica's changes into the common copy of a model. The thread that performs the merge runs these functions.
 //
-// Let t be the common copy, w the replica and b the replica after its last merge. Merging computes x = t + a (w - b), with the share a from
-// `MergeShares`, and then sets t = w = b = x. Unless a function says otherwise, no other thread may use t and b meanwhile.
+// Let t be the common copy, w the replica and b the replica after its last merge. Merging computes x = t + a (w - b),
+// with the share a from `MergeShares`, and then sets t = w = b = x. Unless a function says otherwise, no other thread
+// may use t and b meanwhile.
 
 internal import CPlatformShims
 public import Synchronization

@@ -1,5 +1,4 @@
-// Computes one round of AES encryption, with the processor's instruction if it has one, otherwise in plain Swift. Any
-// thread may call this code.
+// Computes one round of AES encryption, with the processor's instruction if it has one, otherwise in plain Swift.
 
 public import CPlatformShims
 

@@ -1,5 +1,4 @@
-// Draws random bits for codecs and other code that needs random bits for every element of a vector. Any thread may run
-// this code.
+// Draws random bits for codecs and other code that needs random bits for every element of a vector.
 //
 // The bits are a pure function of (seed, rank, step) and the index, so they can be drawn in any order. Drawing 128 bits
 // takes a few cycles.

@@ -1,4 +1,4 @@
-// Lists the purposes for which random numbers are drawn. The values are immutable, and any thread may use them.
+// Lists the purposes for which random numbers are drawn.
 
 /// All purposes for which a run draws random numbers. The streams of different purposes are independent, whatever their
 /// seeds, ranks and steps.

@@ -15,8 +15,8 @@ extension RandomStream {
         return u * (-2 * log(square) / square).squareRoot()
     }
 
-    /// A number from Student's t distribution with 3 degrees of freedom (Bailey's polar method, 1994). It has heavy tails, like gradients: its
-    /// variance is 3, and it has no fourth moment.
+    /// A number from Student's t distribution with 3 degrees of freedom (Bailey's polar method, 1994). It has heavy
+    /// tails, like gradients: its variance is 3, and it has no fourth moment.
     public mutating func nextStudentT() -> Double {
         let (u, square) = nextInDisc()
         return u * (3 * (cbrt(1 / (square * square)) - 1) / square).squareRoot()
@@ -41,7 +41,8 @@ extension RandomStream {
         }
     }
 
-    /// One coordinate of a uniform point in the unit disc, and the square of the point's distance from the centre, which is never 0.
+    /// One coordinate of a uniform point in the unit disc, and the square of the point's distance from the centre,
+    /// which is never 0.
     private mutating func nextInDisc() -> (u: Double, square: Double) {
         while true {
             let u = 2 * nextUnitDouble() - 1

@@ -1,8 +1,8 @@
 // Draws counter-based random numbers. Any thread may run this code with its own streams. Every number is a pure
 // function of (seed, consumer, rank, step, index), so that threads and runs agree without sharing state.
 
-/// A stream of random bits from Philox4x32-10 (Salmon et al., SC 2011). The key comes from seed and consumer, and the counter is (index, rank,
-/// step).
+/// A stream of random bits from Philox4x32-10 (Salmon et al., SC 2011). The key comes from seed and consumer, and the
+/// counter is (index, rank, step).
 ///
 /// Streams that differ in seed, consumer, rank or step are independent. A stream repeats after 2^33 words of 64 bits.
 @frozen public struct RandomStream: RandomNumberGenerator, Sendable {

@@ -1,4 +1,4 @@
-// Reads a list of a vector's nonzeros, and applies it to a dense vector. Any thread may use this code.
+// Reads a list of a vector's nonzeros, and applies it to a dense vector.
 
 /// A view of entries, which are stored one after the other. An entry is a 32-bit index and `width` floats, for the
 /// elements from that index on. Entries may come in any order, and those with equal indices add up.

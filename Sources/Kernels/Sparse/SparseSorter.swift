@@ -94,8 +94,8 @@
 }
 
 extension SparseVector {
-    /// Replaces this list by the entries of `list`, which has the width 1, in the order of their chunks. Chunk c has the
-    /// indices below `ends[c]`, and the chunks must be nearly equally long. `places` is scratch, as long as `ends`.
+    /// Replaces this list by the entries of `list`, which has the width 1, in the order of their chunks. Chunk c has
+    /// the indices below `ends[c]`, and the chunks must be nearly equally long. `places` is scratch, as long as `ends`.
     package func group(_ list: SparseEntries, byChunksEndingAt ends: [Int], places: inout [Int]) {
         removeAll()
         let source = unsafe pairs(UnsafeMutablePointer(mutating: list.words))

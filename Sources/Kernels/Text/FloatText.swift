@@ -1,4 +1,4 @@
-// Writes floats as decimal text: the innermost loop of saving a model. Any thread may run this code.
+// Writes floats as decimal text: the innermost loop of saving a model.
 //
 // The float is multiplied by a power of ten, so that the gap to the neighbouring floats is between 1 and 10. The
 // interval of numbers that round to this float then includes an integer, and at most one multiple of 10. If there is

@@ -1,4 +1,4 @@
-// Defines what a record says about the defaults of its run. Any thread may use these plain values.
+// Defines what a record says about the defaults of its run.
 
 /// The inputs from which a run's defaults were derived. `--resume` reuses them, so that it gets the same defaults.
 package struct ChosenDefaults: Codable, Sendable, Equatable {

@@ -1,4 +1,4 @@
-// Defines what a record says about `--step-size pilot`. Any thread may use these plain values.
+// Defines what a record says about `--step-size pilot`.
 
 internal import Platform
 

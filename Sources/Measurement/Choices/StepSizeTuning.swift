@@ -1,4 +1,4 @@
-// Defines what a record says about `--tune step-size`. Any thread may use these plain values.
+// Defines what a record says about `--tune step-size`.
 
 /// The step sizes that were tried for a series of runs, and the best one.
 package struct StepSizeTuning: Codable, Sendable, Equatable {

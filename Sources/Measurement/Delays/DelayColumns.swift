@@ -1,4 +1,4 @@
-// Parses plain files of delays that other programs write. Any thread may use this code.
+// Parses plain files of delays that other programs write.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Defines the probability distributions that are fitted to measured delays. Any thread may use these plain values.
+// Defines the probability distributions that are fitted to measured delays.
 
 internal import Glibc
 

@@ -1,4 +1,4 @@
-// Estimates the parameters of a distribution from a histogram of the staleness tau. Any thread may use this code.
+// Estimates the parameters of a distribution from a histogram of the staleness tau.
 
 internal import Glibc
 

@@ -1,4 +1,4 @@
-// Detects the format of a file with delays. Any thread may use this code.
+// Detects the format of a file with delays.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Fits a probability distribution to a histogram of the staleness tau. Any thread may use this code.
+// Fits a probability distribution to a histogram of the staleness tau.
 
 internal import Glibc
 internal import Platform
@@ -21,7 +21,8 @@ extension StalenessSummary {
             /// `mean`, `shape`, `trials` or `ratio`.
             public let parameter: String
             public let value: Double
-            /// The standard error if the updates are independent; nil for `trials`, and if the histogram does not determine it.
+            /// The standard error if the updates are independent; nil for `trials`, and if the histogram does not
+            /// determine it.
             public let standardError: Double?
         }
 

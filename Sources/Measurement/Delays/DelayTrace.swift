@@ -1,4 +1,4 @@
-// Reads measured delays for `delayed-sgd:law=trace:FILE`. Any thread may use this code.
+// Reads measured delays for `delayed-sgd:law=trace:FILE`.
 
 package import Platform
 

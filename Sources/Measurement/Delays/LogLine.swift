@@ -1,5 +1,4 @@
-// Splits the lines of logs into fields. It works on bytes, because a log can have a hundred million lines. Any thread
-// may use this code.
+// Splits the lines of logs into fields. It works on bytes, because a log can have a hundred million lines.
 
 internal import Platform
 

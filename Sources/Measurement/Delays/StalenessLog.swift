@@ -1,4 +1,4 @@
-// Summarises the logs and the plain files of delays that other programs write. Any thread may use this code.
+// Summarises the logs and the plain files of delays that other programs write.
 
 public import Platform
 

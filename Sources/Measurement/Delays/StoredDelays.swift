@@ -1,4 +1,4 @@
-// Reads the histograms of tau from records and from files of `--staleness-out`. Any thread may use this code.
+// Reads the histograms of tau from records and from files of `--staleness-out`.
 
 internal import FoundationEssentials
 internal import Platform

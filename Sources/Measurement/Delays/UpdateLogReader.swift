@@ -1,4 +1,4 @@
-// Parses the logs of updates that other programs write. Any thread may use this code.
+// Parses the logs of updates that other programs write.
 
 internal import Platform
 

@@ -1,4 +1,4 @@
-// Finds the traits of records that do not state them. Any thread may use this code.
+// Finds the traits of records that do not state them.
 
 internal import Platform
 

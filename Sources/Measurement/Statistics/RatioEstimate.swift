@@ -1,4 +1,4 @@
-// Estimates a ratio from samples of its numerator and denominator. Any thread may use these plain values.
+// Estimates a ratio from samples of its numerator and denominator.
 
 /// The ratio of two sums over samples. Its standard error follows from how much the samples differ.
 package struct RatioEstimate: Sendable {

@@ -1,4 +1,4 @@
-// Computes means of repeated measurements, with their errors. Any thread may use these plain values.
+// Computes means of repeated measurements, with their errors.
 
 internal import Glibc
 

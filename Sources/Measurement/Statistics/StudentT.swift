@@ -1,4 +1,4 @@
-// Computes quantiles of Student's t distribution. Any thread may use this code.
+// Computes quantiles of Student's t distribution.
 
 internal import Glibc
 
@@ -14,7 +14,8 @@ package enum StudentT {
         return tan(high)
     }
 
-    /// P(T > t), by Abramowitz and Stegun 26.7.3 and 26.7.4. Rounding the degrees of freedom down errs on the safe side.
+    /// P(T > t), by Abramowitz and Stegun 26.7.3 and 26.7.4. Rounding the degrees of freedom down errs on the safe
+    /// side.
     private static func tail(_ t: Double, freedom: Double) -> Double {
         guard freedom < 200 else { return erfc(t / 2.0.squareRoot()) / 2 }
         let n = max(1, Int(freedom + 1e-9))

@@ -1,4 +1,4 @@
-// Estimates how much one setting changed the loss, from pairs of runs. Any thread may use these plain values.
+// Estimates how much one setting changed the loss, from pairs of runs.
 
 /// The difference between the losses of paired runs, with its error.
 package struct LossChange: Sendable {

@@ -1,5 +1,5 @@
 // Defines the part of a run record that describes contention: which cache lines of the model are written by the updates
-// of many rows. Any thread may use these plain values.
+// of many rows.
 
 extension RunRecord {
     /// Statistics on the cache lines of the model that the updates for single rows write.

@@ -1,5 +1,4 @@
-// Defines the part of a run record that explains where workers on a shared model spent their time. Any thread may use
-// these plain values.
+// Defines the part of a run record that explains where workers on a shared model spent their time.
 
 extension RunRecord {
     /// The seconds that a worker takes for one update, in the actual run and in control runs.

@@ -1,4 +1,4 @@
-// Defines how a run record says that its delays are not counted in updates. Any thread may use this code.
+// Defines how a run record says that its delays are not counted in updates.
 
 extension AlgorithmFigure {
     /// The figure of an algorithm whose tau counts something other than updates. `unit` is a plural phrase.

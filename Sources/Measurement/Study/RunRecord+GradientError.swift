@@ -1,5 +1,4 @@
-// Defines the part of a run record that says how much staleness changed the gradients. Any thread may use these plain
-// values.
+// Defines the part of a run record that says how much staleness changed the gradients.
 
 extension RunRecord {
     /// The relative error of stale gradients in the first epoch. Each applied gradient is compared with the gradient at

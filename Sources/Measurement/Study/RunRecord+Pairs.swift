@@ -1,8 +1,8 @@
 // Defines the part of a run record that compares the run with one worker and with its twins.
 
 extension RunRecord {
-    /// One repeat of a run, with the runs that explain its loss. All have the same seed, and train on equally many rows.
-    /// Each of `baseline`, `oneWorker`, `twin` and `stale` differs from the one before it in one respect.
+    /// One repeat of a run, with the runs that explain its loss. All have the same seed, and train on equally many
+    /// rows. Each of `baseline`, `oneWorker`, `twin` and `stale` differs from the one before it in one respect.
     package struct Pair: Codable, Sendable, Equatable {
         package struct Result: Codable, Sendable, Equatable {
             /// The final loss; nil if the training diverged, or if it was not needed.
@@ -24,14 +24,14 @@ extension RunRecord {
 
         /// The run itself.
         package let stale: Result
-        /// The run on one thread with fresh gradients. It has the run's rows in the order in which they were applied, its
-        /// step sizes and its first model. Nil if the algorithm has no twin.
+        /// The run on one thread with fresh gradients. It has the run's rows in the order in which they were applied,
+        /// its step sizes and its first model. Nil if the algorithm has no twin.
         package let twin: Result?
         /// The loss of a twin that has the rows in the order of one worker, and the speed of one worker that is no
         /// straggler. Nil if the run itself has one worker.
         package let oneWorker: Result?
-        /// One worker without delays, with the step sizes that one worker would get. Nil in records of earlier versions,
-        /// and if one worker could not train on equally many rows.
+        /// One worker without delays, with the step sizes that one worker would get. Nil in records of earlier
+        /// versions, and if one worker could not train on equally many rows.
         package let baseline: Result?
 
         package init(stale: Result, twin: Result?, oneWorker: Result?, baseline: Result?) {
@@ -62,7 +62,8 @@ extension RunRecord {
     }
 }
 
-/// The price and its three factors. Each is nil if there are no pairs, or if one of its runs has diverged or is missing.
+/// The price and its three factors. Each is nil if there are no pairs, or if one of its runs has diverged or is
+/// missing.
 extension [RunRecord.Pair] {
     /// The loss of the run over that of one worker: the product of `effectOfSteps`, `effectOfOrder` and `cost`.
     package var price: LossChange? { LossChange(map { ($0.stale.loss, $0.baseline?.loss) }) }

@@ -1,4 +1,4 @@
-// Joins the distributions of tau of several seeds. Any thread may use this code.
+// Joins the distributions of tau of several seeds.
 
 extension StalenessSummary {
     /// Whether the run has values of tau. Replicas have a merge delay instead.

@@ -1,6 +1,7 @@
 // Defines what the transport between processes needs from MPI. One thread at a time uses a link.
 
-/// Point-to-point transfers between the processes of a group. No call waits for the program of another process, except `sum`.
+/// Point-to-point transfers between the processes of a group. No call waits for the program of another process, except
+/// `sum`.
 ///
 /// Transfers from one process to another on the same lane are matched in the order in which they were started.
 package protocol ProcessLink: AnyObject {

@@ -189,8 +189,8 @@ final class ProcessTransport: Transport {
 }
 
 extension Communicator {
-    /// Replaces every rank's floats by the sum of all with `MPI_Allreduce`, and returns the seconds that this call took.
-    /// Each process must run exactly one rank.
+    /// Replaces every rank's floats by the sum of all with `MPI_Allreduce`, and returns the seconds that this call
+    /// took. Each process must run exactly one rank.
     package func libraryAllReduce(_ floats: UnsafeMutableBufferPointer<Float>) -> Double {
         guard let processes, processes.processState.layout.group.count == count else {
             preconditionFailure("MPI_Allreduce needs one rank in each process")

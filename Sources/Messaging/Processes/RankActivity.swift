@@ -1,4 +1,5 @@
-// Measures what a rank does when its run spans processes. The rank's thread writes, and the coordinator reads in pauses.
+// Measures what a rank does when its run spans processes. The rank's thread writes, and the coordinator reads in
+// pauses.
 
 internal import Platform
 package import SwitchModel
@@ -67,7 +68,8 @@ package final class RankActivity: @unchecked Sendable {
         return result
     }
 
-    /// The timeline of the events of all ranks, in a run of `seconds`. A message lasts from its `post` until its receiver takes it.
+    /// The timeline of the events of all ranks, in a run of `seconds`. A message lasts from its `post` until its
+    /// receiver takes it.
     package static func timeline(of ranks: [[Event]], seconds: Double) -> Timeline {
         var passages: [Passage] = []
         var work: [RankWork] = []

@@ -1,4 +1,5 @@
-// Connects the ranks of one run in this process with those in other processes. Threads use it under the lock of `LinkDriver`.
+// Connects the ranks of one run in this process with those in other processes. Threads use it under the lock of
+// `LinkDriver`.
 
 internal import DequeModule
 internal import Platform

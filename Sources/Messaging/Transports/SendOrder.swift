@@ -1,4 +1,4 @@
-// Orders messages that are sent at the same instant, so that few of them wait for a port. Any thread may use this code.
+// Orders messages that are sent at the same instant, so that few of them wait for a port.
 
 /// Sorts messages into rounds in which no rank sends twice or receives twice.
 ///

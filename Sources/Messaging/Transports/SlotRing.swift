@@ -7,8 +7,8 @@ internal import Synchronization
 /// A ring of slots with raw bytes. It is not generic, so that its code is equally fast for every type of element.
 ///
 /// A slot begins with a word that says whose turn it is. In lap k around the ring, the word is 2 k while the slot is
-/// free, and 2 k + 1 while it is full. A short message follows in the same cache line. The two threads share no counter,
-/// so such a message moves only that line between their cores.
+/// free, and 2 k + 1 while it is full. A short message follows in the same cache line. The two threads share no
+/// counter, so such a message moves only that line between their cores.
 @usableFromInline @safe struct SlotRing: ~Copyable, @unchecked Sendable {
     // Sendable: a slot belongs to the sender until it is published, and then to the receiver until it is released. Each
     // side has its own count of messages.
@@ -97,7 +97,8 @@ internal import Synchronization
 
     @usableFromInline func waitToPeek() throws(MailboxClosed) -> UnsafeMutableRawPointer {
         while true {
-            // Reads the closed flag before calling `peek`, so that slots published before the close are still delivered.
+            // Reads the closed flag before calling `peek`, so that slots published before the close are still
+            // delivered.
             let hasEnded = isClosed
             if let slot = unsafe peek() { return unsafe slot }
             if hasEnded { throw MailboxClosed(reason: "the mailbox is closed") }

@@ -21,7 +21,8 @@ protocol Transport: AnyObject {
     /// Begins a computation. `endComputation` says how many seconds of this clock it takes.
     func beginComputation()
     func endComputation(seconds: Double) throws(FabricError)
-    /// Like `endComputation(seconds:)`, but ends early if a message from `peer` arrives. Returns whether the computation finished before that.
+    /// Like `endComputation(seconds:)`, but ends early if a message from `peer` arrives. Returns whether the
+    /// computation finished before that.
     func endComputation(seconds: Double, untilMessageFrom peer: Int) throws(FabricError) -> Bool
     /// Runs `body` without charging its duration to the modelled clock.
     func unpriced(_ body: () -> Void)
@@ -37,8 +38,8 @@ protocol Transport: AnyObject {
     ) throws(FabricError)
     func complete(_ posted: Communicator.Posted) throws(FabricError)
     func completeAll() throws(FabricError)
-    /// Waits for the next message from `peer` and returns its bytes, which are valid until `finish`. On the wall clock the message may still be in
-    /// flight; `finish` waits until it has arrived.
+    /// Waits for the next message from `peer` and returns its bytes, which are valid until `finish`. On the wall clock
+    /// the message may still be in flight; `finish` waits until it has arrived.
     func peek(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer
     func finish(from peer: Int, releasing: Bool) throws(FabricError)
     func release(from peer: Int)
@@ -68,7 +69,8 @@ protocol Transport: AnyObject {
     /// begins, and returns when the receive port is free. `awaitPulled` waits until everything has arrived.
     func beginPull(_ stream: WindowStream, _ read: (_ place: Int) -> Void) throws(FabricError)
     func awaitPulled() throws(FabricError)
-    /// Begins to move a message to the owner of the stream. Calls `apply` for each window when its part has arrived, with the time of arrival.
+    /// Begins to move a message to the owner of the stream. Calls `apply` for each window when its part has arrived,
+    /// with the time of arrival.
     func post(
         _ stream: WindowStream, _ apply: @escaping (_ place: Int, _ seconds: Double) -> Void
     ) throws(FabricError)
@@ -77,7 +79,8 @@ protocol Transport: AnyObject {
     /// Whether the closure of a posted push may use the communicator. That is safe if the rank's own thread runs the
     /// closure, or if only one rank runs at a time.
     var appliesPostedInTurn: Bool { get }
-    /// Moves `byteCount` bytes from this rank to the window's owner, then calls `apply`, which returns whether it made an update.
+    /// Moves `byteCount` bytes from this rank to the window's owner, then calls `apply`, which returns whether it made
+    /// an update.
     func push(_ window: WindowMemory, byteCount: Int, _ apply: () -> Bool) throws(FabricError)
     /// Exchanges `byteCount` bytes with the owner of `window`, in both directions at the same time. Then calls `apply`.
     /// `own` is this rank's window.

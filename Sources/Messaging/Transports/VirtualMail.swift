@@ -20,8 +20,8 @@ extension UnsafeMutablePointer<VirtualMessage> {
 
 /// The messages in flight by receiver and sender, in the order in which they were posted.
 ///
-/// Each receiver has a small hash table of all ranks that have ever sent to it. So N ranks with few peers each take little memory, and a parameter
-/// server finds each of its N peers at once.
+/// Each receiver has a small hash table of all ranks that have ever sent to it. So N ranks with few peers each take
+/// little memory, and a parameter server finds each of its N peers at once.
 @safe final class VirtualMail {
     @unsafe private struct Lane {
         /// The sender's rank plus one; 0 in a free entry.

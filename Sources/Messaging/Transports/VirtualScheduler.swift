@@ -210,7 +210,8 @@ internal import SwitchModel
         leave(rank)
     }
 
-    /// Like `advance`, but at most until the next message from `peer` arrives. Returns whether the rank reached `time` before that.
+    /// Like `advance`, but at most until the next message from `peer` arrives. Returns whether the rank reached `time`
+    /// before that.
     func advance(_ rank: Int, to time: Double, untilMessageFrom peer: Int) -> Bool {
         if failure.isOver { return true }
         let state = unsafe states + rank
@@ -301,7 +302,8 @@ internal import SwitchModel
         }
     }
 
-    /// Waits until the next message from `peer` has arrived and returns it. It is valid until `finish`. Returns nil if the run is over.
+    /// Waits until the next message from `peer` has arrived and returns it. It is valid until `finish`. Returns nil if
+    /// the run is over.
     func receive(_ rank: Int, from peer: Int) -> UnsafeMutablePointer<VirtualMessage>? {
         if failure.isOver { return nil }
         if let message = unsafe mail.first(from: peer, to: rank) {
@@ -332,8 +334,8 @@ internal import SwitchModel
         unsafe states[peer].hasEnded && mail.first(from: peer, to: rank) == nil
     }
 
-    /// Waits for a message from any of `peers` and returns the sender of the one that arrives first; the lowest rank wins a tie. Returns nil if the
-    /// run is over. The caller must still receive the message.
+    /// Waits for a message from any of `peers` and returns the sender of the one that arrives first; the lowest rank
+    /// wins a tie. Returns nil if the run is over. The caller must still receive the message.
     func firstToArrive(_ rank: Int, of peers: [Int]) -> Int? {
         while !failure.isOver {
             if let first = earliest(to: rank, of: peers) {

@@ -13,7 +13,8 @@ final class VirtualTransport: Transport {
     var senders: [Int]?
     /// The time at which all of this rank's pending pulls will have arrived.
     private var pulledSeconds = 0.0
-    /// The arrival times of this rank's posted pushes. They are in order, because the pushes take turns at the rank's send port.
+    /// The arrival times of this rank's posted pushes. They are in order, because the pushes take turns at the rank's
+    /// send port.
     private var posted: Deque<Double> = []
 
     init(fabric: Fabric, rank: Int, lane: Int = 0, scheduler: VirtualScheduler) {

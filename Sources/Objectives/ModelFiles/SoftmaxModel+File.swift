@@ -24,8 +24,8 @@ extension SoftmaxModel {
 }
 
 extension SoftmaxModel {
-    /// Reads a model of several classes that this project or LIBLINEAR wrote. All numbers must be finite, and labels different whole numbers of at
-    /// most 64 bits.
+    /// Reads a model of several classes that this project or LIBLINEAR wrote. All numbers must be finite, and labels
+    /// different whole numbers of at most 64 bits.
     init(_ source: consuming ModelText) throws(InputError) {
         var text = source
         let words = try text.words("label")

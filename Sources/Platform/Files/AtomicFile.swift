@@ -113,7 +113,8 @@ public struct AtomicFile: ~Copyable {
     /// Checks that `path` can be written, without changing anything. Call this before a long run whose results go
     /// there.
     ///
-    /// Throws `InputError` if the folder does not exist, the path is a folder or a dangling link, or permission is missing.
+    /// Throws `InputError` if the folder does not exist, the path is a folder or a dangling link, or permission is
+    /// missing.
     public static func check(_ path: String, option: String? = nil) throws(InputError) {
         _ = try Destination(of: path, option: option)
     }
@@ -140,7 +141,8 @@ public struct AtomicFile: ~Copyable {
 
     private static func link(to descriptor: Int32) -> String { "/proc/self/fd/\(descriptor)" }
 
-    /// Calls `make` with hidden paths next to the target until one is free. Returns nil, with `errno` set, if `make` fails for another reason.
+    /// Calls `make` with hidden paths next to the target until one is free. Returns nil, with `errno` set, if `make`
+    /// fails for another reason.
     private static func atFreeName(beside target: String, _ make: (String) -> Int32) -> (made: Int32, path: String)? {
         // The temporary name does not include the target's name, because together they could exceed the file system's
         // limit on the length of a name.

@@ -1,4 +1,4 @@
-// Makes a `FileClaim` visible to commands that cannot see locks on its folder. Any thread may use this code.
+// Makes a `FileClaim` visible to commands that cannot see locks on its folder.
 
 import Glibc
 

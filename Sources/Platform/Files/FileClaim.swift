@@ -1,4 +1,4 @@
-// Tells other commands that this one will write a file. Any thread may use this code.
+// Tells other commands that this one will write a file.
 
 import Glibc
 

@@ -1,4 +1,4 @@
-// Recognises compressed files by their first bytes or their names. Any thread may use this code.
+// Recognises compressed files by their first bytes or their names.
 
 /// The supported compression formats. The raw value is the usual file extension.
 package enum FileCompression: String, CaseIterable {

@@ -1,7 +1,7 @@
 // Defines the error for a file that could be opened but not written completely, for example because the disk is full.
-// Any thread may throw it.
 
-/// A write that the system refused half-way. Unlike `InputError`, it means a failed run (exit code 1), not a wrong argument.
+/// A write that the system refused half-way. Unlike `InputError`, it means a failed run (exit code 1), not a wrong
+/// argument.
 @_documentation(visibility: internal)
 public struct FileWriteError: Error, Sendable, Equatable, CustomStringConvertible {
     /// The file as the user named it.

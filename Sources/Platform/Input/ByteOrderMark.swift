@@ -1,4 +1,4 @@
-// Recognises the byte order mark with which some programs begin a text file. Any thread may use this code.
+// Recognises the byte order mark with which some programs begin a text file.
 
 /// The byte order mark at the beginning of a text.
 @_documentation(visibility: internal)

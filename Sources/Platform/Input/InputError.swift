@@ -1,5 +1,5 @@
 // Defines the error for unusable arguments or input: one line with the place, what was found there and what was
-// expected. Any thread may throw it.
+// expected.
 
 /// Unusable arguments or input. The command prints it as one line and exits with code 2.
 ///

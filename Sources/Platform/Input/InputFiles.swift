@@ -1,4 +1,4 @@
-// Caches the small files that options and settings name, so that each is read once. Any thread may use this code.
+// Caches the small files that options and settings name, so that each is read once.
 
 /// A cache of file contents, by path. It is needed because a pipe can be read only once, and all runs of a command must
 /// see the same graph or trace file.

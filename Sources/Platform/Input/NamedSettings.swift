@@ -1,5 +1,4 @@
-// Reads and checks the settings of a component, such as the codec `quantize:bits=4,bucket=512`. Any thread may use
-// these plain values.
+// Reads and checks the settings of a component, such as the codec `quantize:bits=4,bucket=512`.
 
 /// A name and its settings. The caller takes the settings one by one; `finish` then refuses any that are left.
 public struct NamedSettings: Sendable {

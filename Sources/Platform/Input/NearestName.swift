@@ -1,4 +1,4 @@
-// Suggests the intended name for a misspelt one. Any thread may use this code.
+// Suggests the intended name for a misspelt one.
 
 extension Sequence where Element: StringProtocol {
     /// The name most similar to `text`; nil if every name differs in more than a third of its letters.
@@ -13,7 +13,8 @@ extension Sequence where Element: StringProtocol {
     }
 }
 
-/// The edit distance of two texts: the number of insertions, deletions, replacements and swaps of neighbouring letters between them.
+/// The edit distance of two texts: the number of insertions, deletions, replacements and swaps of neighbouring letters
+/// between them.
 private func editDistance(_ a: [Character], _ b: [Character]) -> Int {
     var rows = [[Int]](repeating: [Int](repeating: 0, count: b.count + 1), count: a.count + 1)
     for i in 0...a.count { rows[i][0] = i }

@@ -1,5 +1,4 @@
-// Defines the settings whose names appear both in the library and in its front ends. Any thread may use these
-// constants.
+// Defines the settings whose names appear both in the library and in its front ends.
 
 extension Setting {
     // MARK: Data

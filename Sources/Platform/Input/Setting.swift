@@ -1,5 +1,4 @@
-// Identifies a setting in errors, notes and records, so that each front end can show its own name for it. Any thread
-// may use this code.
+// Identifies a setting in errors, notes and records, so that each front end can show its own name for it.
 
 /// The name of something that a user can set, such as the step size.
 ///

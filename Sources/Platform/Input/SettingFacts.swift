@@ -1,5 +1,4 @@
-// Describes a setting `key=value` that follows the name of a codec or an algorithm. Any thread may use these plain
-// values.
+// Describes a setting `key=value` that follows the name of a codec or an algorithm.
 
 /// One setting of a codec or an algorithm, as the lists of settings show it.
 public struct SettingFacts: Sendable {

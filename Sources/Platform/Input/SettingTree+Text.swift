@@ -1,4 +1,4 @@
-// Reads and writes parts with their settings. Any thread may use it.
+// Reads and writes parts with their settings.
 //
 //     part  = NAME [":" KEY "=" value {"," KEY "=" value}]
 //     value = "[" part "]" | quoted text | marker path | anything up to the next comma

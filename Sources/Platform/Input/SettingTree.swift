@@ -1,5 +1,5 @@
 // Defines the parsed form of a part, which is a component with settings, such as
-// `diloco:outer=adamw:beta2=0.95,period=4`. Any thread may use these plain values.
+// `diloco:outer=adamw:beta2=0.95,period=4`.
 
 /// A name with settings, whose values may themselves be parts. The parser and the printer are in
 /// `SettingTree+Text.swift`.

@@ -1,5 +1,5 @@
 // Replaces and quotes text by Unicode scalars, as other programs do. Swift's `Character` would treat a quotation mark
-// with a combining accent as a different character, and so fail to escape it. Any thread may use this code.
+// with a combining accent as a different character, and so fail to escape it.
 
 extension String {
     /// The text with each occurrence of `scalar` replaced.

@@ -1,4 +1,4 @@
-// Finds the columns of a small table by the names in its header. Any thread may use this code.
+// Finds the columns of a small table by the names in its header.
 
 /// The positions of the requested columns in a table with a header.
 ///

@@ -1,4 +1,4 @@
-// Splits small tables of numbers, as people and spreadsheets save them, into fields. Any thread may use this code.
+// Splits small tables of numbers, as people and spreadsheets save them, into fields.
 
 extension TextLines {
     /// A line of a table and its fields.

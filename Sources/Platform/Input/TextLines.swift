@@ -1,4 +1,4 @@
-// Reads small text files with one record per line. Any thread may use this code.
+// Reads small text files with one record per line.
 
 internal import Glibc
 
@@ -15,8 +15,8 @@ public struct TextLines: Sendable {
 
     /// Reads the file `path`, or standard input for `-`. The text is in UTF-8, or in UTF-16 with a byte order mark.
     ///
-    /// Throws if the file does not exist, is longer than `maximumBytes` or is not such a text. `expected` says in errors what the file should
-    /// be.
+    /// Throws if the file does not exist, is longer than `maximumBytes` or is not such a text. `expected` says in
+    /// errors what the file should be.
     public init(reading path: String, expected: String) throws(InputError) {
         try self.init(reading: path, expected: expected, atMost: Self.maximumBytes)
     }

@@ -1,4 +1,4 @@
-// Parses durations as people write them, such as `50us`. Any thread may use this code.
+// Parses durations as people write them, such as `50us`.
 
 /// A duration such as `50us`, `2ms`, `1.5s` or `3min`. A plain number such as `1.5` means seconds.
 @_documentation(visibility: internal)

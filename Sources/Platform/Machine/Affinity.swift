@@ -1,4 +1,4 @@
-// Reads and sets the CPUs on which the calling thread may run. Any thread may use this code.
+// Reads and sets the CPUs on which the calling thread may run.
 
 internal import CPlatformShims
 internal import Glibc

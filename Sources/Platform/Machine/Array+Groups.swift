@@ -1,4 +1,4 @@
-// Splits lists into groups, and merges them. Any thread may use this code.
+// Splits lists into groups, and merges them.
 
 extension Array {
     /// Groups the elements by key. The groups are in the order in which their keys first occur.

@@ -5,7 +5,8 @@ internal import Glibc
 
 /// The current load of the CPUs.
 enum BusyCPUs {
-    /// The number of threads of other processes that run, or are ready to run, on each CPU. CPUs without any are left out.
+    /// The number of threads of other processes that run, or are ready to run, on each CPU. CPUs without any are left
+    /// out.
     ///
     /// Takes some milliseconds if the machine is busy. In a container it sees only the container's threads.
     static func now() -> [Int: Int] {
@@ -35,8 +36,8 @@ enum BusyCPUs {
     private static func runningCPU(_ stat: String) -> Int? {
         // A large machine has thousands of sleeping threads, and splitting their lines would take long.
         guard unsafe strstr(stat, ") R ") != nil else { return nil }
-        // The second field, the name in parentheses, may itself contain blanks and parentheses. After it, the state is field 0 and the CPU field
-        // 36.
+        // The second field, the name in parentheses, may itself contain blanks and parentheses. After it, the state is
+        // field 0 and the CPU field 36.
         guard let end = stat.lastIndex(of: ")") else { return nil }
         let fields = stat[stat.index(after: end)...].split(separator: " ")
         return fields.count > 36 && fields[0] == "R" ? Int(fields[36]) : nil

@@ -1,4 +1,4 @@
-// Tells other processes of this program which CPUs this one has chosen for its workers. Any thread may use this code.
+// Tells other processes of this program which CPUs this one has chosen for its workers.
 
 internal import Glibc
 

@@ -1,4 +1,4 @@
-// Chooses CPUs that are a given distance apart. Any thread may use these plain values.
+// Chooses CPUs that are a given distance apart.
 
 /// How far apart workers are placed, from near to far. "L3" stands for any last-level cache.
 ///
@@ -22,7 +22,8 @@ package enum CPUDistance: String, Sendable, CaseIterable {
         return self == .smtSiblings ? cores.reduce(0) { $0 + $1.cpus.count } : cores.count
     }
 
-    /// The CPUs in the order in which workers are assigned to them. Throws if the usable CPUs do not have this distance.
+    /// The CPUs in the order in which workers are assigned to them. Throws if the usable CPUs do not have this
+    /// distance.
     func order(on topology: Topology) throws(InputError) -> [Int] {
         let cores = cores(on: topology)
         if cores.isEmpty {

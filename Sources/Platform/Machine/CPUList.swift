@@ -1,5 +1,5 @@
 // Parses and formats the kernel's notations for sets of CPUs or memory nodes: lists ("0-3,8") and masks
-// ("00000000,0000010f"). Any thread may use this code.
+// ("00000000,0000010f").
 
 /// Lists of CPU or memory node numbers as text.
 @_documentation(visibility: internal)
@@ -8,7 +8,8 @@ public enum CPUList {
     /// 8191.
     static let largest = 65_535
 
-    /// The numbers of a list such as `0-3,8`, in the given order and with repetitions. `place` names the text in errors.
+    /// The numbers of a list such as `0-3,8`, in the given order and with repetitions. `place` names the text in
+    /// errors.
     public static func parse(_ text: String, at place: String) throws(InputError) -> [Int] {
         func refuse() -> InputError {
             let shown = text.utf8.count <= 200 ? text : text.prefix(100) + "…"

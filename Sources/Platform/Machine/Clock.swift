@@ -1,4 +1,4 @@
-// Reads the clock with which all durations are measured. Any thread may use this code.
+// Reads the clock with which all durations are measured.
 
 internal import Glibc
 

@@ -1,7 +1,7 @@
-// Measures how long a reading of the clock takes. Any thread may use this code.
+// Measures how long a reading of the clock takes.
 
-/// The cost of `monotonicNanoseconds`. It is about 25 ns if the kernel's clock source is the time-stamp counter, and over
-/// a microsecond with `hpet` or `acpi_pm`.
+/// The cost of `monotonicNanoseconds`. It is about 25 ns if the kernel's clock source is the time-stamp counter, and
+/// over a microsecond with `hpet` or `acpi_pm`.
 package enum ClockCost {
     /// From this cost on, the clock takes longer than the shortest operations that are timed.
     private static let slowNanoseconds: UInt64 = 700

@@ -1,4 +1,4 @@
-// Reads the limits that control groups (versions 1 and 2) set for a process. Any thread may use this code.
+// Reads the limits that control groups (versions 1 and 2) set for a process.
 
 /// The CPUs, memory nodes, CPU time and memory that control groups allow a process.
 struct ControlGroup: Equatable {
@@ -111,7 +111,8 @@ struct ControlGroup: Equatable {
         availableBytes = min(availableBytes ?? left, left)
     }
 
-    /// The sum of the lines `NAME NUMBER` with one of these names. Ignores numbers above `Int.max / 100`, so that the sum cannot overflow.
+    /// The sum of the lines `NAME NUMBER` with one of these names. Ignores numbers above `Int.max / 100`, so that the
+    /// sum cannot overflow.
     private static func sum(_ text: String?, of names: [String]) -> Int {
         (text ?? "").split(separator: "\n").reduce(0) { sum, line in
             let words = line.split(separator: " ")

@@ -1,4 +1,4 @@
-// Finds where control groups are mounted, and the folders of a group there. Any thread may use this code.
+// Finds where control groups are mounted, and the folders of a group there.
 
 /// A mounted hierarchy of control groups, or a mounted part of one.
 struct ControlGroupMount {
@@ -56,7 +56,8 @@ struct ControlGroupMount {
         guard let path, path.utf8.count <= 4_096 else { return [prefix] }
         let whole = path.split(separator: "/")
         let shown = root.split(separator: "/")
-        // With `..`, the group or the mount lies outside this process's namespace, and the names between them are unknown.
+        // With `..`, the group or the mount lies outside this process's namespace, and the names between them are
+        // unknown.
         if whole.contains("..") || shown.contains("..") { return [prefix] }
         guard whole.starts(with: shown) else { return [] }
         let parts = whole.dropFirst(shown.count)

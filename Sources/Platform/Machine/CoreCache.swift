@@ -1,4 +1,4 @@
-// Decides from the machine's caches whether a loop should prefetch a model's weights. Any thread may use this code.
+// Decides from the machine's caches whether a loop should prefetch a model's weights.
 
 /// The cache that a core has to itself.
 package enum CoreCache {

@@ -12,7 +12,8 @@ public enum InstructionSet: Sendable, CaseIterable {
     /// AVX-512 with VBMI2 and VAES: Intel from Ice Lake, AMD from Zen 4.
     case avx512
 
-    /// The widest instruction set of this processor, or `baseline` if the environment variable RELAXED_INSTRUCTIONS is `baseline`.
+    /// The widest instruction set of this processor, or `baseline` if the environment variable RELAXED_INSTRUCTIONS is
+    /// `baseline`.
     public static let best: InstructionSet = avx512.isAvailable && !isKeptToBaseline ? .avx512 : .baseline
 
     /// Like `best`, for matrix products. Their wide kernels use neither VBMI2 nor VAES, so Skylake and Cascade Lake run

@@ -1,5 +1,4 @@
-// Reads the kernel's small text files, either those of this machine or copies from another one. Any thread may use this
-// code.
+// Reads the kernel's small text files, either those of this machine or copies from another one.
 
 internal import Glibc
 
@@ -20,7 +19,8 @@ struct MachineFiles {
     /// The greatest length of the list of mounts. It is enough for a machine with thousands of containers.
     static let maximumBytesOfMounts = 16 << 20
 
-    /// The text of a regular file without leading and trailing blanks; nil if it cannot be read or is longer than `maximumBytes`.
+    /// The text of a regular file without leading and trailing blanks; nil if it cannot be read or is longer than
+    /// `maximumBytes`.
     func text(_ path: String, maximumBytes: Int = Self.maximumBytes) -> String? {
         // Opens the file without blocking, and accepts only regular files. A copied folder might contain a pipe or a
         // device, and reading those could hang.

@@ -1,4 +1,4 @@
-// Reads and sets the kernel's policies for memory nodes. Any thread may use this code.
+// Reads and sets the kernel's policies for memory nodes.
 
 internal import CNUMA
 internal import Glibc
@@ -12,8 +12,8 @@ public enum NUMA {
     /// libnuma still report that NUMA is available. They then print an error for every failed call.
     public static let isAvailable = numa_available() >= 0 && startingPolicy != nil
 
-    /// Whether this program may choose the nodes. If the process was started with a memory policy (`numactl --membind` or `--interleave`), that
-    /// policy applies instead.
+    /// Whether this program may choose the nodes. If the process was started with a memory policy (`numactl --membind`
+    /// or `--interleave`), that policy applies instead.
     static let mayChooseNodes = isAvailable && startingPolicy?.mode == MPOL_DEFAULT
 
     /// The nodes to which `numactl --membind` has bound the process; nil if it has not.

@@ -1,4 +1,4 @@
-// Assigns workers to CPUs, memory nodes and replicas. Any thread may use these plain values.
+// Assigns workers to CPUs, memory nodes and replicas.
 
 /// The CPU, memory node and replica of every worker.
 public struct Placement: Sendable, Equatable, Encodable {

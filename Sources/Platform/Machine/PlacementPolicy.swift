@@ -1,4 +1,4 @@
-// Defines the policies that distribute workers over a machine's CPUs. Any thread may use these plain values.
+// Defines the policies that distribute workers over a machine's CPUs.
 
 /// The order in which workers are assigned to CPUs. The named policies take fast cores before slow ones.
 public enum PlacementPolicy: Sendable, Equatable, CustomStringConvertible {

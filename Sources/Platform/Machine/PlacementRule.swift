@@ -1,4 +1,4 @@
-// Defines all placements that a front end can name. Any thread may use these plain values.
+// Defines all placements that a front end can name.
 
 /// A `PlacementPolicy`, or a placement that depends on the caches. The latter cannot be new cases of `PlacementPolicy`,
 /// because that would break existing programs that switch over it.

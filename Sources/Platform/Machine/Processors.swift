@@ -1,4 +1,4 @@
-// Reads the cores and caches of a machine, and remembers those of this one. Any thread may use this code.
+// Reads the cores and caches of a machine, and remembers those of this one.
 
 /// The cores and caches of the CPUs that are online.
 struct Processors {

@@ -1,4 +1,4 @@
-// Describes the running program. Any thread may use this code.
+// Describes the running program.
 
 internal import CPlatformShims
 

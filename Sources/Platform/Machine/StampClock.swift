@@ -1,12 +1,11 @@
-// Provides the clock for timestamps of updates: the cheapest one that is consistent across this machine's cores. Any
-// thread may use this code.
+// Provides the clock for timestamps of updates: the cheapest one that is consistent across this machine's cores.
 
 public import CPlatformShims
 
 /// A clock that counts in ticks. Timestamps from different cores can be compared.
 ///
-/// It is the time-stamp counter if the processor guarantees a constant rate and the kernel still lists the counter as a clock. Otherwise it is
-/// the monotonic clock, whose ticks are nanoseconds.
+/// It is the time-stamp counter if the processor guarantees a constant rate and the kernel still lists the counter as a
+/// clock. Otherwise it is the monotonic clock, whose ticks are nanoseconds.
 @_documentation(visibility: internal)
 @frozen public struct StampClock: Sendable {
     public enum Source: String, Codable, Sendable {
@@ -45,7 +44,8 @@ public import CPlatformShims
         isCounter ? relaxed_counter() : monotonicNanoseconds()
     }
 
-    /// The number of ticks per second, accurate to about 0.1%. Measured from the creation of the clock, over at least a millisecond.
+    /// The number of ticks per second, accurate to about 0.1%. Measured from the creation of the clock, over at least a
+    /// millisecond.
     public var ticksPerSecond: Double {
         guard isCounter else { return 1e9 }
         while monotonicNanoseconds() - start.nanoseconds < 1_000_000 {}

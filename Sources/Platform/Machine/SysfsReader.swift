@@ -205,7 +205,8 @@ struct SysfsReader {
     }
 }
 
-/// Reads sets of online CPUs from files. Each distinct text is parsed only once, because a thousand CPUs may share one long list.
+/// Reads sets of online CPUs from files. Each distinct text is parsed only once, because a thousand CPUs may share one
+/// long list.
 private struct OnlineLists {
     private let files: MachineFiles
     private let online: Set<Int>

@@ -1,4 +1,4 @@
-// Describes the structure of a machine and the part of it that this process may use. Any thread may use this code.
+// Describes the structure of a machine and the part of it that this process may use.
 
 import Glibc
 
@@ -70,7 +70,8 @@ public struct Topology: Sendable, Equatable, Codable {
     public let offlineCPUs: [Int]
     /// On a machine with fast and slow cores: the online CPUs of each kind, the fastest kind first. Otherwise nil.
     public let cpusBySpeed: [[Int]]?
-    /// The CPUs on which this process may run: online, in its affinity and in its control group. Ascending, never empty.
+    /// The CPUs on which this process may run: online, in its affinity and in its control group. Ascending, never
+    /// empty.
     public let usableCPUs: [Int]
     /// The nodes whose memory this process may use, ascending.
     public let memoryNodes: [Int]
@@ -118,7 +119,8 @@ public struct Topology: Sendable, Equatable, Codable {
     /// The topology of a machine that is described by copies of its files. `machineRoot` is the folder with its `sys`,
     /// its `proc` and the control-group mounts named in `proc/self/mountinfo` or `proc/mounts`.
     ///
-    /// The affinity is read from `proc/self/status` if that file exists. Throws if `sys/devices/system/cpu` cannot be read or no CPU is usable.
+    /// The affinity is read from `proc/self/status` if that file exists. Throws if `sys/devices/system/cpu` cannot be
+    /// read or no CPU is usable.
     public init(machineRoot: String) throws(InputError) {
         if machineRoot.isEmpty {
             // Refuses an empty path, which would silently read this machine's files.
@@ -217,8 +219,8 @@ public struct Topology: Sendable, Equatable, Codable {
         return data.filter { $0.level == last }.map(\.cpus)
     }
 
-    /// The usable memory node nearest to `node`: `node` itself if possible, and the lowest number among equally near ones; nil if no memory node
-    /// is usable.
+    /// The usable memory node nearest to `node`: `node` itself if possible, and the lowest number among equally near
+    /// ones; nil if no memory node is usable.
     func memoryNode(nearestTo node: Int) -> Int? {
         if memoryNodes.contains(node) { return node }
         guard let from = nodes.first(where: { $0.node == node }) else { return memoryNodes.first }

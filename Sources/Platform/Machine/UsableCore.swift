@@ -1,4 +1,4 @@
-// Orders cores so that consecutive workers are far apart. Any thread may use these plain values.
+// Orders cores so that consecutive workers are far apart.
 
 /// A core of which this process may use at least one CPU, and the parts of the machine that it belongs to.
 struct UsableCore {

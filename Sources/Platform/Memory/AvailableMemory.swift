@@ -1,4 +1,4 @@
-// Finds out how much more memory this process can get. Any thread may use this code.
+// Finds out how much more memory this process can get.
 
 /// The number of bytes that this process can still use before the kernel refuses more or kills the process.
 ///

@@ -1,5 +1,4 @@
-// Keeps the pages of a buffer mapped while a host program still has arrays that point to them. Any thread may use this
-// code.
+// Keeps the pages of a buffer mapped while a host program still has arrays that point to them.
 
 internal import Glibc
 internal import Synchronization

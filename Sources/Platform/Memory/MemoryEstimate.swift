@@ -1,4 +1,4 @@
-// Estimates the memory that a run will take. Any thread may use these plain values.
+// Estimates the memory that a run will take.
 
 /// The sum of the memory that the parts of a run report before they allocate it.
 @_documentation(visibility: internal)
@@ -21,7 +21,8 @@ public struct MemoryEstimate: Sendable {
         return overflow ? .max : max(sum, peakMemoryBytes())
     }
 
-    /// Throws if the estimate exceeds the free memory, so that the kernel does not kill the process in the middle of the run.
+    /// Throws if the estimate exceeds the free memory, so that the kernel does not kill the process in the middle of
+    /// the run.
     ///
     /// - Parameters:
     ///   - place: the option or file that requires the memory.

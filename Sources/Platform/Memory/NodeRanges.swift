@@ -1,5 +1,5 @@
-// Assigns ranges of array elements to memory nodes. Any thread may use this code. The number of ranges is kept small:
-// each costs a system call and up to two memory mappings, and a process may have only 65,530 mappings.
+// Assigns ranges of array elements to memory nodes. The number of ranges is kept small: each costs a system call and up
+// to two memory mappings, and a process may have only 65,530 mappings.
 
 /// Ranges of elements and the memory nodes on which they should lie.
 @_documentation(visibility: internal)

@@ -1,4 +1,4 @@
-// Asks the kernel for huge pages in memory from malloc. Any thread may use this code.
+// Asks the kernel for huge pages in memory from malloc.
 
 internal import Glibc
 

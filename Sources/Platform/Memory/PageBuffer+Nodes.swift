@@ -7,8 +7,9 @@ internal import Glibc
 extension PageBuffer {
     /// Puts the pages that hold `range` on a memory node, whether they have been touched already or not.
     ///
-    /// Pages that are only partly in `range` are included. The node is a preference: if it is full, the kernel takes another. Does nothing
-    /// without NUMA, or if the process was started with a memory policy, which this would override.
+    /// Pages that are only partly in `range` are included. The node is a preference: if it is full, the kernel takes
+    /// another. Does nothing without NUMA, or if the process was started with a memory policy, which this would
+    /// override.
     public func bind(_ range: Range<Int>, toNode node: Int) { bind(NodeRanges(range, over: [node])) }
 
     /// Puts the pages of each piece on its nodes. If a piece has several nodes, its pages are interleaved over them.
@@ -55,12 +56,13 @@ extension PageBuffer {
         unsafe mbind(start, UInt(pages.count), policy, mask, bits, moving ? UInt32(MPOL_MF_MOVE) : 0)
     }
 
-    /// Copies the touched pages of a range to newly allocated pages, which the kernel takes from the nodes of the current policy. Addresses do
-    /// not change.
+    /// Copies the touched pages of a range to newly allocated pages, which the kernel takes from the nodes of the
+    /// current policy. Addresses do not change.
     func renew(_ pages: Range<Int>, keepsHugePages: Bool = true) {
         // Aligns the blocks to huge pages, so that each of these is replaced as a whole.
         let first = unsafe pages.lowerBound - (Int(bitPattern: base) + pages.lowerBound) % Page.hugeBytes
-        // Each thread buffers one slice at a time. A block has four slices, so the buffers add at most 25% to the memory.
+        // Each thread buffers one slice at a time. A block has four slices, so the buffers add at most 25% to the
+        // memory.
         let slice = keepsHugePages ? Page.hugeBytes : Page.hugeBytes / 16
         Blocks.forEach(of: pages.upperBound - first, length: 4 * slice) { block in
             for start in stride(from: first + block.lowerBound, to: first + block.upperBound, by: slice) {
@@ -78,7 +80,8 @@ extension PageBuffer {
         defer { unsafe copy.deallocate() }
         var page = 0
         while page < residency.count {
-            // Skips pages that are not in memory: untouched ones take no space, and swapped-out ones must not be dropped.
+            // Skips pages that are not in memory: untouched ones take no space, and swapped-out ones must not be
+            // dropped.
             let run = residency[page...].prefix { ($0 & 1 != 0) == (residency[page] & 1 != 0) }
             defer { page = run.endIndex }
             if run[page] & 1 == 0 { continue }
@@ -90,7 +93,8 @@ extension PageBuffer {
         }
     }
 
-    /// The memory nodes on which the touched pages of `range` lie, ascending, as the kernel reports; empty without NUMA.
+    /// The memory nodes on which the touched pages of `range` lie, ascending, as the kernel reports; empty without
+    /// NUMA.
     public func nodes(ofPagesIn range: Range<Int>) -> [Int] { pageCounts(in: range).keys.sorted() }
 
     /// The number of touched pages of `range` on each memory node, as the kernel reports; empty without NUMA.

@@ -4,14 +4,15 @@
 internal import CPlatformShims
 internal import Glibc
 
-/// An array in pages of its own. It grows without copying, returns memory when it shrinks, and can be bound to memory nodes by range.
+/// An array in pages of its own. It grows without copying, returns memory when it shrinks, and can be bound to memory
+/// nodes by range.
 ///
 /// The elements are 0 at first, and a page takes memory only once it has been touched. Do not use this for small
 /// arrays: a buffer takes at least one page (4096 bytes on x86-64) and a system call.
 @_documentation(visibility: internal)
 @safe public struct PageBuffer<Element: BitwiseCopyable>: ~Copyable, @unchecked Sendable {
-    // Sendable: `pointer` and `count` change only under exclusive access (`mutating`). The elements are raw memory, and the code that shares
-    // them between threads orders the accesses.
+    // Sendable: `pointer` and `count` change only under exclusive access (`mutating`). The elements are raw memory, and
+    // the code that shares them between threads orders the accesses.
 
     /// The number of elements.
     public private(set) var count: Int
@@ -33,7 +34,8 @@ internal import Glibc
     /// buffer's life.
     @inlinable public var pointer: UnsafeMutablePointer<Element> { unsafe base }
 
-    /// A buffer of `count` elements, all zero. `hugePages` requests 2 MiB pages whenever the buffer is at least that large.
+    /// A buffer of `count` elements, all zero. `hugePages` requests 2 MiB pages whenever the buffer is at least that
+    /// large.
     ///
     /// Throws if the kernel refuses the memory.
     public init(count: Int, hugePages: Bool = false) throws(InputError) {

@@ -37,7 +37,8 @@ public struct Backoff: Sendable {
     /// When a long spin yields next; 0 before its first check of the clock.
     private var nextYield: UInt64 = 0
 
-    /// A wait among `threads` threads. If they outnumber the CPUs, it does not spin, because the awaited thread may need this CPU.
+    /// A wait among `threads` threads. If they outnumber the CPUs, it does not spin, because the awaited thread may
+    /// need this CPU.
     public init(threads: Int = 2) { self.init(threads <= Affinity.processCPUCount ? .briefly : .never) }
 
     package init(_ spinning: Spinning) {
@@ -45,7 +46,8 @@ public struct Backoff: Sendable {
         yieldsLeft = spinning == .long ? Self.longSpinYields : 0
     }
 
-    /// Pauses the processor once or, after spinning, yields the CPU. Returns false at once when it is time to sleep on a futex instead.
+    /// Pauses the processor once or, after spinning, yields the CPU. Returns false at once when it is time to sleep on
+    /// a futex instead.
     public mutating func pauseBriefly() -> Bool {
         if round < Self.spinRounds {
             relaxed_pause()

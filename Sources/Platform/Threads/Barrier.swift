@@ -6,8 +6,9 @@ internal import Synchronization
 /// A reusable barrier for `count` threads. Everything that a thread wrote before the barrier is visible to all threads
 /// after it.
 ///
-/// Threads meet in groups of eight. The last thread of each group continues to a group of the next level, and releases its
-/// own group when it returns. So at most eight threads use a cache line, and a wait takes time in proportion to log N.
+/// Threads meet in groups of eight. The last thread of each group continues to a group of the next level, and releases
+/// its own group when it returns. So at most eight threads use a cache line, and a wait takes time in proportion
+/// to log N.
 @_documentation(visibility: internal)
 @safe public struct Barrier: ~Copyable, @unchecked Sendable {
     // Sendable: the pointer never changes, and the groups change only atomically.
@@ -85,8 +86,9 @@ internal import Synchronization
         let end = UInt32(truncatingIfNeeded: round &+ 1)
         if unsafe position + 1 == group.pointee.size {
             if let parent = unsafe group.pointee.parent { unsafe arrive(at: groups + parent) }
-            // Releases all threads' writes: pairs with the acquiring load below. Sequentially consistent, like the count of sleepers: either
-            // this thread sees a sleeper, or the kernel sees the new round and does not let that thread sleep.
+            // Releases all threads' writes: pairs with the acquiring load below. Sequentially consistent, like the
+            // count of sleepers: either this thread sees a sleeper, or the kernel sees the new round and does not let
+            // that thread sleep.
             unsafe completed.pointee.store(end, ordering: .sequentiallyConsistent)
             if unsafe group.pointee.sleepers.value.load(ordering: .sequentiallyConsistent) > 0 {
                 unsafe group.pointee.completed.wakeAll()

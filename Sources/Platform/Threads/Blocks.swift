@@ -1,4 +1,4 @@
-// Runs a loop over rows or features on all cores. Any thread may use this code.
+// Runs a loop over rows or features on all cores.
 
 internal import Synchronization
 
@@ -16,7 +16,8 @@ internal import Synchronization
     /// The number of threads that would work on a long loop if this thread started one. No result may depend on it.
     package static var threadCount: Int { SpareThreads.count }
 
-    /// From now on, at most `count` threads work on a loop. This is for processes that share their machine with many others.
+    /// From now on, at most `count` threads work on a loop. This is for processes that share their machine with many
+    /// others.
     package static func limitThreads(to count: Int) { SpareThreads.requestedLimit.store(count, ordering: .relaxed) }
 
     /// Calls `body` with each block of `0..<count`. All blocks but the last have `length` elements.

@@ -1,4 +1,4 @@
-// Lets threads wait for an event, with a time limit. Any thread may use this code.
+// Lets threads wait for an event, with a time limit.
 
 internal import Synchronization
 

@@ -1,4 +1,4 @@
-// Implements a fair lock for workers that take it again and again. Any thread may use this code.
+// Implements a fair lock for workers that take it again and again.
 
 internal import CPlatformShims
 internal import Synchronization

@@ -1,4 +1,4 @@
-// Lets threads sleep until a word of memory changes. Any thread may use this code.
+// Lets threads sleep until a word of memory changes.
 
 internal import CPlatformShims
 internal import Glibc
@@ -6,7 +6,8 @@ public import Synchronization
 
 /// A 32-bit atomic word on which threads of this process can sleep. It has a fixed address and 128 bytes of its own.
 ///
-/// The kernel puts a thread to sleep only if the word still holds the value that the thread expects, so no change is missed.
+/// The kernel puts a thread to sleep only if the word still holds the value that the thread expects, so no change is
+/// missed.
 @_documentation(visibility: internal)
 @safe public struct Futex: ~Copyable, @unchecked Sendable {
     // Sendable: the pointer never changes, and the word behind it is only accessed atomically.

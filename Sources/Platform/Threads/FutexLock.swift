@@ -1,8 +1,9 @@
-// Implements a lock for very short critical sections. Any thread may use this code.
+// Implements a lock for very short critical sections.
 
 public import Synchronization
 
-/// A mutual exclusion lock that spins, then yields, then sleeps. Without contention, taking and releasing it cost one atomic instruction each.
+/// A mutual exclusion lock that spins, then yields, then sleeps. Without contention, taking and releasing it cost one
+/// atomic instruction each.
 ///
 /// It is not fair and not recursive.
 @_documentation(visibility: internal)
@@ -46,7 +47,8 @@ public struct FutexLock: ~Copyable, Sendable {
             let taken = unsafe futex.word.pointee.compareExchange(expected: 0, desired: 1, ordering: .acquiring)
             if taken.exchanged { return }
         }
-        // A thread that has slept sets the word to 2, because other threads may still sleep. A needless wake is harmless.
+        // A thread that has slept sets the word to 2, because other threads may still sleep. A needless wake is
+        // harmless.
         while unsafe futex.word.pointee.exchange(2, ordering: .acquiring) != 0 {
             futex.wait(while: 2)
         }

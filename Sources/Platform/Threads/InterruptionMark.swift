@@ -13,7 +13,8 @@ internal import Glibc
 @frozen @safe public struct InterruptionMark {
     @usableFromInline let word: UnsafeMutableRawPointer
 
-    /// The calling thread's mark, which no other thread may use; nil if the kernel or the C library (glibc before 2.35) does not support it.
+    /// The calling thread's mark, which no other thread may use; nil if the kernel or the C library (glibc before 2.35)
+    /// does not support it.
     public init?() {
         guard let word = unsafe relaxed_sequence_word() else { return nil }
         unsafe self.word = unsafe word
@@ -26,7 +27,8 @@ internal import Glibc
     @inlinable @inline(__always) public var bits: UInt64 { unsafe relaxed_sequence(word) }
 }
 
-/// How often the calling thread has left its core so far, because it waited or because the operating system interrupted it.
+/// How often the calling thread has left its core so far, because it waited or because the operating system interrupted
+/// it.
 @_documentation(visibility: internal)
 public func threadContextSwitches() -> UInt64 {
     let usage = threadUsage()

@@ -1,4 +1,4 @@
-// Defines a value that is protected by a lock. Any thread may use this code.
+// Defines a value that is protected by a lock.
 
 /// A value that can only be accessed while holding its lock.
 ///

@@ -1,4 +1,4 @@
-// Defines a counter that has cache lines of its own, to avoid false sharing. Any thread may use this code.
+// Defines a counter that has cache lines of its own, to avoid false sharing.
 
 public import Synchronization
 

@@ -1,4 +1,4 @@
-// Keeps the threads that help with the loops of `Blocks`. Any thread may use this code.
+// Keeps the threads that help with the loops of `Blocks`.
 
 internal import CPlatformShims
 internal import Glibc

@@ -1,4 +1,4 @@
-// Starts the threads of this project. Any thread may use this code.
+// Starts the threads of this project.
 
 package import Glibc
 

@@ -7,7 +7,8 @@ internal import Synchronization
 
 /// N persistent threads, each pinned to its CPU. They run one body at a time, once per rank.
 ///
-/// The workers may far outnumber the CPUs. They sleep between runs, and end when the team is deallocated, which waits for them.
+/// The workers may far outnumber the CPUs. They sleep between runs, and end when the team is deallocated, which waits
+/// for them.
 public final class WorkerTeam: Sendable {
     /// The CPU and the memory node of each worker. Worker `rank` is described by `placement.workers[rank]`.
     public let placement: Placement
@@ -21,8 +22,8 @@ public final class WorkerTeam: Sendable {
     /// This was measured, and covers stack pages and the C library's per-thread data.
     public static let threadBytes = 16 << 10
 
-    /// Starts one thread per worker of `placement`, pins it to its CPU and checks that the kernel has done so. Where NUMA is available, the
-    /// thread gets its memory from its memory node.
+    /// Starts one thread per worker of `placement`, pins it to its CPU and checks that the kernel has done so. Where
+    /// NUMA is available, the thread gets its memory from its memory node.
     ///
     /// Throws if the kernel refuses to pin a thread; the error names the rank and the CPU. Also throws if the kernel
     /// refuses to start more threads; the error names the number of threads that were started.
@@ -62,7 +63,8 @@ public final class WorkerTeam: Sendable {
         try pinWorkers()
     }
 
-    /// Lets each worker pin itself to its CPU and prefer its memory node. Throws for the lowest rank that the kernel refuses.
+    /// Lets each worker pin itself to its CPU and prefer its memory node. Throws for the lowest rank that the kernel
+    /// refuses.
     private func pinWorkers() throws(InputError) {
         let refusals = Locked<[Int: String]>([:])
         run { [placement] rank in
@@ -92,11 +94,11 @@ public final class WorkerTeam: Sendable {
         for thread in threads { pthread_join(thread, nil) }
     }
 
-    /// Runs `body(rank)` once on every worker and returns the duration in seconds when all have finished. Until then, calls `whileWaiting` on
-    /// the calling thread about every `seconds` seconds.
+    /// Runs `body(rank)` once on every worker and returns the duration in seconds when all have finished. Until then,
+    /// calls `whileWaiting` on the calling thread about every `seconds` seconds.
     ///
-    /// The duration begins when the last worker has arrived at the start, so it excludes waking the threads, and ends when the last worker has
-    /// finished. Must not be called by two threads at once, nor from a body.
+    /// The duration begins when the last worker has arrived at the start, so it excludes waking the threads, and ends
+    /// when the last worker has finished. Must not be called by two threads at once, nor from a body.
     @discardableResult
     public func run(
         _ body: @Sendable (_ rank: Int) -> Void, whileWaiting: () -> Void = {}, every seconds: Double = 1e6
@@ -108,8 +110,8 @@ public final class WorkerTeam: Sendable {
         }
     }
 
-    /// The CPU to which each worker is still pinned, by rank; nil if it is not pinned. Linux removes the pinning permanently if the CPU goes
-    /// offline. Has the same restrictions as `run`.
+    /// The CPU to which each worker is still pinned, by rank; nil if it is not pinned. Linux removes the pinning
+    /// permanently if the CPU goes offline. Has the same restrictions as `run`.
     public func pinnedCPUs() -> [Int?] {
         let cpus = Locked(placement.workers.map(\.cpu))
         if placement.workers.allSatisfy({ $0.cpu == nil }) { return cpus.withLock { $0 } }
@@ -122,7 +124,8 @@ public final class WorkerTeam: Sendable {
         return cpus.withLock { $0 }
     }
 
-    /// Starts `body(rank)` on every worker and returns at once. Call `awaitEnd` afterwards. Has the same restrictions as `run`.
+    /// Starts `body(rank)` on every worker and returns at once. Call `awaitEnd` afterwards. Has the same restrictions
+    /// as `run`.
     public func start(_ body: @escaping @Sendable (_ rank: Int) -> Void) { state.begin(body) }
 
     /// Waits for the body that `start` has started. Returns true when all workers have finished it, or false as soon as
@@ -149,8 +152,8 @@ private final class ThreadArgument: Sendable {
 
 /// The state that the caller and the workers of a team share.
 private final class TeamState: @unchecked Sendable {
-    // Sendable: the caller writes `body` and `isStopping` only while no worker reads them: after the acquire of `status` and before the release of
-    // `generation`. Everything else is atomic.
+    // Sendable: the caller writes `body` and `isStopping` only while no worker reads them: after the acquire of
+    // `status` and before the release of `generation`. Everything else is atomic.
 
     // The values of `status`.
     private static var running: UInt32 { 0 }

@@ -1,4 +1,4 @@
-// Reads dense models that lack the key `joins-labels`. Any thread may use this code.
+// Reads dense models that lack the key `joins-labels`.
 
 internal import Objectives
 

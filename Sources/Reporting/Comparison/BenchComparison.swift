@@ -1,4 +1,4 @@
-// Compares the times of two runs of a benchmark, row by row. Any thread may use this code.
+// Compares the times of two runs of a benchmark, row by row.
 
 import Glibc
 package import Platform

@@ -1,4 +1,4 @@
-// Estimates how much the times of two runs of a benchmark differ by chance. Any thread may use this code.
+// Estimates how much the times of two runs of a benchmark differ by chance.
 
 import Glibc
 

@@ -1,5 +1,4 @@
-// Reads the times in a record of `relaxed bench`, in one form for codecs, collectives and mailboxes. Any thread may use
-// this code.
+// Reads the times in a record of `relaxed bench`, in one form for codecs, collectives and mailboxes.
 
 /// The timed operations of one run of a benchmark, and the circumstances of the run.
 struct BenchTimes: Decodable, Sendable {

@@ -1,4 +1,4 @@
-// Makes the figure that compares two runs of a benchmark. Any thread may use this code.
+// Makes the figure that compares two runs of a benchmark.
 
 import Glibc
 import Platform

@@ -1,5 +1,4 @@
-// Turns estimated errors into confidence limits that are valid even for few measurements. Any thread may use these
-// plain values.
+// Turns estimated errors into confidence limits that are valid even for few measurements.
 
 import Glibc
 import Measurement

@@ -1,5 +1,4 @@
-// Decides which of several methods is the best, or that the noise between seeds is too large to tell. Any thread may
-// use this code.
+// Decides which of several methods is the best, or that the noise between seeds is too large to tell.
 
 package import Measurement
 internal import Platform

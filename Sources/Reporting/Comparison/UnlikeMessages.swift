@@ -1,4 +1,4 @@
-// Warns when a comparison of times is skewed by different defaults for messages. Any thread may use this code.
+// Warns when a comparison of times is skewed by different defaults for messages.
 
 import Measurement
 import Platform

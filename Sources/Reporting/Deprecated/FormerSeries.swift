@@ -1,4 +1,4 @@
-// Groups the seeds of old records, which have no run identity. Any thread may use this code.
+// Groups the seeds of old records, which have no run identity.
 
 internal import Measurement
 

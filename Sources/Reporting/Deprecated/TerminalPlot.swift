@@ -17,8 +17,8 @@ public struct TerminalPlot: Sendable {
         workers = Set(curves.flatMap(\.values.keys)).sorted()
     }
 
-    /// The plot. Its first lines name the curves, and its last line has the worker counts. Empty if there are fewer than two worker counts, or if no
-    /// value is above 0.
+    /// The plot. Its first lines name the curves, and its last line has the worker counts. Empty if there are fewer
+    /// than two worker counts, or if no value is above 0.
     public func rendered(_ title: String, width: Int = Terminal.shortWidth, height: Int = 6) -> String {
         let most = curves.flatMap(\.values.values).filter(\.isFinite).max() ?? 0
         guard workers.count > 1, most > 0 else { return "" }

@@ -1,4 +1,4 @@
-// Gives each algorithm its colour. Any thread may use this code.
+// Gives each algorithm its colour.
 
 /// The colours of algorithms, as indices into `FigurePalette.curves`. A built-in algorithm has the same colour in every
 /// report.

@@ -1,5 +1,4 @@
-// Chooses the colour, dashes and shade that distinguish a curve from the others in its figure. Any thread may use these
-// plain values.
+// Chooses the colour, dashes and shade that distinguish a curve from the others in its figure.
 
 internal import Platform
 

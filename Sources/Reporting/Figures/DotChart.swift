@@ -1,4 +1,4 @@
-// Arranges the results of a benchmark as one row for each contestant, on paper. Any thread may use these plain values.
+// Arranges the results of a benchmark as one row for each contestant, on paper.
 
 import Platform
 

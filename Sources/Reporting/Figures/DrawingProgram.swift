@@ -1,4 +1,4 @@
-// Runs a program that draws, such as gnuplot. Any thread may use this code.
+// Runs a program that draws, such as gnuplot.
 
 import FoundationEssentials
 import Glibc

@@ -1,4 +1,4 @@
-// Writes the gnuplot commands for a figure's frame and axes. Any thread may use this code.
+// Writes the gnuplot commands for a figure's frame and axes.
 
 import Glibc
 import Platform

@@ -1,4 +1,4 @@
-// Cuts error bands at the frame of a figure. Any thread may use this code.
+// Cuts error bands at the frame of a figure.
 
 import Glibc
 

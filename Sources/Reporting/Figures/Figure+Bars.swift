@@ -1,4 +1,4 @@
-// Fits the axes of a panel to its histograms. Any thread may use this code.
+// Fits the axes of a panel to its histograms.
 
 import Glibc
 internal import Platform

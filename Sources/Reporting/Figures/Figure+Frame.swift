@@ -1,4 +1,4 @@
-// Fits the frame of a figure to its curves and its target. Any thread may use this code.
+// Fits the frame of a figure to its curves and its target.
 
 import Glibc
 internal import Platform

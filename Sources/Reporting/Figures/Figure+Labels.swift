@@ -1,4 +1,4 @@
-// Shortens and renames the labels of a figure's curves for drawing. Any thread may use this code.
+// Shortens and renames the labels of a figure's curves for drawing.
 
 package import Platform
 

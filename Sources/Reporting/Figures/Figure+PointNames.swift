@@ -1,4 +1,4 @@
-// Keeps the labels of a figure's points from overlapping. Any thread may use this code.
+// Keeps the labels of a figure's points from overlapping.
 
 internal import Glibc
 

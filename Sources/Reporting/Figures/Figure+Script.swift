@@ -1,4 +1,4 @@
-// Writes the gnuplot commands that plot a figure's curves and panels. Any thread may use this code.
+// Writes the gnuplot commands that plot a figure's curves and panels.
 
 import Platform
 import Writers
@@ -211,7 +211,8 @@ extension Figure {
 }
 
 extension Figure.Curve {
-    /// The dash pattern, from 0 for solid to 4. It distinguishes curves with the same colour, such as the first and the ninth.
+    /// The dash pattern, from 0 for solid to 4. It distinguishes curves with the same colour, such as the first and the
+    /// ninth.
     var dashes: Int { (dash + (isDashed ? 1 : 0) + 3 * (color / FigurePalette.placeholder.curves.count)) % 5 }
 
     /// The number of times that earlier curves have used up all combinations of colour and dash pattern. If it is above

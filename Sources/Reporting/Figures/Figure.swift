@@ -1,4 +1,4 @@
-// Describes the content of a figure, independent of colours and file formats. Any thread may use this code.
+// Describes the content of a figure, independent of colours and file formats.
 
 import Platform
 import Writers
@@ -26,7 +26,8 @@ public struct Figure: Sendable {
         public internal(set) var least: Double?
         /// The last value of a vertical axis; nil to let gnuplot choose.
         var most: Double?
-        /// The distance between the labels of a vertical axis, or their ratio if it is logarithmic; nil to let gnuplot choose.
+        /// The distance between the labels of a vertical axis, or their ratio if it is logarithmic; nil to let gnuplot
+        /// choose.
         var step: Double?
         /// The values that have labels; if empty, gnuplot chooses.
         var tics: [Double] = []
@@ -210,7 +211,8 @@ public struct Figure: Sendable {
 
 extension Figure {
     /// The figure's numbers as CSV. The columns are those of `table`. Default: `series,x,y,low,high`, or
-    /// `row,column,value` for a matrix. If some points come from a sample of the rows, a last column `sampled` marks them.
+    /// `row,column,value` for a matrix. If some points come from a sample of the rows, a last column `sampled` marks
+    /// them.
     public var csv: String {
         if let table { return table }
         func number(_ value: Double?) -> String { value.map { $0.isFinite ? NumberText.exact($0) : "" } ?? "" }

@@ -1,5 +1,4 @@
-// Defines the colours of figures. Colour-blind readers can distinguish them (Okabe, Ito 2008). Any thread may use this
-// code.
+// Defines the colours of figures. Colour-blind readers can distinguish them (Okabe, Ito 2008).
 
 /// The background of a figure or page.
 @_documentation(visibility: internal)

@@ -1,4 +1,4 @@
-// Reads the size of a figure on paper. Any thread may use these plain values.
+// Reads the size of a figure on paper.
 
 package import Platform
 

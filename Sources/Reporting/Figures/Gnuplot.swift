@@ -1,4 +1,4 @@
-// Draws figures with gnuplot. Any thread may use this code.
+// Draws figures with gnuplot.
 
 import Platform
 import Writers
@@ -22,7 +22,8 @@ public enum Gnuplot {
 
     /// Draws a figure, and returns the content of a file.
     ///
-    /// Throws `InputError` if gnuplot is not installed, and `FileWriteError` if it fails, for example because the disk is full.
+    /// Throws `InputError` if gnuplot is not installed, and `FileWriteError` if it fails, for example because the disk
+    /// is full.
     public static func draw(_ whole: Figure, as format: Format, theme: FigureTheme) throws -> [UInt8] {
         let figure = whole.withoutCaption
         let palette = FigurePalette.of(theme)

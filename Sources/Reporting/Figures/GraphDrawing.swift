@@ -1,4 +1,4 @@
-// Draws communication graphs as text and as SVG. Any thread may use this code.
+// Draws communication graphs as text and as SVG.
 
 internal import Glibc
 internal import Platform
@@ -30,7 +30,8 @@ public struct GraphDrawing: Sendable {
     /// The largest number of ranks that `text` draws.
     public static let mostAsText = 40
 
-    /// `own[round][rank]` is the weight of a rank's own model in its average, and `rounds[round]` has the edges of a round.
+    /// `own[round][rank]` is the weight of a rank's own model in its average, and `rounds[round]` has the edges of a
+    /// round.
     public init(ranks: Int, own: [[Double]], rounds: [[Edge]]) {
         self.ranks = ranks
         self.own = own
@@ -67,7 +68,8 @@ public struct GraphDrawing: Sendable {
         return text
     }
 
-    /// A standalone SVG document with a circle or a grid of ranks for each round. Edges with larger weights are thicker, and one-way edges have an arrow.
+    /// A standalone SVG document with a circle or a grid of ranks for each round. Edges with larger weights are
+    /// thicker, and one-way edges have an arrow.
     public func svg(title: String) -> String {
         let size = 320.0
         let radius = 125.0

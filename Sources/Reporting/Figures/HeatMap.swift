@@ -1,4 +1,4 @@
-// Draws a matrix of results as a heat map, with a number in each cell. Any thread may use this code.
+// Draws a matrix of results as a heat map, with a number in each cell.
 
 import Glibc
 

@@ -1,4 +1,4 @@
-// Draws the machines of a timeline and the switch between them. Any thread may use this code.
+// Draws the machines of a timeline and the switch between them.
 
 public import Platform
 public import SwitchModel

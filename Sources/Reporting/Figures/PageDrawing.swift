@@ -1,4 +1,4 @@
-// Puts gnuplot's drawings into an HTML page. Any thread may use this code.
+// Puts gnuplot's drawings into an HTML page.
 
 internal import SwitchModel
 import Writers

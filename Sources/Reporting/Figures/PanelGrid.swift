@@ -1,4 +1,4 @@
-// Divides the room of a figure on paper among its panels. Any thread may use these plain values.
+// Divides the room of a figure on paper among its panels.
 
 /// Equal cells in rows and columns. A figure without panels has one cell. Lengths are in pixels of a `Sheet`.
 struct PanelGrid {

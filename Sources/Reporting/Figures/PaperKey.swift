@@ -1,4 +1,4 @@
-// Arranges and draws the key (legend) of a figure for paper. Any thread may use these plain values.
+// Arranges and draws the key (legend) of a figure for paper.
 
 /// A legend with as many columns as fit. It replaces gnuplot's own, which cannot wrap long names and does not report
 /// its height.

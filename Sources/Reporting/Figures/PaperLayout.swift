@@ -1,4 +1,4 @@
-// Arranges a figure within a given size on paper. Any thread may use these plain values.
+// Arranges a figure within a given size on paper.
 
 import Glibc
 import Platform
@@ -19,7 +19,8 @@ struct PaperLayout: SheetLayout {
 
     private static let margin = 3.0
 
-    /// Leaves out the notes of the panels if they do not fit into the height of `size`. Throws if the rest does not fit.
+    /// Leaves out the notes of the panels if they do not fit into the height of `size`. Throws if the rest does not
+    /// fit.
     init(_ figure: Figure, size: FigureSize) throws(InputError) {
         do { try self.init(whole: figure, size: size) } catch {
             guard case .curves(var curves, let marks) = figure.content else { throw error }

@@ -1,4 +1,4 @@
-// Converts SVG to PDF and PNG with the program rsvg-convert. Any thread may use this code.
+// Converts SVG to PDF and PNG with the program rsvg-convert.
 
 package import Platform
 

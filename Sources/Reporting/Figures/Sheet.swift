@@ -1,4 +1,4 @@
-// Puts text and plots at given places of a gnuplot drawing. Any thread may use these plain values.
+// Puts text and plots at given places of a gnuplot drawing.
 
 internal import Platform
 import Writers

@@ -1,4 +1,4 @@
-// Stores how long a cache line takes to move between the CPUs of a machine. Any thread may use this code.
+// Stores how long a cache line takes to move between the CPUs of a machine.
 
 package import Platform
 

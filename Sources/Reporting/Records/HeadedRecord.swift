@@ -1,4 +1,4 @@
-// Adds the environment and the elapsed time to a record. Any thread may use this code.
+// Adds the environment and the elapsed time to a record.
 
 internal import FoundationEssentials
 internal import Glibc
@@ -47,7 +47,8 @@ public struct ProcessTimes: Encodable, Sendable {
     }
 
     private static func secondsSinceStart() -> Double? {
-        // The process name, in parentheses, can contain spaces. The start time is the 20th field after it, in ticks since boot.
+        // The process name, in parentheses, can contain spaces. The start time is the 20th field after it, in ticks
+        // since boot.
         let text = (try? String(contentsOfFile: "/proc/self/stat", encoding: .utf8)) ?? ""
         let fields = text.split(separator: ")").last?.split(separator: " ") ?? []
         guard fields.count > 19, let ticks = Double(fields[19]) else { return nil }

@@ -1,4 +1,4 @@
-// Makes JSON objects from keys and values. Any thread may use this code.
+// Makes JSON objects from keys and values.
 
 /// A JSON object, for records that exist only as JSON. A key whose value is nil is left out.
 @_documentation(visibility: internal)

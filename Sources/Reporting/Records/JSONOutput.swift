@@ -1,10 +1,11 @@
-// Writes records as JSON to standard output or to a file. Any thread may use this code.
+// Writes records as JSON to standard output or to a file.
 
 import FoundationEssentials
 internal import Glibc
 public import Platform
 
-/// Writes values as JSON with sorted keys, line breaks and indentation. Slashes are not escaped, and infinity and NaN become null.
+/// Writes values as JSON with sorted keys, line breaks and indentation. Slashes are not escaped, and infinity and NaN
+/// become null.
 public enum JSONOutput {
     /// Checks whether `write` can write to `path`. Call it before a long run, so that the run is not wasted. `-` is
     /// standard output.
@@ -12,7 +13,8 @@ public enum JSONOutput {
         try AtomicFile.check(path, option: option)
     }
 
-    /// Writes `value` and a newline to `path`; `-` is standard output. An existing file is only replaced when the new one is complete.
+    /// Writes `value` and a newline to `path`; `-` is standard output. An existing file is only replaced when the new
+    /// one is complete.
     ///
     /// Throws `InputError` like `check`, and `FileWriteError` if writing fails.
     public static func write(_ value: some Encodable, to path: String, option: String = "\(Setting.json)") throws {

@@ -45,7 +45,8 @@ public enum OutputTargets {
 /// The file, pipe or socket that a path leads to.
 private enum Target: Hashable {
     case standardOutput
-    /// The absolute path without symbolic links. Two hard links to a file are two targets, because writing replaces a file by name.
+    /// The absolute path without symbolic links. Two hard links to a file are two targets, because writing replaces a
+    /// file by name.
     case file(String)
     /// A pipe or socket. Several paths can lead to it.
     case stream(device: UInt, inode: UInt)

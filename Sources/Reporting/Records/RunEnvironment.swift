@@ -1,5 +1,4 @@
-// Describes where a record comes from: command line, seed, machine, toolchain and version. Any thread may use this
-// code.
+// Describes where a record comes from: command line, seed, machine, toolchain and version.
 
 import CPlatformShims
 import FoundationEssentials

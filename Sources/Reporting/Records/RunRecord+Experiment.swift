@@ -1,4 +1,4 @@
-// Names a run within an experiment, and reads runs back from a file. Any thread may use this code.
+// Names a run within an experiment, and reads runs back from a file.
 
 import FoundationEssentials
 package import Measurement

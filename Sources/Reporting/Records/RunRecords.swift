@@ -1,4 +1,4 @@
-// Writes training runs as JSON: one record, or a list of records. Any thread may use this code.
+// Writes training runs as JSON: one record, or a list of records.
 
 public import Measurement
 public import Platform
@@ -52,7 +52,8 @@ public struct RunRecords: Encodable, Sendable {
         try isList ? list.encode(to: encoder) : runs[0].encode(to: encoder)
     }
 
-    /// Writes `environment` and the records as one JSON object to `path`; `-` is standard output. Throws like `JSONOutput.write`.
+    /// Writes `environment` and the records as one JSON object to `path`; `-` is standard output. Throws like
+    /// `JSONOutput.write`.
     public func write(_ environment: RunEnvironment, to path: String, option: String = "\(Setting.json)") throws {
         try JSONOutput.write(HeadedRecord(environment: environment, body: self), to: path, option: option)
     }

@@ -1,4 +1,4 @@
-// Writes the staleness of runs to a separate file. Any thread may use this code.
+// Writes the staleness of runs to a separate file.
 
 public import Measurement
 public import Platform

@@ -1,5 +1,4 @@
-// Makes the figures of benchmarks, which show time and bandwidth against the size of a vector. Any thread may use this
-// code.
+// Makes the figures of benchmarks, which show time and bandwidth against the size of a vector.
 
 import Platform
 

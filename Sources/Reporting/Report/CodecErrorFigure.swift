@@ -1,4 +1,4 @@
-// Makes the figure of the codecs' errors against their bits per value. Any thread may use this code.
+// Makes the figure of the codecs' errors against their bits per value.
 
 internal import Glibc
 internal import Platform

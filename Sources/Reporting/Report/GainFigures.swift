@@ -1,4 +1,4 @@
-// Makes the figures that show the gain from more workers and from codecs. Any thread may use this code.
+// Makes the figures that show the gain from more workers and from codecs.
 
 import Measurement
 import Platform

@@ -1,5 +1,4 @@
-// Makes the figure of the histograms of the staleness tau, with their fitted distributions. Any thread may use this
-// code.
+// Makes the figure of the histograms of the staleness tau, with their fitted distributions.
 
 import Measurement
 import Platform
@@ -102,8 +101,8 @@ extension ReportFigures {
         return figure
     }
 
-    /// The two lines on one histogram of a panel. `subject` is nil if the panel has no other. The law has only its name,
-    /// because a panel in a column of a paper is narrow.
+    /// The two lines on one histogram of a panel. `subject` is nil if the panel has no other. The law has only its
+    /// name, because a panel in a column of a paper is narrow.
     private static func note(on subject: String?, pace: [String], fit: StalenessSummary.Fit?) -> String? {
         let law = fit.map { $0.law.map { String($0.prefix { $0 != ":" }) } ?? "no law fits" }
         let second = (Array(pace.dropFirst()) + [law].compactMap(\.self)).joined(separator: ", ")

@@ -1,4 +1,4 @@
-// Makes the figures of `relaxed machine --measure-latency`. Any thread may use this code.
+// Makes the figures of `relaxed machine --measure-latency`.
 
 import Writers
 

@@ -1,5 +1,4 @@
-// Compares the modelled time of runs with the time that they really took across processes. Any thread may use this
-// code.
+// Compares the modelled time of runs with the time that they really took across processes.
 
 import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Tells a host program how a report groups and names runs. Any thread may use this code.
+// Tells a host program how a report groups and names runs.
 
 import Measurement
 import Platform

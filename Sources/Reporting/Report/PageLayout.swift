@@ -1,4 +1,4 @@
-// Chooses the figures of the page, and their order. Any thread may use this code.
+// Chooses the figures of the page, and their order.
 
 import Measurement
 import Platform

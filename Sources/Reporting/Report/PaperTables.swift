@@ -1,4 +1,4 @@
-// Makes the tables of benchmarks and of staleness studies for a paper. Any thread may use this code.
+// Makes the tables of benchmarks and of staleness studies for a paper.
 
 import Measurement
 import Platform

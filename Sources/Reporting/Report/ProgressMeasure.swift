@@ -1,4 +1,4 @@
-// Lists what an evaluation measures, for the vertical axes of figures. Any thread may use this code.
+// Lists what an evaluation measures, for the vertical axes of figures.
 
 import Measurement
 

@@ -1,4 +1,4 @@
-// Chooses the figures that `relaxed report` draws. Any thread may use this code.
+// Chooses the figures that `relaxed report` draws.
 
 internal import Measurement
 public import Platform
@@ -15,7 +15,8 @@ public struct ReportFigures: Sendable {
     /// The timelines of `simulate` records.
     let timelines: [(title: String, timeline: Timeline, isRing: Bool)]
 
-    /// Throws if the runs differ in their training rows, test rows or objective, because their losses cannot be compared.
+    /// Throws if the runs differ in their training rows, test rows or objective, because their losses cannot be
+    /// compared.
     public init(_ records: [StoredRecord]) throws(InputError) {
         self.records = records
         let runs = records.flatMap { record in record.runs.map { (run: $0, path: record.path) } }
@@ -100,7 +101,8 @@ extension RunRecord {
         let checksum = identity?[RunIdentity.data]
         let hasSameRows = checksum ?? "0" != "0" && checksum == other.identity?[RunIdentity.data]
         let ofRows = hasSameRows ? [] : [(rows(train), rows(other.train)), (testRows(self), testRows(other))]
-        // The objective of a neural network names its loss, and then its layers. These do not change what the loss means.
+        // The objective of a neural network names its loss, and then its layers. These do not change what the loss
+        // means.
         func objective(_ run: RunRecord) -> String {
             let name = run.settings.objective
             return "objective " + (run.network == nil ? name : String(name.prefix { $0 != " " }))

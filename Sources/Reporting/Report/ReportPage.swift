@@ -1,5 +1,4 @@
-// Makes the HTML page of `relaxed report`, one file that needs no network, scripts or fonts. Any thread may use this
-// code.
+// Makes the HTML page of `relaxed report`, one file that needs no network, scripts or fonts.
 
 internal import Measurement
 internal import Platform
@@ -121,7 +120,8 @@ extension ReportFigures {
             + "<figcaption>\(HTML.escaped(caption)) <code>\(name)</code></figcaption></figure>"
     }
 
-    /// One figure, or one measure against several axes. Radio buttons select the axis, through CSS and without a script.
+    /// One figure, or one measure against several axes. Radio buttons select the axis, through CSS and without a
+    /// script.
     static func section(_ figures: [Figure]) throws -> String {
         guard let first = figures.first else { return "" }
         if figures.count == 1 {

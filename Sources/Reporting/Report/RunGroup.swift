@@ -1,4 +1,4 @@
-// Groups runs that differ only in their seeds, and averages their metrics. Any thread may use this code.
+// Groups runs that differ only in their seeds, and averages their metrics.
 
 import Measurement
 import Platform

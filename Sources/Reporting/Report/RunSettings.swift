@@ -1,4 +1,4 @@
-// Lists the settings of a run that can appear in the name of its series. Any thread may use this code.
+// Lists the settings of a run that can appear in the name of its series.
 
 import Measurement
 import Platform

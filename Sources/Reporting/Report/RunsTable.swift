@@ -1,4 +1,4 @@
-// Makes the table of runs for a page, for LaTeX and as CSV. Any thread may use this code.
+// Makes the table of runs for a page, for LaTeX and as CSV.
 
 import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Names runs by the settings that distinguish them from the other runs of a report. Any thread may use this code.
+// Names runs by the settings that distinguish them from the other runs of a report.
 
 import Measurement
 import Platform

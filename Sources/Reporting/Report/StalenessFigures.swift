@@ -1,4 +1,4 @@
-// Makes the figures on staleness. A figure without points is not shown. Any thread may use this code.
+// Makes the figures on staleness. A figure without points is not shown.
 
 import Measurement
 import Platform
@@ -89,8 +89,8 @@ extension ReportFigures {
         }
     }
 
-    /// The distribution function of tau. Several worker counts get a panel each. A single one has marks at N - 1 and, for
-    /// a single curve, at the mean.
+    /// The distribution function of tau. Several worker counts get a panel each. A single one has marks at N - 1 and,
+    /// for a single curve, at the mean.
     var stalenessDistribution: Figure {
         // Leave out runs without stale updates, unless there are no others. Each would be a single point in the corner.
         let stale = tauGroups.filter { $0.runs.contains { $0.staleness.all.max > 0 } }

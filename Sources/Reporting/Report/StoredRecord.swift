@@ -1,4 +1,4 @@
-// Reads records from files. It reads only the parts that figures need. Any thread may use this code.
+// Reads records from files. It reads only the parts that figures need.
 
 import FoundationEssentials
 package import Measurement

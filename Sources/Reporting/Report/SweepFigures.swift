@@ -1,4 +1,4 @@
-// Makes the figures of sweeps: a result against one swept setting, and heat maps for two. Any thread may use this code.
+// Makes the figures of sweeps: a result against one swept setting, and heat maps for two.
 
 import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Finds the settings that a sweep varied, and puts their values on an axis. Any thread may use this code.
+// Finds the settings that a sweep varied, and puts their values on an axis.
 
 import Platform
 

@@ -1,5 +1,4 @@
-// Makes the figures of training runs, except those on staleness. A figure without points is not shown. Any thread may
-// use this code.
+// Makes the figures of training runs, except those on staleness. A figure without points is not shown.
 
 import Measurement
 

@@ -1,4 +1,4 @@
-// Draws the trials of the searches for step sizes. Any thread may use this code.
+// Draws the trials of the searches for step sizes.
 
 internal import Measurement
 internal import Platform

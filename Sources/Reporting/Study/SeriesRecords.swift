@@ -1,4 +1,4 @@
-// Defines what the record of a staleness study says about each series. Any thread may use these plain values.
+// Defines what the record of a staleness study says about each series.
 
 import Measurement
 

@@ -1,4 +1,4 @@
-// Compares each run with the run of one worker, for its record. Any thread may use this code.
+// Compares each run with the run of one worker, for its record.
 
 package import Measurement
 import Platform

@@ -72,8 +72,8 @@ struct StudiedSeries {
         return isBaseline ? baselines : []
     }
 
-    /// The mean final loss; nil if a run has diverged. It is a geometric mean, so that the ratio of two such losses is a
-    /// price.
+    /// The mean final loss; nil if a run has diverged. It is a geometric mean, so that the ratio of two such losses is
+    /// a price.
     var loss: Double? {
         if divergedRuns > 0 || runs.contains(where: { $0.status == .diverged }) { return nil }
         let losses = repeatedLosses.isEmpty ? RunSummary(ofAll: runs).runs.map(\.kept.loss) : repeatedLosses

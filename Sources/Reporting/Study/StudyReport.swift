@@ -32,7 +32,8 @@ package struct StudyReport {
 
     // MARK: The table
 
-    /// The title, the table and the remarks on it. The table has one worker, and the worker counts that `isShown` accepts.
+    /// The title, the table and the remarks on it. The table has one worker, and the worker counts that `isShown`
+    /// accepts.
     package func table(_ isShown: (_ workers: Int) -> Bool) -> String {
         let shown = series.filter { $0.workers == 1 || isShown($0.workers) }
         guard let first = shown.first?.runs[0] else { return "" }

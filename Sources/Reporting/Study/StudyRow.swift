@@ -2,8 +2,8 @@
 
 import Measurement
 
-/// What a staleness study has found for one algorithm with one worker count. Values are means over the repeats. What was
-/// not measured is nil.
+/// What a staleness study has found for one algorithm with one worker count. Values are means over the repeats. What
+/// was not measured is nil.
 ///
 /// A percentage is a change of the loss. `pricePercent` compares the run with one worker on equally many rows. As a
 /// ratio, it is the product of `shorterStepsPercent`, `rowOrderPercent` and `stalenessCostPercent`.

@@ -1,4 +1,4 @@
-// Explains in sentences what the control runs of one series have shown. Any thread may use this code.
+// Explains in sentences what the control runs of one series have shown.
 
 import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Turns the record of a survey into a few sentences, each with the figure that shows it. Any thread may use this code.
+// Turns the record of a survey into a few sentences, each with the figure that shows it.
 
 import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Formats a survey for the terminal and as an HTML page. Both begin with the findings. Any thread may use this code.
+// Formats a survey for the terminal and as an HTML page. Both begin with the findings.
 
 import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Joins the records of a survey's parts into one. Any thread may use this code.
+// Joins the records of a survey's parts into one.
 
 import FoundationEssentials
 import Measurement

@@ -1,4 +1,4 @@
-// Converts records to CSV for other programs. Any thread may use this code.
+// Converts records to CSV for other programs.
 
 import FoundationEssentials
 import Platform
@@ -8,8 +8,9 @@ import Platform
 public enum CSVText {
     /// Returns a header line, then one line for each record in `rows`.
     ///
-    /// Columns have the names of the JSON keys, in alphabetical order. The key of a nested value is written with a dot, as in `settings.workers`.
-    /// Lists are left out. Missing values, null, NaN and infinity become empty fields. Texts are in quotes.
+    /// Columns have the names of the JSON keys, in alphabetical order. The key of a nested value is written with a dot,
+    /// as in `settings.workers`. Lists are left out. Missing values, null, NaN and infinity become empty fields. Texts
+    /// are in quotes.
     public static func text(of rows: [some Encodable]) throws -> String {
         let lines = try rows.map { row in
             var fields: [String: String] = [:]

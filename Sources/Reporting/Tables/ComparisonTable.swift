@@ -1,4 +1,4 @@
-// Formats a table that compares training runs. Any thread may use this code.
+// Formats a table that compares training runs.
 
 public import Measurement
 

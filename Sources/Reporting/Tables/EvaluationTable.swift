@@ -1,4 +1,4 @@
-// Formats the table of one run's evaluations, which is printed during the run. Any thread may use this code.
+// Formats the table of one run's evaluations, which is printed during the run.
 
 public import Measurement
 

@@ -1,4 +1,4 @@
-// Formats the one table that compares algorithms and the points of a sweep. Any thread may use this code.
+// Formats the one table that compares algorithms and the points of a sweep.
 
 package import Measurement
 import Platform

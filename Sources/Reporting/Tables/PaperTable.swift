@@ -1,4 +1,4 @@
-// Writes a table as LaTeX or as Markdown. Any thread may use this code.
+// Writes a table as LaTeX or as Markdown.
 
 import Platform
 

@@ -1,5 +1,5 @@
 // Formats numbers for people: significant digits, counts, bytes and durations. JSON does not use it, because it keeps
-// full precision. Any thread may use this code.
+// full precision.
 
 import Glibc
 import Writers
@@ -7,13 +7,14 @@ import Writers
 /// Formats numbers for tables and progress lines. Values that are not finite become `nan`, `inf` or `-inf`.
 @_documentation(visibility: internal)
 public enum Quantity {
-    /// `value` with `digits` significant digits, trailing zeros included. All digits before the point are kept. The notation is scientific below
-    /// 1e-4 and from 1e7 on.
+    /// `value` with `digits` significant digits, trailing zeros included. All digits before the point are kept. The
+    /// notation is scientific below 1e-4 and from 1e7 on.
     public static func number(_ value: Double, digits: Int = 4) -> String {
         NumberText.number(value, digits: digits)
     }
 
-    /// `value` with at most `digits` significant digits, without trailing zeros: `14`, `0.25`. Scientific notation keeps its zeros.
+    /// `value` with at most `digits` significant digits, without trailing zeros: `14`, `0.25`. Scientific notation
+    /// keeps its zeros.
     public static func plain(_ value: Double, digits: Int = 6) -> String {
         NumberText.plain(value, digits: digits)
     }
@@ -25,8 +26,8 @@ public enum Quantity {
 
     /// `mean ± standardError`, both rounded to the second significant digit of the error: `0.793 ± 0.013`.
     ///
-    /// `digits` is the number of significant digits of the error. An error of 0 means that the mean is exact, and is not
-    /// shown.
+    /// `digits` is the number of significant digits of the error. An error of 0 means that the mean is exact, and is
+    /// not shown.
     public static func mean(_ mean: Double, standardError: Double, digits: Int = 2) -> String {
         guard mean.isFinite, standardError.isFinite, standardError > 0 else { return number(mean) }
         let decimals = min(6, max(0, digits - 1 - Int(floor(log10(standardError)))))
@@ -75,7 +76,8 @@ public enum Quantity {
         return "\(hours / 24) d \(twoDigits(hours % 24)) h"
     }
 
-    /// A fraction in percent, such as `12.5%`. A share above 0 is never shown as `0.0%`, and a share below 1 never as `100.0%`.
+    /// A fraction in percent, such as `12.5%`. A share above 0 is never shown as `0.0%`, and a share below 1 never as
+    /// `100.0%`.
     public static func percent(_ share: Double) -> String {
         guard share.isFinite else { return NumberText.nonFinite(share) }
         if share > 0, share < 0.0005 { return "<0.1%" }

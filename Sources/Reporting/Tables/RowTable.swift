@@ -1,14 +1,14 @@
-// Prints a table row by row, while a command runs. Any thread may use this code.
+// Prints a table row by row, while a command runs.
 
 internal import Platform
 import Writers
 
-/// A table whose columns know how to format a row, such as a run or an evaluation. It can be printed row by row, or as a
-/// whole.
+/// A table whose columns know how to format a row, such as a run or an evaluation. It can be printed row by row, or as
+/// a whole.
 ///
 /// When it is printed row by row, a column is as wide as its header or its `width`, whichever is larger. A cell that is
-/// too wide shifts the rest of its line to the right, until later columns have room to spare. Columns that do not fit on
-/// the terminal are printed after the last row: see `rest`.
+/// too wide shifts the rest of its line to the right, until later columns have room to spare. Columns that do not fit
+/// on the terminal are printed after the last row: see `rest`.
 @_documentation(visibility: internal)
 public struct RowTable<Row> {
     public typealias Field = TableField<Row>

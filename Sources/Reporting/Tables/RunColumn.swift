@@ -1,4 +1,4 @@
-// Lists the metrics by which runs are compared. Any thread may use this code.
+// Lists the metrics by which runs are compared.
 
 import Measurement
 

@@ -1,4 +1,4 @@
-// Formats the labelled lines with which `train` ends. Any thread may use this code.
+// Formats the labelled lines with which `train` ends.
 
 import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Turns training runs into rows of a CSV file, for `CSVText`. Any thread may use this code.
+// Turns training runs into rows of a CSV file, for `CSVText`.
 
 public import Measurement
 

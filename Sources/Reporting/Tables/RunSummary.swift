@@ -1,4 +1,4 @@
-// Computes means and standard deviations of runs that differ only in their seeds. Any thread may use this code.
+// Computes means and standard deviations of runs that differ only in their seeds.
 
 public import Measurement
 
@@ -92,7 +92,8 @@ public struct RunSummary: Codable, Sendable {
         case updatesPerSecond, meanStaleness, meanMergeDelay, warnings
     }
 
-    /// Summarises the records of one algorithm. Interrupted runs are left out. Returns nil if all runs were interrupted.
+    /// Summarises the records of one algorithm. Interrupted runs are left out. Returns nil if all runs were
+    /// interrupted.
     public init?(of records: [RunRecord]) {
         if records.allSatisfy({ $0.status == .interrupted }) { return nil }
         self.init(ofAll: records)

@@ -1,4 +1,4 @@
-// Makes the warnings that say why the results of some runs cannot support a conclusion. Any thread may use this code.
+// Makes the warnings that say why the results of some runs cannot support a conclusion.
 
 package import Measurement
 import Platform
@@ -8,8 +8,8 @@ enum RunWarnings {
     /// If interruptions cause at least this share of the mean tau, then tau reflects the machine's load more than the
     /// algorithm.
     private static let largeInterruptedShare = 0.25
-    /// In a shorter run, just waking the workers can look like a large share of interruptions. Such a run counts only if
-    /// its workers were interrupted several times in each epoch.
+    /// In a shorter run, just waking the workers can look like a large share of interruptions. Such a run counts only
+    /// if its workers were interrupted several times in each epoch.
     private static let shortestBusySeconds = 0.01
     static let busyMachine = "over a quarter of tau comes from interruptions: the machine was busy"
 
@@ -186,7 +186,8 @@ extension RunRecord {
     /// Whether a search has found the step size.
     var isTuned: Bool { figures.all.contains { $0.name == "tuning" } }
 
-    /// Whether the loss of a point is that of a sample of the training rows. Older records say so only for the whole run.
+    /// Whether the loss of a point is that of a sample of the training rows. Older records say so only for the whole
+    /// run.
     func isSampled(_ point: TrainingPoint) -> Bool {
         guard test == nil, sampledRows != nil else { return false }
         return point.sampledRows != nil || points.allSatisfy { $0.sampledRows == nil }

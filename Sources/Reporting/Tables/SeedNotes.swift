@@ -1,4 +1,4 @@
-// Formats notes on runs with several seeds, so that each note appears once. Any thread may use this code.
+// Formats notes on runs with several seeds, so that each note appears once.
 
 import Measurement
 

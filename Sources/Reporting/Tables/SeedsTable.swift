@@ -1,4 +1,4 @@
-// Formats the table of runs that differ only in their seeds. Any thread may use this code.
+// Formats the table of runs that differ only in their seeds.
 
 public import Measurement
 

@@ -1,4 +1,4 @@
-// Shortens long names of algorithms in a table. Any thread may use this code.
+// Shortens long names of algorithms in a table.
 
 internal import Platform
 

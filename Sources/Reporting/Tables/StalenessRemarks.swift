@@ -1,4 +1,4 @@
-// Explains the values of a staleness table that a reader could misread. Any thread may use this code.
+// Explains the values of a staleness table that a reader could misread.
 
 package import Measurement
 import Platform

@@ -1,5 +1,4 @@
-// Formats the table of staleness against the number of workers. It is at most 80 characters wide. Any thread may use
-// this code.
+// Formats the table of staleness against the number of workers. It is at most 80 characters wide.
 
 public import Measurement
 
@@ -83,8 +82,8 @@ public struct StalenessTable: Sendable {
         }
     }
 
-    /// The percentiles over the updates of all `histograms`, which have pairs of a value and its count. 0.99 in `shares` asks for the 99th
-    /// percentile.
+    /// The percentiles over the updates of all `histograms`, which have pairs of a value and its count. 0.99 in
+    /// `shares` asks for the 99th percentile.
     static func percentiles(_ shares: [Double], of histograms: [[[UInt64]]]) -> [UInt64] {
         let counts = histograms.joined().reduce(into: [UInt64: UInt64]()) { $0[$1[0], default: 0] += $1[1] }
             .sorted { $0.key < $1.key }

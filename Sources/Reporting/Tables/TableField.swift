@@ -1,4 +1,4 @@
-// Formats tables whose lines all have the same type. Any thread may use this code.
+// Formats tables whose lines all have the same type.
 
 internal import Platform
 

@@ -1,9 +1,10 @@
-// Formats tables as text. Any thread may use this code.
+// Formats tables as text.
 
 internal import Platform
 import Writers
 
-/// A text table with a header, a rule under it, and rows. The caller formats the cells, for example with `Quantity`. Units belong in the headers.
+/// A text table with a header, a rule under it, and rows. The caller formats the cells, for example with `Quantity`.
+/// Units belong in the headers.
 ///
 /// Control characters in cells are escaped. A table that is too wide for the terminal is split into blocks of columns.
 @_documentation(visibility: internal)
@@ -17,7 +18,8 @@ public struct TextTable: Sendable {
     public struct Column: Sendable {
         public let header: String
         public let alignment: Alignment
-        /// The expected width of its cells. `RunningTable` needs it, because it fixes the widths before it has any cells.
+        /// The expected width of its cells. `RunningTable` needs it, because it fixes the widths before it has any
+        /// cells.
         public let width: Int
 
         /// A column of text.
@@ -76,8 +78,8 @@ public struct TextTable: Sendable {
         return bands
     }
 
-    /// The line with the cells of a block. A cell that is too wide shifts the rest of the line to the right, until later
-    /// columns have room to spare.
+    /// The line with the cells of a block. A cell that is too wide shifts the rest of the line to the right, until
+    /// later columns have room to spare.
     static func line(_ cells: [String], _ columns: [Column], _ widths: [Int], _ band: some Sequence<Int>) -> String {
         var excess = 0
         return band.map { column in

@@ -1,4 +1,4 @@
-// Formats what the workers of a run exchanged and how long an iteration took. Any thread may use this code.
+// Formats what the workers of a run exchanged and how long an iteration took.
 
 public import Measurement
 import Platform

@@ -1,4 +1,4 @@
-// Formats everything that was recorded on the staleness of a run. Any thread may use this code.
+// Formats everything that was recorded on the staleness of a run.
 
 public import Measurement
 
@@ -94,7 +94,8 @@ extension TrainingTables {
 
     private static func shares(_ staleness: StalenessSummary) -> String? {
         staleness.shareReadToWrite.map { share in
-            // In a short run, a large part of the time can pass before the last worker starts and after the first one ends.
+            // In a short run, a large part of the time can pass before the last worker starts and after the first one
+            // ends.
             let together = staleness.shareTogether.flatMap { $0 < 0.95 ? $0 : nil }
             return "from read to write: \(percent(share)) of the workers' time"
                 + (together.map { "; other workers were busy for \(percent($0)) of that time" } ?? "")

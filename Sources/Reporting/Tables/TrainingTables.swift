@@ -1,4 +1,4 @@
-// Formats the records of training runs as tables and text. Any thread may use this code.
+// Formats the records of training runs as tables and text.
 
 public import Measurement
 internal import Platform

@@ -1,4 +1,4 @@
-// Puts names into sentences. Any thread may use this code.
+// Puts names into sentences.
 
 extension [String] {
     /// The elements as in `a, b or c`, with this conjunction before the last one.

@@ -5,8 +5,8 @@ import Platform
 
 /// Shows the progress of a run if standard error is a terminal.
 ///
-/// The line is rewritten at most ten times a second. It is erased by `clear()` and when the value is destroyed. Call `clear()` before printing other
-/// lines; the next update shows the line again.
+/// The line is rewritten at most ten times a second. It is erased by `clear()` and when the value is destroyed. Call
+/// `clear()` before printing other lines; the next update shows the line again.
 @_documentation(visibility: internal)
 public struct ProgressLine: ~Copyable {
     /// The content of the line. Parts that are nil are not shown.

@@ -1,4 +1,4 @@
-// Finds the terminal's width, and fits text into it. Any thread may use this code.
+// Finds the terminal's width, and fits text into it.
 
 internal import Glibc
 import Writers

@@ -1,4 +1,4 @@
-// Draws the distributions of tau of several algorithms over one axis, on a terminal. Any thread may use this code.
+// Draws the distributions of tau of several algorithms over one axis, on a terminal.
 
 package import Measurement
 import Platform

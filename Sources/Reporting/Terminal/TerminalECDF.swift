@@ -1,12 +1,12 @@
-// Draws the empirical distribution function of whole numbers on a terminal. Any thread may use this code.
+// Draws the empirical distribution function of whole numbers on a terminal.
 
 internal import Glibc
 import Writers
 
 /// A plot of the share of values that are at most x, against x.
 ///
-/// The x axis is linear if the largest value is below about eight times the median. Otherwise it is logarithmic from 1 on, and its first column
-/// stands for 0.
+/// The x axis is linear if the largest value is below about eight times the median. Otherwise it is logarithmic from 1
+/// on, and its first column stands for 0.
 @_documentation(visibility: internal)
 public struct TerminalECDF: Sendable {
     private let counts: [(value: UInt64, count: UInt64)]
@@ -24,7 +24,8 @@ public struct TerminalECDF: Sendable {
         self.valueHeader = valueHeader
     }
 
-    /// The plot with a title and an x axis. Default width: the terminal's, but at most 90 columns. Empty without values.
+    /// The plot with a title and an x axis. Default width: the terminal's, but at most 90 columns. Empty without
+    /// values.
     public func rendered(width: Int = Terminal.drawingWidth, height: Int = 8) -> String {
         guard let most = counts.last?.value else { return "" }
         let columns = max(8, width - 8)

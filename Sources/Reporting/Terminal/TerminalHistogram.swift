@@ -1,11 +1,12 @@
-// Draws a histogram of whole numbers with horizontal bars on a terminal. Any thread may use this code.
+// Draws a histogram of whole numbers with horizontal bars on a terminal.
 
 import Writers
 
 /// A histogram with at most `maximumLines` bars.
 ///
-/// If the smallest and the largest value are close enough, each bar stands for one value. Otherwise each stands for a range. The ranges have equal
-/// widths if the largest value is below about eight times the median; otherwise they grow by a constant factor, usually 2.
+/// If the smallest and the largest value are close enough, each bar stands for one value. Otherwise each stands for a
+/// range. The ranges have equal widths if the largest value is below about eight times the median; otherwise they grow
+/// by a constant factor, usually 2.
 @_documentation(visibility: internal)
 public struct TerminalHistogram: Sendable {
     /// A closed range of values and how often they occurred.
@@ -18,7 +19,8 @@ public struct TerminalHistogram: Sendable {
     private let valueHeader: String
     private let countHeader: String
 
-    /// Sorts `counts` into bins. They may have any order, and zero counts are ignored. `valueHeader` names the value and its unit.
+    /// Sorts `counts` into bins. They may have any order, and zero counts are ignored. `valueHeader` names the value
+    /// and its unit.
     public init(
         _ counts: [(value: UInt64, count: UInt64)], valueHeader: String, countHeader: String = "count",
         maximumLines: Int = 20
@@ -43,7 +45,8 @@ public struct TerminalHistogram: Sendable {
         self.bins = bins
     }
 
-    /// The histogram as a table of value or range, count, share, cumulative share and bar. Default width: the terminal's, but at most 90 columns.
+    /// The histogram as a table of value or range, count, share, cumulative share and bar. Default width: the
+    /// terminal's, but at most 90 columns.
     public func rendered(width: Int = Terminal.drawingWidth) -> String {
         guard let largest = bins.map(\.count).max() else { return "\(valueHeader): no values\n" }
         let total = bins.reduce(0.0) { $0 + Double($1.count) }

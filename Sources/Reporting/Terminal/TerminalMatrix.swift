@@ -1,10 +1,10 @@
-// Prints a table with shades that shows which workers delayed which. Any thread may use this code.
+// Prints a table with shades that shows which workers delayed which.
 
 /// A table with a row and a column for each worker. Cell (i, j) shows how many updates worker j made, on average,
 /// between the read and the write of an update by worker i.
 ///
-/// If there are more workers than fit, each row and each column stands for a block of consecutive workers. A cell then has the sum over the block's
-/// columns, averaged over the updates of the block's rows.
+/// If there are more workers than fit, each row and each column stands for a block of consecutive workers. A cell then
+/// has the sum over the block's columns, averaged over the updates of the block's rows.
 @_documentation(visibility: internal)
 public struct TerminalMatrix: Sendable {
     private let counts: [[UInt64]]

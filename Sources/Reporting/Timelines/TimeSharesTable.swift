@@ -1,4 +1,4 @@
-// Formats where the workers of a run spent their time. Any thread may use this code.
+// Formats where the workers of a run spent their time.
 
 package import Measurement
 import SwitchModel

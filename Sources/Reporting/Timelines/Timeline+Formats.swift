@@ -1,5 +1,4 @@
-// Offers the formats in which a timeline is shown or saved. The module Writers implements them. Any thread may use this
-// code.
+// Offers the formats in which a timeline is shown or saved. The module Writers implements them.
 
 public import Platform
 public import SwitchModel
@@ -8,8 +7,9 @@ import Writers
 extension Timeline {
     /// The lanes of the timeline, with a time axis and a legend below.
     ///
-    /// Ports and processors that are never busy have no lane. Only the first `maximumRanks` ranks and the last one, which may be a server, are shown;
-    /// the last line counts the lanes left out. `name` returns the name of a rank. Default width: the terminal's, or 110.
+    /// Ports and processors that are never busy have no lane. Only the first `maximumRanks` ranks and the last one,
+    /// which may be a server, are shown; the last line counts the lanes left out. `name` returns the name of a rank.
+    /// Default width: the terminal's, or 110.
     public func lanes(width: Int = Terminal.width ?? 110, maximumRanks: Int = 24, rank name: (Int) -> String) -> String
     {
         drawnLanes(width: width, maximumRanks: maximumRanks, rank: name)
@@ -29,7 +29,8 @@ extension Timeline {
         return table.rendered()
     }
 
-    /// A standalone SVG document with a lane for the work, the send port and the receive port of each rank, a time axis and a legend.
+    /// A standalone SVG document with a lane for the work, the send port and the receive port of each rank, a time axis
+    /// and a legend.
     ///
     /// Each block has a tooltip with its message and times. `name` returns the name of a rank.
     public func svg(title: String, rank name: (Int) -> String) -> String {
@@ -62,9 +63,10 @@ extension Timeline {
 
     /// The trace as one JSON object. `name` returns the name of a rank.
     ///
-    /// Each rank is a process with three threads: its work, its send port and its receive port. A fourth has its stages, if it has any. Computations and the parts of messages are slices,
-    /// and an arrow connects the two ends of each message. Times are in microseconds. Starts and ends are rounded to nanoseconds, so that
-    /// neighbouring slices never overlap.
+    /// Each rank is a process with three threads: its work, its send port and its receive port. A fourth has its
+    /// stages, if it has any. Computations and the parts of messages are slices, and an arrow connects the two ends of
+    /// each message. Times are in microseconds. Starts and ends are rounded to nanoseconds, so that neighbouring slices
+    /// never overlap.
     public func chromeTrace(rank name: (Int) -> String) -> String {
         var json = GrowingText()
         addChromeTrace(to: &json, rank: name)
@@ -109,7 +111,8 @@ extension Timeline {
     /// The content of a file with the drawing of `svg(title:rank:)`. The time axis ends at `axisEnd` seconds, or at the
     /// last event if that is later.
     ///
-    /// Throws `InputError` at `place` if the timeline is too large for the format, or if the converter is not installed.
+    /// Throws `InputError` at `place` if the timeline is too large for the format, or if the converter is not
+    /// installed.
     package func drawing(
         as format: Gnuplot.Format, title: String, axisEnd: Double = 0, isRing: Bool = false, at place: String,
         rank name: (Int) -> String

@@ -1,4 +1,4 @@
-// Shortens a timeline, so that a drawing has room for the names of its stages. Any thread may use this code.
+// Shortens a timeline, so that a drawing has room for the names of its stages.
 
 public import SwitchModel
 

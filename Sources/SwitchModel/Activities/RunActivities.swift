@@ -1,4 +1,4 @@
-// Joins the logs of all ranks after a run. Any thread may use these plain values.
+// Joins the logs of all ranks after a run.
 
 /// What each rank did during the first part of a run, and the shares of its activities in the whole run.
 package struct RunActivities: Sendable {

@@ -1,4 +1,4 @@
-// Builds timelines from the logs of real threads, and shortens timelines for drawing. Any thread may use this code.
+// Builds timelines from the logs of real threads, and shortens timelines for drawing.
 
 extension Timeline {
     /// The timeline of threads that have ended or paused, with a log for each rank. It has no messages.

@@ -1,4 +1,4 @@
-// Predicts the time of many iterations from a simulation of the first ones. Any thread may use this code.
+// Predicts the time of many iterations from a simulation of the first ones.
 
 internal import SwitchModel
 

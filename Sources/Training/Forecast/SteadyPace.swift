@@ -1,4 +1,4 @@
-// Predicts the time of many steps from the time of the first ones. Any thread may use these plain values.
+// Predicts the time of many steps from the time of the first ones.
 
 /// Extrapolates the time of a long run from its first steps. The very first ones may be slower or faster than all later
 /// steps, so the time per step is taken from the second half of the given steps.

@@ -1,5 +1,5 @@
 // Predicts how long a step of an algorithm takes on a modelled clock, and how many bytes it sends, without running the
-// algorithm. Any thread may use this code.
+// algorithm.
 
 internal import Collectives
 internal import DataRows
@@ -70,7 +70,8 @@ extension TrainingRun {
         return forecast
     }
 
-    /// The rows of each of N workers, if each worker has its own part of the data. Throws if `options.partitioning` does not suit the data.
+    /// The rows of each of N workers, if each worker has its own part of the data. Throws if `options.partitioning`
+    /// does not suit the data.
     public static func workerRows(
         problem: any MinibatchProblem, workers: Int, options: TrainingOptions
     ) throws(InputError) -> [[Range<Int>]] {

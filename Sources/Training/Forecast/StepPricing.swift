@@ -1,5 +1,4 @@
-// Predicts with the switch model how long a step takes, for comparison with runs and for forecasts. Any thread may use
-// this code.
+// Predicts with the switch model how long a step takes, for comparison with runs and for forecasts.
 
 internal import Collectives
 internal import Messaging

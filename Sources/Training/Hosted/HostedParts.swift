@@ -1,5 +1,4 @@
-// Lists the optimizers, codecs, schedules and algorithms that a host program adds to the built-in ones. Any thread may
-// use these plain values.
+// Lists the optimizers, codecs, schedules and algorithms that a host program adds to the built-in ones.
 
 package import Compression
 package import Platform

@@ -87,8 +87,8 @@ final class SynchronousProgress: HostedProgress, @unchecked Sendable {
     private var pendingSteps: [UInt64: (progress: UInt64, arrived: Int, gradients: Int)] = [:]
     private var latest: UInt64 = 0
 
-    /// With `countsSteps`, the run's length is given in the algorithm's own steps. With `waitsForAll`, an evaluation sees
-    /// all workers at the same step.
+    /// With `countsSteps`, the run's length is given in the algorithm's own steps. With `waitsForAll`, an evaluation
+    /// sees all workers at the same step.
     init(_ count: WorkCount, workers: Int, countsSteps: Bool, waitsForAll: Bool) {
         self.count = count
         self.countsSteps = countsSteps

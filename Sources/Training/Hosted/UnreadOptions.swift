@@ -1,4 +1,4 @@
-// Finds the options that a host's algorithm has never read. Any thread may use this code.
+// Finds the options that a host's algorithm has never read.
 
 internal import Measurement
 internal import Platform

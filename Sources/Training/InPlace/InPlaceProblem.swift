@@ -27,8 +27,9 @@ protocol InPlaceProblem: MinibatchProblem {
     /// How often replicas must be merged. `rows` is the smallest number of rows that a replica has per epoch.
     func mergePeriod(replicas: Int, rows: Int) throws(InputError) -> MergePeriod
 
-    /// Returns a function that makes the step of a worker on some parameters. With `spreadsPenalty`, the step on each row includes a share of the
-    /// penalty; otherwise the algorithm applies the whole penalty itself. The step is valid while the function and the parameters exist.
+    /// Returns a function that makes the step of a worker on some parameters. With `spreadsPenalty`, the step on each
+    /// row includes a share of the penalty; otherwise the algorithm applies the whole penalty itself. The step is valid
+    /// while the function and the parameters exist.
     func makeSteps(spreadsPenalty: Bool) throws(InputError) -> StepMaker
 }
 

@@ -118,7 +118,8 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         activities?.together(activity, body) ?? body()
     }
 
-    /// Makes the workers update these copies from now on. Returns the seconds that count as training. Must not be called during a segment.
+    /// Makes the workers update these copies from now on. Returns the seconds that count as training. Must not be
+    /// called during a segment.
     func use(_ copies: any ModelCopies) throws(InputError) -> Double {
         self.copies = copies
         // With copies, the delay is computed from the counts of merged updates, so no time stamps are needed.
@@ -134,8 +135,8 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
 
     /// Runs a segment of the prepared epoch; returns its seconds and whether all derivatives were finite.
     ///
-    /// If the workers' logs are too small for the whole segment, it runs in several stretches. The logs are evaluated after each stretch, which
-    /// does not count as training time.
+    /// If the workers' logs are too small for the whole segment, it runs in several stretches. The logs are evaluated
+    /// after each stretch, which does not count as training time.
     func train(
         _ segment: Segment, whileWaiting: () -> Void
     ) throws(InputError) -> (seconds: Double, isFinite: Bool) {
@@ -181,8 +182,8 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         return (seconds, !workers.contains { $0.sawNonFinite })
     }
 
-    /// Trains a worker on the blocks `range` of its order, in pieces. After each piece it passes the number of rows to `reportRows`, and checks the clock
-    /// and the stop request.
+    /// Trains a worker on the blocks `range` of its order, in pieces. After each piece it passes the number of rows to
+    /// `reportRows`, and checks the clock and the stop request.
     func work(
         _ worker: SharedWorker, _ segment: Segment, _ range: Range<Int>, _ windows: ProbeWindows?,
         reportRows: (_ rows: Int) -> Void
@@ -291,11 +292,11 @@ extension RowStepTrainer {
     private static var minPairs: Int { 9 }
     private static var maxSeconds: Double { 4 }
 
-    /// Measures the cost of recording staleness after a run: compares training with and without recording, in pairs of passes that overwrite the
-    /// model. This does not count as training time.
+    /// Measures the cost of recording staleness after a run: compares training with and without recording, in pairs of
+    /// passes that overwrite the model. This does not count as training time.
     ///
-    /// Measures until the cost is known well enough. Returns nil if the run was too short for that, if a signal interrupts it, or if nothing is
-    /// recorded.
+    /// Measures until the cost is known well enough. Returns nil if the run was too short for that, if a signal
+    /// interrupts it, or if nothing is recorded.
     ///
     /// - `rowsPerSecond`: the speed of the run, whose training took `seconds`.
     func recordingCost(rowsPerSecond: Double, seconds: Double) throws(InputError) -> MeasurementCost? {

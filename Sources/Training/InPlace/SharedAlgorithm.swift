@@ -6,7 +6,8 @@ internal import Platform
 
 /// An algorithm on one model in shared memory.
 ///
-/// Its loop depends on internal kernels and on this library's memory model. For your own algorithms, use `MessageAlgorithm`.
+/// Its loop depends on internal kernels and on this library's memory model. For your own algorithms, use
+/// `MessageAlgorithm`.
 protocol SharedAlgorithm: TrainingAlgorithm {
     /// Whether the result depends on the order of the rows that the run's options request. Default: true.
     static var usesRowOrder: Bool { get }
@@ -49,9 +50,11 @@ protocol SharedTrainer: AnyObject {
     /// Default: 0.
     var settlingSeconds: Double { get }
 
-    /// Prepares an epoch that begins with steps of size `stepSize`. Returns the seconds that count as training. Default: does nothing.
+    /// Prepares an epoch that begins with steps of size `stepSize`. Returns the seconds that count as training.
+    /// Default: does nothing.
     func prepare(epoch: Int, stepSize: EpochStepSize) throws(InputError) -> Double
-    /// Runs a segment of the prepared epoch. Returns its seconds, and whether all derivatives were finite. Calls `whileWaiting` from time to time.
+    /// Runs a segment of the prepared epoch. Returns its seconds, and whether all derivatives were finite. Calls
+    /// `whileWaiting` from time to time.
     func train(
         _ segment: Segment, whileWaiting: () -> Void
     ) throws(InputError) -> (seconds: Double, isFinite: Bool)
@@ -68,7 +71,8 @@ extension SharedTrainer {
 
 /// An algorithm whose workers update the model in place, row by row or batch by batch.
 protocol InPlaceAlgorithm: SharedAlgorithm {
-    /// Whether the step on each row includes a share of the penalty. Otherwise `run` applies the whole penalty. Default: true.
+    /// Whether the step on each row includes a share of the penalty. Otherwise `run` applies the whole penalty.
+    /// Default: true.
     var spreadsPenalty: Bool { get }
     /// Trains on some blocks of the worker's order, on the worker's thread.
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, with step: some RowStep)

@@ -1,4 +1,5 @@
-// Lets many workers begin a segment at the same time. The workers' threads use it, and the coordinator between segments.
+// Lets many workers begin a segment at the same time. The workers' threads use it, and the coordinator between
+// segments.
 
 internal import Platform
 

@@ -14,8 +14,8 @@ struct StepFacts {
     /// single rows.
     var rowsInMean: Int?
     /// A safety factor on the curvature of a neural network with the squared loss. An algorithm needs this factor if a
-    /// step that has overshot is applied again, through the algorithm's state or its messages. `Bench/Checks/default-steps`
-    /// checks the values.
+    /// step that has overshot is applied again, through the algorithm's state or its messages.
+    /// `Bench/Checks/default-steps` checks the values.
     var curvatureFactor: Double?
 }
 

@@ -1,5 +1,4 @@
-// Chooses the default evaluation schedule, which takes at most a fifth of the training time. Any thread may use this
-// code.
+// Chooses the default evaluation schedule, which takes at most a fifth of the training time.
 
 internal import Losses
 
@@ -27,8 +26,8 @@ struct EvaluationBudget {
     /// Whether training losses before the last are computed on a sample of the rows.
     let samplesTrainingRows: Bool
 
-    /// The schedule for M training rows that take `rowWork` multiplications each. `heldOutRows` is the number of test rows, nil without any.
-    /// `startsAtZero` says that evaluating the initial model takes no multiplications.
+    /// The schedule for M training rows that take `rowWork` multiplications each. `heldOutRows` is the number of test
+    /// rows, nil without any. `startsAtZero` says that evaluating the initial model takes no multiplications.
     init(epochs: Int, rows: Int, heldOutRows: Int?, rowWork: Double, startsAtZero: Bool) {
         if Double(rows) * rowWork < Self.smallPass {
             epochsPerEvaluation = 1

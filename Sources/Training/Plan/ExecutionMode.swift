@@ -40,7 +40,8 @@ extension RunPlan {
             || options.settingInSteps != nil
     }
 
-    /// The number of threads that the ranks need. Nil if workers update in place, for replays and under the virtual clock.
+    /// The number of threads that the ranks need. Nil if workers update in place, for replays and under the virtual
+    /// clock.
     func rankThreads() throws(InputError) -> Int? {
         guard case .byMessages(let algorithm) = executionMode(of: try makeAlgorithm().made), options.replay == nil,
             !options.clock.kind.isVirtual

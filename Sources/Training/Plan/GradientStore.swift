@@ -1,4 +1,4 @@
-// Chooses how a worker stores gradients until they are applied. Any thread may use this code.
+// Chooses how a worker stores gradients until they are applied.
 
 /// The format in which a gradient is stored until it is applied.
 enum GradientStore: Sendable {

@@ -1,5 +1,4 @@
-// Describes a round of communication on a graph, so that the switch model can predict its time. Any thread may use this
-// code.
+// Describes a round of communication on a graph, so that the switch model can predict its time.
 
 internal import Graphs
 internal import SwitchModel

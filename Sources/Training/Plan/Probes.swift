@@ -1,5 +1,4 @@
-// Schedules probes: extra evaluations that find out when a run reaches a given loss. Any thread may use these plain
-// values.
+// Schedules probes: extra evaluations that find out when a run reaches a given loss.
 
 internal import Messaging
 

@@ -1,4 +1,4 @@
-// Derives the behaviour of ranks from the kind of clock. Any thread may use these plain values.
+// Derives the behaviour of ranks from the kind of clock.
 
 internal import Messaging
 internal import Platform

@@ -1,4 +1,4 @@
-// Chooses the parts of a run whose workers exchange messages. Any thread may use this code.
+// Chooses the parts of a run whose workers exchange messages.
 
 internal import Measurement
 internal import Messaging

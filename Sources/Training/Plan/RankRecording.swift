@@ -1,4 +1,4 @@
-// Decides what the ranks of a run record. Any thread may use these plain values.
+// Decides what the ranks of a run record.
 
 internal import Measurement
 internal import Messaging

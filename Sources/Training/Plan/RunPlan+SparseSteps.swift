@@ -1,4 +1,4 @@
-// Decides whether ranks take sparse steps, and whether they sum lists of nonzeros. Any thread may use this code.
+// Decides whether ranks take sparse steps, and whether they sum lists of nonzeros.
 
 internal import Collectives
 internal import Messaging

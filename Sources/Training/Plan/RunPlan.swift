@@ -1,4 +1,4 @@
-// Defines what an algorithm knows about its run. Any thread may use this code.
+// Defines what an algorithm knows about its run.
 
 internal import DataRows
 internal import Measurement

@@ -1,4 +1,4 @@
-// Chooses the length of runs whose purpose is to measure staleness. Any thread may use this code.
+// Chooses the length of runs whose purpose is to measure staleness.
 
 internal import Measurement
 

@@ -1,4 +1,4 @@
-// Counts the steps of a run of ranks, and divides them into segments. Any thread may use these plain values.
+// Counts the steps of a run of ranks, and divides them into segments.
 
 internal import Platform
 

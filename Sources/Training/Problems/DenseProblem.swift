@@ -151,7 +151,8 @@ extension DenseProblem: InPlaceProblem {
     }
 }
 
-/// The step of a model without hidden layers. The parameters are W, with a row of weights for each output, and then the biases b.
+/// The step of a model without hidden layers. The parameters are W, with a row of weights for each output, and then the
+/// biases b.
 @safe struct DenseStep: SharedRowStep {
     /// Nil if the rows are packed.
     private let rows: DenseRows?

@@ -4,13 +4,13 @@ internal import DataRows
 internal import Kernels
 internal import Losses
 
-/// A problem that can list the nonzeros of a gradient without a dense vector. Summing them in one would double the cache
-/// misses of a step.
+/// A problem that can list the nonzeros of a gradient without a dense vector. Summing them in one would double the
+/// cache misses of a step.
 protocol ListsGradients {
     var listShape: GradientListShape { get }
 
-    /// Appends `weight` times the mean gradient of some rows, at the model `scale` times `x`. Returns false if it is not
-    /// finite. `scratch` must have room for `listShape.scratchCount` floats.
+    /// Appends `weight` times the mean gradient of some rows, at the model `scale` times `x`. Returns false if it is
+    /// not finite. `scratch` must have room for `listShape.scratchCount` floats.
     ///
     /// The list leaves out the term `listShape.penalty` times the model.
     func listGradient(

@@ -90,9 +90,9 @@ extension GradientComparing {
         return RunRecord.GradientError(value: value, samples: samples, standardError: samples > 1 ? error : nil)
     }
 
-    /// The gradient error of the first `pass` whose threads ran at the same time, if `needsOverlap`. In a short pass, one
-    /// thread can finish before the next wakes up, and then no gradient is stale. After three such passes, an error of 0
-    /// counts as not measured.
+    /// The gradient error of the first `pass` whose threads ran at the same time, if `needsOverlap`. In a short pass,
+    /// one thread can finish before the next wakes up, and then no gradient is stale. After three such passes, an error
+    /// of 0 counts as not measured.
     static func error(needsOverlap: Bool, of pass: () throws -> GradientProbe?) rethrows -> RunRecord.GradientError? {
         var best: GradientProbe?
         for _ in 0..<3 {

@@ -1,5 +1,5 @@
-// Lets workers in shared memory train a problem that offers only whole gradients, such as a user's own. All workers share
-// one instance.
+// Lets workers in shared memory train a problem that offers only whole gradients, such as a user's own. All workers
+// share one instance.
 
 internal import Platform
 

@@ -49,8 +49,8 @@ public protocol MinibatchProblem: Sendable {
     /// Returns the problem with its training rows physically shuffled, using `seed`. Blocks of adjacent rows are then
     /// random samples. Only called if `shuffledBytes` is not nil.
     func shuffled(seed: UInt64, team: WorkerTeam) throws(InputError) -> any MinibatchProblem
-    /// The labels of the training rows, or the values of `column` if it is not nil. `--partition` uses them to give workers different data. Throws if
-    /// there is no such column. Default: always throws.
+    /// The labels of the training rows, or the values of `column` if it is not nil. `--partition` uses them to give
+    /// workers different data. Throws if there is no such column. Default: always throws.
     func values(ofColumn column: String?) throws(InputError) -> [Float]
     /// Names and sizes for records and tables.
     var summary: ProblemSummary { get }
@@ -94,7 +94,8 @@ extension MinibatchProblem {
 
 /// One worker's buffers for gradients. Only one thread may use them at a time.
 public protocol MinibatchGradients: AnyObject, Sendable {
-    /// Writes (1/B) sum_i grad F(x; row chosen[i]), penalty included, to all d floats of `gradient`. Returns false if the result is not finite.
+    /// Writes (1/B) sum_i grad F(x; row chosen[i]), penalty included, to all d floats of `gradient`. Returns false if
+    /// the result is not finite.
     ///
     /// `parameters` is x, with d floats. `chosen` has B rows in 0 ..< M, possibly with duplicates.
     func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool

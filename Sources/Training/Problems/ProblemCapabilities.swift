@@ -1,4 +1,4 @@
-// Defines what the library's problems offer beyond gradients and evaluations. Any thread may use this code.
+// Defines what the library's problems offer beyond gradients and evaluations.
 
 internal import DataRows
 internal import Losses

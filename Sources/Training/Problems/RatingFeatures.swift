@@ -6,15 +6,16 @@ internal import Kernels
 internal import Losses
 internal import Platform
 
-/// The features of a matrix factorisation: first all users, then all items. Each has K factors in one table, and a bias in the other.
+/// The features of a matrix factorisation: first all users, then all items. Each has K factors in one table, and a bias
+/// in the other.
 struct RatingFeatures: SparseFeatures {
     let shape: MatrixFactorisation
     let data: RatingsDataset
 
     var tables: FeatureTables { FeatureTables(features: shape.users + shape.items, widths: [shape.factors, 1]) }
-    /// The largest curvature of the loss along the factors, and the curvature along a bias. The partner's K factors have
-    /// a squared norm of about sigma, the standard deviation of the ratings. If the ratings have a low rank, all partners
-    /// point the same way. That direction then has the whole curvature sigma, not its mean sigma / K.
+    /// The largest curvature of the loss along the factors, and the curvature along a bias. The partner's K factors
+    /// have a squared norm of about sigma, the standard deviation of the ratings. If the ratings have a low rank, all
+    /// partners point the same way. That direction then has the whole curvature sigma, not its mean sigma / K.
     var curvatures: [Float] { [shape.deviation, shape.scale].map { $0 + Float(shape.l2) } }
     /// 0, since each rating's loss includes its penalty.
     var penaltyCurvature: Float { 0 }

@@ -167,8 +167,8 @@ extension RatingsProblem: InPlaceProblem {
 
 /// The step along one rating.
 ///
-/// The gradient depends on the factors themselves. In a minibatch, steps along other ratings may change them first, so the step uses a copy of the
-/// factors as they were read.
+/// The gradient depends on the factors themselves. In a minibatch, steps along other ratings may change them first, so
+/// the step uses a copy of the factors as they were read.
 @safe struct RatingRowStep: SharedRowStep {
     private let step: RatingStep
     private let shape: MatrixFactorisation
@@ -183,7 +183,8 @@ extension RatingsProblem: InPlaceProblem {
     private let isLarge: Bool
 
     /// A step along `count` ratings, which must stay alive, as must the model. `keepsRows` makes the step copy the
-    /// factors when it reads them, which minibatches need. `inBlocks` says that consecutive ratings are visited together.
+    /// factors when it reads them, which minibatches need. `inBlocks` says that consecutive ratings are visited
+    /// together.
     init(
         _ shape: MatrixFactorisation, _ ratings: UnsafePointer<Rating>, count: Int, on model: ParameterPointer,
         keepsRows: Bool, inBlocks: Bool = false
@@ -237,7 +238,8 @@ extension RatingsProblem: InPlaceProblem {
         if keepsRows { unsafe keep(row, outputs) }
     }
 
-    /// Prefetches an item's parameters for writing: another worker may have changed them last, and items are visited in no particular order.
+    /// Prefetches an item's parameters for writing: another worker may have changed them last, and items are visited in
+    /// no particular order.
     @inline(__always) private func prefetchItem(_ row: Int) {
         unsafe prefetchForWriting(model + factors(row).item)
         unsafe prefetchForWriting(model + biases(row).item)

@@ -15,7 +15,8 @@ package protocol SampledProblem: MinibatchProblem {
 }
 
 extension SampledProblem {
-    /// The test loss of the best constant prediction. It is infinite if the training rows lack a class of the test rows.
+    /// The test loss of the best constant prediction. It is infinite if the training rows lack a class of the test
+    /// rows.
     package var constantLoss: Double { capabilities.constantLoss?() ?? .infinity }
 }
 

@@ -1,5 +1,4 @@
-// Finds the row with the largest curvature, which is the first to make a large step overshoot. Any thread may use this
-// code.
+// Finds the row with the largest curvature, which is the first to make a large step overshoot.
 
 internal import Losses
 internal import Platform

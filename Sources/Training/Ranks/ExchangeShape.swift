@@ -1,4 +1,4 @@
-// Describes what the ranks of an algorithm send. Any thread may use these plain values.
+// Describes what the ranks of an algorithm send.
 
 internal import Compression
 public import SwitchModel

@@ -49,8 +49,8 @@ public protocol MessageAlgorithm: TrainingAlgorithm {
     /// If true, a fast or slow worker uses the mean step count of all workers.
     var countsOwnSteps: Bool { get }
 
-    /// What the ranks send in a step. The time of a step and the memory of messages in flight are predicted from it, and
-    /// tables and records show its name.
+    /// What the ranks send in a step. The time of a step and the memory of messages in flight are predicted from it,
+    /// and tables and records show its name.
     var exchange: ExchangeShape { get }
 
     /// How the model is split into windows. Default: one chunk on server 0.

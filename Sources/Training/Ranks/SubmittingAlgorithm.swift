@@ -1,4 +1,4 @@
-// Defines algorithms whose workers submit arbitrary messages to a server in another process. Any thread may use them.
+// Defines algorithms whose workers submit arbitrary messages to a server in another process.
 
 internal import Messaging
 

@@ -1,11 +1,11 @@
 // Defines the order of a run's updates, and reads and writes the file that stores it. A replay needs only this file and
-// the data. Any thread may use this code.
+// the data.
 
 internal import DataRows
 public import Platform
 
-/// The gradients that a server has applied during a run, in order. Each has its worker, minibatch, staleness and step size. The rows of a worker's
-/// k-th minibatch follow from the seed.
+/// The gradients that a server has applied during a run, in order. Each has its worker, minibatch, staleness and step
+/// size. The rows of a worker's k-th minibatch follow from the seed.
 ///
 /// The file is little-endian:
 ///
@@ -93,7 +93,8 @@ public struct RecordedOrder: Sendable, Equatable {
 
     // MARK: Reading
 
-    /// Reads a file that `write` has written. Refuses files that were changed or truncated, and updates that no run can have made.
+    /// Reads a file that `write` has written. Refuses files that were changed or truncated, and updates that no run can
+    /// have made.
     public init(reading path: String, option: String = "\(Setting.replay)") throws(InputError) {
         let expected = "an unchanged file from \(Setting.recordOrder)"
         let place = "\(option) \(path)"

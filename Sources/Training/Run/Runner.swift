@@ -21,9 +21,11 @@ protocol Runner: AnyObject {
     /// Whether this segment ends with a probe, which evaluates only the loss. Default: false.
     func isProbe(_ segment: Int) -> Bool
 
-    /// Trains on segment `segment` of a run with `count` segments per epoch, and updates the counts and times in `state`.
+    /// Trains on segment `segment` of a run with `count` segments per epoch, and updates the counts and times in
+    /// `state`.
     ///
-    /// Calls `progress` from time to time. Throws if a worker fails for a reason other than numbers that are not finite.
+    /// Calls `progress` from time to time. Throws if a worker fails for a reason other than numbers that are not
+    /// finite.
     func train(
         segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
     ) throws -> SegmentEnd

@@ -2,7 +2,8 @@
 
 internal import SwitchModel
 
-/// Stretches a worker's computations by spinning, as if its processor were slower. Waits and transfers keep their speed.
+/// Stretches a worker's computations by spinning, as if its processor were slower. Waits and transfers keep their
+/// speed.
 final class Slowdown: @unchecked Sendable {
     // Sendable: only the worker's thread uses it, or the coordinator while the worker waits.
 

@@ -94,7 +94,8 @@ public final class TrainingRun {
             ranks: ranks.map { count throws(InputError) in try team(count) }, options: options, stop: stop)
     }
 
-    /// The number of threads that the ranks of a run need. Nil for algorithms in shared memory, for replays and under the virtual clock.
+    /// The number of threads that the ranks of a run need. Nil for algorithms in shared memory, for replays and under
+    /// the virtual clock.
     public static func rankCount(
         problem: any MinibatchProblem, workers: Int, options: TrainingOptions
     ) throws(InputError) -> Int? {

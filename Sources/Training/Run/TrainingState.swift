@@ -75,16 +75,19 @@ struct TrainingState {
             epoch: epochs, epochs: options.epochs, updates: updates, seconds: seconds, loss: last.loss, point: last)
     }
 
-    /// Ends a segment: evaluates the model if an evaluation is due, and returns the status with which the run stops, or nil if it continues.
+    /// Ends a segment: evaluates the model if an evaluation is due, and returns the status with which the run stops, or
+    /// nil if it continues.
     ///
-    /// The status depends only on the test loss, or on the training loss if there are no test rows, not on which other figures are computed.
+    /// The status depends only on the test loss, or on the training loss if there are no test rows, not on which other
+    /// figures are computed.
     ///
     /// - `finite`: whether the workers' gradients were finite.
     /// - `isModelFinite`: returns whether all parameters are finite. It reads the whole model, so it is only called for
     ///   an evaluation.
     /// - `isLast`: whether the workers have ended.
     /// - `isProbe`: whether the segment ends with a probe. It becomes a point if it meets the target.
-    /// - `keep`: called to save the current model: with early stopping if it is the best so far, otherwise if it is finite.
+    /// - `keep`: called to save the current model: with early stopping if it is the best so far, otherwise if it is
+    ///   finite.
     mutating func append(
         finite: Bool, isModelFinite: () -> Bool, isLast: Bool, isProbe: Bool = false, stop: StopRequest,
         keep: () -> Void,

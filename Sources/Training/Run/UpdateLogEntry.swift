@@ -1,4 +1,4 @@
-// Defines an entry of the log of updates. Any thread may use these plain values.
+// Defines an entry of the log of updates.
 
 /// One update of the model in a window: which worker made it, at which version its gradient was computed, and how many
 /// updates came before it.

@@ -36,7 +36,8 @@ struct SpeedControls {
     let stepSize: StepSize
     let record: RunRecord
     let remedies: [SharingRemedy]
-    /// The passes are as short as if the finished run had taken at most this long. Together, they take four times as long.
+    /// The passes are as short as if the finished run had taken at most this long. Together, they take four times as
+    /// long.
     let mostSeconds: Double
 
     func measure() throws -> RunRecord.Controls {
@@ -140,8 +141,9 @@ struct SpeedControls {
 
     /// Times `run` as a user would train it, without measuring staleness. Throws if it diverges.
     ///
-    /// A short trial would be unfair to a remedy, whose copies merge less often as the step size falls. So its trial may
-    /// take two thirds of the original run's time, in which a useful remedy ends. One shared model has a steady speed.
+    /// A short trial would be unfair to a remedy, whose copies merge less often as the step size falls. So its trial
+    /// may take two thirds of the original run's time, in which a useful remedy ends. One shared model has a steady
+    /// speed.
     private func trial(_ run: RunPlan, needsLoss: Bool = false) throws -> Trial {
         let trial = run.changing {
             $0.attached.isTrial = true

@@ -77,7 +77,8 @@ struct StudyPasses {
 }
 
 extension WorkerTeam {
-    /// A new team on the CPUs of this team's first `count` threads. It is not pinned if these have no CPUs of their own.
+    /// A new team on the CPUs of this team's first `count` threads. It is not pinned if these have no CPUs of their
+    /// own.
     fileprivate func firstThreads(_ count: Int) throws(InputError) -> WorkerTeam {
         let cpus = placement.workers.prefix(count).compactMap(\.cpu)
         guard Set(cpus).count == count else { return try WorkerTeam(placement: .unpinned(workers: count)) }

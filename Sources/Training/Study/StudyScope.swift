@@ -6,8 +6,8 @@ package struct StudyScope: Sendable {
     /// almost six times as narrow.
     package static let usualPairCounts = [3, 8, 24]
 
-    /// The numbers of pairs after which the study may end, in increasing order. It ends as soon as it knows the price and
-    /// the cost of staleness well enough. Empty for no pairs.
+    /// The numbers of pairs after which the study may end, in increasing order. It ends as soon as it knows the price
+    /// and the cost of staleness well enough. Empty for no pairs.
     package var pairCounts: [Int] = []
     /// The number of pairs below which `seconds` does not go. Two are the fewest that give an error.
     package var fewestPairs = 2

@@ -1,5 +1,5 @@
-// Assigns numbers to the names of users, items or categories. The thread that reads the names fills a table. Once a data set has
-// the table, it no longer changes.
+// Assigns numbers to the names of users, items or categories. The thread that reads the names fills a table. Once a
+// data set has the table, it no longer changes.
 
 internal import Platform
 internal import Synchronization
@@ -59,8 +59,9 @@ public struct NameTable: Sendable {
 
     // MARK: Hash table
 
-    /// The key of a name. A name of up to 8 bytes is its own key, so equal keys mean equal names. The key of a longer name is a hash that ends in
-    /// 0xFF, a byte that never occurs in UTF-8; if two such keys are equal, the names must be compared. 7 bytes after the text must be readable.
+    /// The key of a name. A name of up to 8 bytes is its own key, so equal keys mean equal names. The key of a longer
+    /// name is a hash that ends in 0xFF, a byte that never occurs in UTF-8; if two such keys are equal, the names must
+    /// be compared. 7 bytes after the text must be readable.
     @inlinable @inline(__always) package static func key(_ text: UnsafePointer<UInt8>, _ count: Int) -> UInt64 {
         func word(_ place: Int) -> UInt64 {
             unsafe UInt64(littleEndian: UnsafeRawPointer(text + place).loadUnaligned(as: UInt64.self))

@@ -86,7 +86,8 @@ public final class RatingsDataset: Sendable {
         self.init(name: name, users: users, items: items, unknown: Unknown(), ratings: buffer)
     }
 
-    /// Creates a data set from ratings in code. The names of users and items are their numbers, which are below `userCount` and `itemCount`.
+    /// Creates a data set from ratings in code. The names of users and items are their numbers, which are below
+    /// `userCount` and `itemCount`.
     public convenience init(
         name: String = "memory", userCount: Int, itemCount: Int, _ ratings: [Rating]
     ) throws(InputError) {

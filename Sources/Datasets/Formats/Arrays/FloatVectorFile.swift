@@ -1,4 +1,4 @@
-// Writes files with one vector of float32. Any thread may use this code.
+// Writes files with one vector of float32.
 
 internal import Platform
 

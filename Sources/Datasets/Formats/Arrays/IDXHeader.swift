@@ -2,7 +2,8 @@
 
 internal import Platform
 
-/// The header has two zero bytes, the type of the numbers, the number of dimensions, and each dimension as a big-endian 32-bit number.
+/// The header has two zero bytes, the type of the numbers, the number of dimensions, and each dimension as a big-endian
+/// 32-bit number.
 struct IDXHeader {
     let shape: [Int]
     let type: NumberType
@@ -33,7 +34,8 @@ struct IDXHeader {
         self.type = type
     }
 
-    /// The usual paths for the labels of a file of images: `…-labels-idx1-…` next to `…-images-idx3-…`, compressed or not.
+    /// The usual paths for the labels of a file of images: `…-labels-idx1-…` next to `…-images-idx3-…`, compressed or
+    /// not.
     static func labelPaths(forImages path: String) -> [String] {
         let slash = path.utf8.lastIndex(of: UInt8(ascii: "/"))
         let folder = slash.map { String(path[...$0]) } ?? ""

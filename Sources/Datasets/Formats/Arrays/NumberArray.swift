@@ -110,7 +110,8 @@ private struct Content {
         return values
     }
 
-    /// Reads a column-major array, several columns at a time, so that whole cache lines are written. Returns how many numbers were read.
+    /// Reads a column-major array, several columns at a time, so that whole cache lines are written. Returns how many
+    /// numbers were read.
     private func readColumns<Value: ArrayElement>(
         _ bytes: ByteReader, into values: UnsafeMutablePointer<Value>
     ) throws(InputError) -> Int {

@@ -1,4 +1,5 @@
-// Groups the rows of a CSV file by the fields of one column. The reading thread uses it, and the workers parse the text.
+// Groups the rows of a CSV file by the fields of one column. The reading thread uses it, and the workers parse the
+// text.
 
 internal import Platform
 

@@ -6,8 +6,8 @@ internal import Platform
 
 /// Reads CSV text with all workers of a team. The result does not depend on the number of workers.
 ///
-/// A column is numeric if every field is a number or missing. If only most fields are numbers, the others are reported as errors (`FieldTally`). Any
-/// other column is categorical.
+/// A column is numeric if every field is a number or missing. If only most fields are numbers, the others are reported
+/// as errors (`FieldTally`). Any other column is categorical.
 ///
 /// The whole text stays in memory for further passes, because the type of a column is known only at its end.
 struct CSVReader {

@@ -1,4 +1,4 @@
-// Describes how the columns of a table become sparse features. Any thread may use these plain values.
+// Describes how the columns of a table become sparse features.
 
 internal import FoundationEssentials
 internal import Glibc

@@ -24,10 +24,12 @@ public struct LIBSVMReader: Sendable {
         chunkBytes = min(64 << 10, max(16 << 10, (16 << 20) / (8 * team.count)))
     }
 
-    /// Reads the rows at `path`, or on standard input for `-`. The labels are as in the file, and `textBytes` is the size of the text.
+    /// Reads the rows at `path`, or on standard input for `-`. The labels are as in the file, and `textBytes` is the
+    /// size of the text.
     ///
-    /// Throws if the file does not exist, has no row or changes while it is read, or if compressed data are damaged. Also throws for the first line
-    /// that is not `LABEL INDEX:VALUE …`, with finite values and ascending indices from 0 or 1 to 4294967294.
+    /// Throws if the file does not exist, has no row or changes while it is read, or if compressed data are damaged.
+    /// Also throws for the first line that is not `LABEL INDEX:VALUE …`, with finite values and ascending indices from
+    /// 0 or 1 to 4294967294.
     public func read(_ path: String) throws(InputError) -> (dataset: SparseDataset, textBytes: Int) {
         try read(DataInput(path, format: .libsvm))
     }

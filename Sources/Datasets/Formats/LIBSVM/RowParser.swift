@@ -1,4 +1,5 @@
-// Parses a chunk of LIBSVM text into the arrays of a data set: pass 2 of reading. Each worker thread fills the ranges of its own chunks.
+// Parses a chunk of LIBSVM text into the arrays of a data set: pass 2 of reading. Each worker thread fills the ranges
+// of its own chunks.
 
 internal import Glibc
 
@@ -23,11 +24,12 @@ private let greatestIndex: UInt64 = 4_294_967_294
 
 /// Parses rows `LABEL INDEX:VALUE INDEX:VALUE … # comment` with ascending indices.
 ///
-/// It subtracts 1 from each index. If any index was 0, features count from 0, and the caller must add 1 to the indices of all chunks. Until then,
-/// feature 0 has the index `UInt32.max`.
+/// It subtracts 1 from each index. If any index was 0, features count from 0, and the caller must add 1 to the indices
+/// of all chunks. Until then, feature 0 has the index `UInt32.max`.
 ///
-/// The hot loop reads 8 bytes at a time and computes the length of a run of digits from the bits, since a branch on it would be mispredicted. Rare
-/// cases (signs, exponents, long numbers, bad input) are left to `Decimal.parse` and the cold part.
+/// The hot loop reads 8 bytes at a time and computes the length of a run of digits from the bits, since a branch on it
+/// would be mispredicted. Rare cases (signs, exponents, long numbers, bad input) are left to `Decimal.parse` and the
+/// cold part.
 @unsafe struct RowParser {
     let begin: UnsafePointer<UInt8>
     /// The end of the chunk: the position after a newline, or the end of the text. The parser reads ahead, so 32 bytes

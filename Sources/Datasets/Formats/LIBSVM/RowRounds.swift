@@ -1,4 +1,5 @@
-// Grows the arrays of a data set while it is read. The reading thread grows them between the passes; workers fill separate ranges.
+// Grows the arrays of a data set while it is read. The reading thread grows them between the passes; workers fill
+// separate ranges.
 
 internal import Glibc
 internal import Platform
@@ -59,7 +60,8 @@ struct RowRounds: ~Copyable {
         textBytes += text.count
     }
 
-    /// The data set, and the size of its text in bytes. Features count from 0 if the file has a feature 0, or if `fromZero` is set.
+    /// The data set, and the size of its text in bytes. Features count from 0 if the file has a feature 0, or if
+    /// `fromZero` is set.
     consuming func finish(fromZero: Bool = false) throws(InputError) -> (dataset: SparseDataset, textBytes: Int) {
         if labels.count == 0 {
             let found = textBytes == 0 ? "no text" : "no rows"

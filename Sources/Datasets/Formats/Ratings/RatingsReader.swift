@@ -3,10 +3,11 @@
 public import Platform
 internal import Synchronization
 
-/// Reads lines with a user, an item and a rating, with all workers of a team. The result does not depend on the number of workers.
+/// Reads lines with a user, an item and a rating, with all workers of a team. The result does not depend on the number
+/// of workers.
 ///
-/// Fields are separated by commas, semicolons, tabs, blanks or `::`; Matrix Market files are read, too. Users and items are names, even if they look
-/// like numbers, and are numbered in the order in which they first occur.
+/// Fields are separated by commas, semicolons, tabs, blanks or `::`; Matrix Market files are read, too. Users and items
+/// are names, even if they look like numbers, and are numbered in the order in which they first occur.
 @_documentation(visibility: internal)
 public struct RatingsReader: Sendable {
     public struct Options: Sendable {
@@ -66,8 +67,8 @@ public struct RatingsReader: Sendable {
 
     /// Reads the ratings of open data.
     ///
-    /// Throws for the first line that has too few fields, a name that is missing or not text, or a rating that is not a finite number. Also
-    /// throws if a Matrix Market file does not match its header.
+    /// Throws for the first line that has too few fields, a name that is missing or not text, or a rating that is not a
+    /// finite number. Also throws if a Matrix Market file does not match its header.
     public func read(_ input: DataInput) throws(InputError) -> Loaded {
         let start = monotonicNanoseconds()
         let (found, textBytes) = try input.unchanged { () throws(InputError) in

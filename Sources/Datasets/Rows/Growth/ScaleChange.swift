@@ -1,4 +1,4 @@
-// Widens the scale of a feature for a later file, and adapts a model to that. Any thread may use these plain values.
+// Widens the scale of a feature for a later file, and adapts a model to that.
 
 /// The scale of one feature: a value x becomes (x - offset) / divisor.
 struct FeatureScale: Equatable {

@@ -3,7 +3,8 @@
 public import Platform
 
 extension RatingsDataset {
-    /// A note on the first user or item whose name differs from another one only in no-break spaces; nil if there is none.
+    /// A note on the first user or item whose name differs from another one only in no-break spaces; nil if there is
+    /// none.
     public var nameNote: String? {
         (users.nearlyTwice ?? items.nearlyTwice).map { name in
             "\"\(name)\" occurs with a no-break space and with a plain one, which count as different names"

@@ -75,8 +75,8 @@ public struct EASGD: ServerAlgorithm, StatefulAlgorithm {
 }
 
 extension Window {
-    /// Reads the window into `vector`, lets `change` turn that into a difference, and adds it to the window. Returns the
-    /// versions of the read and of the update.
+    /// Reads the window into `vector`, lets `change` turn that into a difference, and adds it to the window. Returns
+    /// the versions of the read and of the update.
     fileprivate func readAndPush(
         _ vector: Vector, inOneHold: Bool, _ change: () -> Void
     ) throws(FabricError) -> (read: UInt64, t: UInt64) {

@@ -39,7 +39,8 @@ private final class Descent: SharedTrainer {
     private let run: InPlaceSetup
     private let searches: Bool
     private var gradient: [Double] = []
-    /// The rounding error of each parameter, which is added in the next step. Otherwise, small steps would be rounded away each time.
+    /// The rounding error of each parameter, which is added in the next step. Otherwise, small steps would be rounded
+    /// away each time.
     private var lost: [Float] = []
     private(set) var updates: UInt64 = 0
 
@@ -73,7 +74,8 @@ private final class Descent: SharedTrainer {
 
     /// Takes one step. Returns false, without changing the model, if the gradient is not finite.
     ///
-    /// The gradient is summed in an order that depends only on the data, so the result is bit-identical for any number of workers.
+    /// The gradient is summed in an order that depends only on the data, so the result is bit-identical for any number
+    /// of workers.
     private func step(_ stepSize: Float) throws(InputError) -> Bool {
         let model = run.model
         _ = try model.withSpan { x throws(InputError) in

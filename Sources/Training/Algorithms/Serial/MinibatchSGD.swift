@@ -5,10 +5,11 @@ internal import DataRows
 public import Messaging
 public import Platform
 
-/// Serial minibatch SGD: computes B derivatives at the same x_t, then makes one update. The last batch of an epoch may be smaller. Its step is then
-/// smaller, too, so that all rows have the same weight.
+/// Serial minibatch SGD: computes B derivatives at the same x_t, then makes one update. The last batch of an epoch may
+/// be smaller. Its step is then smaller, too, so that all rows have the same weight.
 ///
-/// On dense rows, and with options such as momentum, it runs as a single rank with its own vectors. All batches then have B rows.
+/// On dense rows, and with options such as momentum, it runs as a single rank with its own vectors. All batches then
+/// have B rows.
 @_documentation(visibility: internal)
 public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(

@@ -1,5 +1,4 @@
-// Reduces the damping of merges of frequent features if the step size is large. The types in this file are plain
-// values, so any thread may use them.
+// Reduces the damping of merges of frequent features if the step size is large.
 
 /// A divisor for the curvatures by which merges are damped. These curvatures are upper bounds, and damping by their
 /// full values would cancel the gain of a step size above `auto`.

@@ -191,8 +191,8 @@ struct FeatureSample {
         let rows = FrequentRows(entries, ends: ends, places: placed, features: copied.count)
         var bounds = rows.curvatureBounds
         let looseness = bounds.reduce(0, +) * Float(max(1, ends.count)) / max(1e-30, rows.squares.reduce(0, +))
-        // Bounds this tight have no room for the sample's error. A feature that is more frequent than it seemed would be
-        // damped too little, and diverge. So each count is raised by about 2.5 standard errors.
+        // Bounds this tight have no room for the sample's error. A feature that is more frequent than it seemed would
+        // be damped too little, and diverge. So each count is raised by about 2.5 standard errors.
         if looseness < 2.5 {
             for (place, range) in copied.enumerated() {
                 let factor = 1 + 1.25 * (unseenShare / Float(range.count)).squareRoot()

@@ -192,7 +192,8 @@ internal import Platform
         unsafe UnsafeMutableRawPointer(total).storeBytes(of: sum, as: SIMD16<Float>.self)
     }
 
-    /// Calls `body` with a table, the position of a frequent feature, and the index of each of its parameters in a copy and in the model.
+    /// Calls `body` with a table, the position of a frequent feature, and the index of each of its parameters in a copy
+    /// and in the model.
     private func forEachFrequentParameter(_ body: (_ table: Int, _ place: Int, _ inCopy: Int, _ inModel: Int) -> Void) {
         for (table, width) in tables.widths.enumerated() {
             let inCopy = copyTables.start(of: 0, in: table)

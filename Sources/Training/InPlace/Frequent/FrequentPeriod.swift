@@ -1,5 +1,4 @@
-// Decides how often workers merge their copies of the frequent features. The types in this file are plain values, so
-// any thread may use them.
+// Decides how often workers merge their copies of the frequent features.
 
 /// The merge period: the number of rows that a worker trains on between two merges.
 ///

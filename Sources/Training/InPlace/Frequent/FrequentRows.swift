@@ -1,4 +1,5 @@
-// Computes the statistics by which merges of frequent features are damped. Runs on the coordinator's thread before a run.
+// Computes the statistics by which merges of frequent features are damped. Runs on the coordinator's thread before a
+// run.
 
 /// A sample of rows, restricted to their frequent features.
 struct FrequentRows {
@@ -68,8 +69,8 @@ struct FrequentRows {
     /// The unit vector u in the direction of the mean row, and the mean of
     /// (u x)^2. Both are 0 if the mean row is 0, or if the rows have too little of it in common.
     ///
-    /// Merges treat u apart, which is only stable if u is nearly an eigenvector of the Hessian. It is not if each row has
-    /// one of some items that differ in popularity. Merges then overshoot along the most popular one, and diverge.
+    /// Merges treat u apart, which is only stable if u is nearly an eigenvector of the Hessian. It is not if each row
+    /// has one of some items that differ in popularity. Merges then overshoot along the most popular one, and diverge.
     func meanRow(hasIntercept: Bool) -> (direction: [Float], weight: Float) {
         var sums = [Double](repeating: 0, count: self.squares.count)
         for (place, value) in entries { sums[place] += Double(value) }

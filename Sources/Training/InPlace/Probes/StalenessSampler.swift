@@ -90,7 +90,8 @@ final class StalenessSampler {
         return isForSpeed ? max(1, Int(share * Double(StalenessRecording.defaultPeriod))) : 1
     }
 
-    /// The number of entries that a worker's log has room for: all that an epoch needs, or as many as fit into `maxLogBytes`.
+    /// The number of entries that a worker's log has room for: all that an epoch needs, or as many as fit into
+    /// `maxLogBytes`.
     private static func capacity(every period: Int, updates: Int, rowsPerUpdate: Int, maxLogBytes: Int) -> Int {
         let required = maxEntries(every: period, updates: updates, rowsPerUpdate: rowsPerUpdate) + spareEntries
         return max(1_024, min(maxLogBytes / MemoryLayout<UpdateStamps>.size, required))

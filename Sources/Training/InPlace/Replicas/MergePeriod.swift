@@ -67,9 +67,11 @@ final class MergePeriod: Sendable {
     private let leastRows: Int
 
     /// - Parameters:
-    ///   - curvatures: the curvature of the mean loss along each coordinate, including the effect of coordinates that change together with it.
+    ///   - curvatures: the curvature of the mean loss along each coordinate, including the effect of coordinates that
+    ///     change together with it.
     ///   - common: coordinates that nearly all rows have, ascending.
-    ///   - mostSteps: the largest sum of step sizes over a replica's rows between two merges; nil if any period is stable.
+    ///   - mostSteps: the largest sum of step sizes over a replica's rows between two merges; nil if any period is
+    ///     stable.
     ///   - leastRows: the fewest rows between two merges, even if `mostSteps` asks for fewer.
     ///   - rows: the smallest number of rows that a replica has per epoch.
     init(
@@ -181,8 +183,8 @@ final class MergePeriod: Sendable {
         replicas > 2 ? sparseDrift / (Double(replicas * replicas) * rowCurvature) : .infinity
     }
 
-    /// The approximate period on sparse rows, for replicas with `rows` rows each. `stepShare` is the step size times the
-    /// curvature of a row's loss.
+    /// The approximate period on sparse rows, for replicas with `rows` rows each. `stepShare` is the step size times
+    /// the curvature of a row's loss.
     static func usualRows(replicas: Int, rows: Int, stepShare: Double) -> Double {
         let drift = replicas > fewReplicas ? .infinity : mostSteps(replicas: replicas, rowCurvature: stepShare)
         return max(Double(fewestRows), min(Double(rows / mergesPerEpoch), drift))

@@ -1,5 +1,4 @@
-// Decides which workers of hogwild share a replica of the model, and how replicas are merged. The types in this file
-// are plain values, so any thread may use them.
+// Decides which workers of hogwild share a replica of the model, and how replicas are merged.
 
 internal import Platform
 

@@ -7,7 +7,8 @@ internal import Platform
 
 /// Merges the replica of one worker from time to time.
 final class ReplicaWorker: WorkerCopy {
-    /// The share of a worker's time that merging may take, unless drift requires more. Refilling the caches afterwards costs about as much again.
+    /// The share of a worker's time that merging may take, unless drift requires more. Refilling the caches afterwards
+    /// costs about as much again.
     private static let mostTime = 0.0125
     /// If merging takes more than this share of the time, replicas are merged less often.
     private static let mostTimeForLearning = 0.05
@@ -23,7 +24,8 @@ final class ReplicaWorker: WorkerCopy {
     let copy: ReplicaCopy
     private let rank: Int
     private let rowsPerUpdate: Int
-    /// The requested number of rows between two merges; nil to choose it from the time of a merge and the drift of the replicas.
+    /// The requested number of rows between two merges; nil to choose it from the time of a merge and the drift of the
+    /// replicas.
     private let fixedRows: Int?
     /// After this many updates without a merge, the worker merges even if it has to wait for the parent copy.
     private let latestUpdates: Int
@@ -99,7 +101,8 @@ final class ReplicaWorker: WorkerCopy {
         plan(whole: max(1, min(left, updatesBetween)), stepSize)
     }
 
-    /// Schedules the next merge of the whole replica after `updates` updates, and merges of the common coordinates before it.
+    /// Schedules the next merge of the whole replica after `updates` updates, and merges of the common coordinates
+    /// before it.
     private func plan(whole updates: Int, _ stepSize: Double) {
         rowStep = stepSize
         updatesUntilWhole = updates

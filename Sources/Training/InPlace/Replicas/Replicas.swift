@@ -202,7 +202,8 @@ final class ReplicaCopy: @unchecked Sendable {
         return seconds
     }
 
-    /// How much of a copy's changes counts in a merge. `steps` is the sum of the step sizes of its rows since the last merge.
+    /// How much of a copy's changes counts in a merge. `steps` is the sum of the step sizes of its rows since the last
+    /// merge.
     private func shares(_ index: Int, steps: Float, _ measured: MeasuredCurvature) -> MergeShares {
         unsafe MergeShares(
             curvatures: period.curvatures.pointer, replicas: plan.copies[plan.copies[index].parent].children,
@@ -270,7 +271,8 @@ final class ReplicaCopy: @unchecked Sendable {
         if mostMergers != .max { copy.mergers.value.subtract(1, ordering: .relaxed) }
     }
 
-    /// Merges some coordinates of the replica of `rank`, chunk by chunk, all the way up to the model. Must run on the rank's thread.
+    /// Merges some coordinates of the replica of `rank`, chunk by chunk, all the way up to the model. Must run on the
+    /// rank's thread.
     func merge(rank: Int, coordinates: [(chunk: Int, places: [Int])], steps: Float, measured: MeasuredCurvature) {
         var index = plan.copyOfRank[rank]
         var steps = steps
@@ -368,7 +370,8 @@ final class ReplicaCopy: @unchecked Sendable {
         }
     }
 
-    /// Merges `floats` of a chunk, or the whole chunk if vectors are merged by lines. No other thread may merge this part at the same time.
+    /// Merges `floats` of a chunk, or the whole chunk if vectors are merged by lines. No other thread may merge this
+    /// part at the same time.
     private func mergePart(_ index: Int, _ chunk: Int, _ floats: Range<Int>, _ shares: MergeShares) {
         unsafe uncounted[index]._withUnsafeGuaranteedRef { copy in
             unsafe uncounted[copy.plan.parent]._withUnsafeGuaranteedRef { mergePart(copy, $0, chunk, floats, shares) }

@@ -1,5 +1,4 @@
-// Defines how the record of a `hogwild` run describes the copies of the model. The types in this file are plain values,
-// so any thread may use them.
+// Defines how the record of a `hogwild` run describes the copies of the model.
 
 public import Measurement
 

@@ -1,4 +1,4 @@
-// Draws the clients of a round. The types in this file are plain values, so any thread may use them.
+// Draws the clients of a round.
 
 internal import Kernels
 internal import Platform

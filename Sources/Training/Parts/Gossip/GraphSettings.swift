@@ -1,12 +1,12 @@
-// Reads the graph and its weights from an algorithm's settings. The types in this file are plain values, so any thread
-// may use them.
+// Reads the graph and its weights from an algorithm's settings.
 
 public import Graphs
 internal import Messaging
 public import Platform
 public import SwitchModel
 
-/// The settings `topology`, `weights` and `anyway` of an algorithm on a graph, and the mixing matrix that follows from them.
+/// The settings `topology`, `weights` and `anyway` of an algorithm on a graph, and the mixing matrix that follows from
+/// them.
 @_documentation(visibility: internal)
 public struct GraphSettings: Sendable {
     /// The setting `topology`. An algorithm that defines its own weights takes only this setting of the graph.

@@ -16,8 +16,8 @@ struct MixingMonitor {
     private(set) var byMixing = 0.0
     var distances: (bySteps: Double, byMixing: Double) { (bySteps, byMixing) }
 
-    /// How far mixing has moved the models, divided by how far gradient steps have moved them. Mixing only has to undo the
-    /// differences that steps create, so a ratio far above 1 means that it overshoots.
+    /// How far mixing has moved the models, divided by how far gradient steps have moved them. Mixing only has to undo
+    /// the differences that steps create, so a ratio far above 1 means that it overshoots.
     static func figures(from watches: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
         let steps = watches.reduce(0) { $0 + $1.bySteps }
         guard steps > 0 else { return [] }

@@ -55,7 +55,8 @@ final class NeighbourReplicas {
         }
     }
 
-    /// x += factor sum_j W_nj (x^_j - x^_n). The changes at the two ends of an edge cancel, so the mean of all x stays the same.
+    /// x += factor sum_j W_nj (x^_j - x^_n). The changes at the two ends of an edge cancel, so the mean of all x stays
+    /// the same.
     func mix(into x: Vector, _ factor: Float = 1) {
         for (weight, replica) in zip(neighbours.weights, theirs) {
             x.add(factor * weight, times: replica, minus: own)

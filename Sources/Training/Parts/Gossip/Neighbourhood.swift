@@ -1,5 +1,4 @@
-// Defines the neighbours of each worker and their weights, for all algorithms on a graph. The types in this file are
-// plain values, so any thread may use them.
+// Defines the neighbours of each worker and their weights, for all algorithms on a graph.
 
 public import Collectives
 public import Compression

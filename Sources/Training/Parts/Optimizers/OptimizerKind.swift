@@ -1,5 +1,4 @@
-// Lists the built-in optimizers, and makes each from its settings. The types in this file are plain values, so any
-// thread may use them.
+// Lists the built-in optimizers, and makes each from its settings.
 
 public import Platform
 

@@ -1,5 +1,4 @@
-// Reads the settings of the step that follows a round of local steps. The types in this file are plain values, so any
-// thread may use them.
+// Reads the settings of the step that follows a round of local steps.
 
 internal import Measurement
 public import Platform

@@ -1,5 +1,4 @@
-// Lists the rules by which a server combines the workers' vectors, if some workers may be Byzantine. The types in this
-// file are plain values, so any thread may use them.
+// Lists the rules by which a server combines the workers' vectors, if some workers may be Byzantine.
 
 public import Platform
 

@@ -32,7 +32,8 @@ public struct DelayedStep: Sendable {
 
     /// Reads the setting; `workers` is N.
     ///
-    /// A table has a line for each tau at which the factor changes, in ascending order from 0. The factor of a line applies up to the next line.
+    /// A table has a line for each tau at which the factor changes, in ascending order from 0. The factor of a line
+    /// applies up to the next line.
     public init(_ settings: inout NamedSettings, workers: Int) throws(InputError) {
         let text = settings.take("step") ?? "constant"
         switch text {

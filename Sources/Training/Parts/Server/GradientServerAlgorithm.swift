@@ -4,8 +4,8 @@
 internal import Messaging
 internal import Platform
 
-/// An algorithm whose workers push gradients to a server, which applies them. With one server, the updates have a single
-/// order, which can be recorded and replayed.
+/// An algorithm whose workers push gradients to a server, which applies them. With one server, the updates have a
+/// single order, which can be recorded and replayed.
 protocol GradientServerAlgorithm: ServerAlgorithm, AdjustsAutomaticStep, GradientComparing {
     /// How the step size depends on the staleness. By default it does not.
     var delayed: DelayedStep { get }

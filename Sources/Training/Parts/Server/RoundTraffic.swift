@@ -54,8 +54,8 @@ final class DenseTraffic: RoundTraffic {
     }
 }
 
-/// Lists of nonzeros go to the server, and it returns all that it has accepted. Each worker then makes the step itself. A
-/// modelled clock charges for whole vectors.
+/// Lists of nonzeros go to the server, and it returns all that it has accepted. Each worker then makes the step itself.
+/// A modelled clock charges for whole vectors.
 struct ListTraffic: RoundTraffic {
     let steps: SparseDescent
     /// The factor that turns the sum of the accepted gradients into their mean.

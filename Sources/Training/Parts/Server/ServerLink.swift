@@ -58,8 +58,8 @@ class ServerLink {
         messageFloats = worker.gradient.count
     }
 
-    /// Reads the model, at version D(t), unless the last push has read it. Waits until `readCondition` holds. `beforePorts` is
-    /// as in `Window.pull`.
+    /// Reads the model, at version D(t), unless the last push has read it. Waits until `readCondition` holds.
+    /// `beforePorts` is as in `Window.pull`.
     func pull(beforePorts: Bool = false) throws {
         if hasReadModel { return }
         if let sparse {

@@ -21,7 +21,8 @@ package struct MessageCoding: Sendable {
     /// Whether the codec's relative squared error on normal numbers is too large for the error feedback.
     ///
     /// Feedback multiplies the squared norm of the unsent error by this factor in each step, so it must be below 1
-    /// (Remark 3.4.1 of the book). Bounds are too loose to judge that: `quantize:bits=4` has 1.1, but its error is 0.03.
+    /// (Remark 3.4.1 of the book). Bounds are too loose to judge that: `quantize:bits=4` has 1.1, but its error is
+    /// 0.03.
     package var overwhelmsFeedback: Bool {
         let count = min(length, Self.mostProbedElements)
         // A host's codec may keep state, which a probe would change.
@@ -29,7 +30,8 @@ package struct MessageCoding: Sendable {
         // Such a codec never adds to the error, even if it drops a whole vector.
         if let bound = made.relativeErrorBound, bound <= 1, !made.isUnbiased { return false }
         guard let error = try? LossyCopy(codec, count: count).typicalRelativeError() else { return false }
-        // The margin covers the noise of the probe. An unbiased codec so close to 1 does better without feedback anyway.
+        // The margin covers the noise of the probe. An unbiased codec so close to 1 does better without feedback
+        // anyway.
         return error > (made.isUnbiased ? 0.9 : 1)
     }
 }

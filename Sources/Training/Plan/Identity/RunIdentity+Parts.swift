@@ -1,5 +1,4 @@
-// Converts settings and numbers to a canonical form, so that different spellings give the same identity. Any thread may
-// use this code.
+// Converts settings and numbers to a canonical form, so that different spellings give the same identity.
 
 internal import Compression
 internal import DataRows

@@ -1,4 +1,4 @@
-// Adds the problem to the identity of a run. Any thread may use this code.
+// Adds the problem to the identity of a run.
 
 internal import DataRows
 internal import Losses

@@ -1,4 +1,4 @@
-// Lists the built-in algorithms, and parses `--algorithm`. Any thread may use these plain values.
+// Lists the built-in algorithms, and parses `--algorithm`.
 
 internal import Compression
 internal import Graphs

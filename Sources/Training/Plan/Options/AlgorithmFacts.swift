@@ -1,5 +1,4 @@
-// Defines the facts that describe an algorithm. Each algorithm declares them once, in its own file. Any thread may use
-// these plain values.
+// Defines the facts that describe an algorithm. Each algorithm declares them once, in its own file.
 
 public import DataRows
 public import Platform
@@ -14,7 +13,8 @@ public struct AlgorithmFacts: Sendable {
     public let summary: String
     /// The section of the book or the paper that describes the algorithm.
     public let section: String
-    /// The book's convergence theorem for this algorithm, or for the kind of relaxation it belongs to; nil if there is none.
+    /// The book's convergence theorem for this algorithm, or for the kind of relaxation it belongs to; nil if there is
+    /// none.
     public let theorem: RateTheorem?
     /// The settings that follow the name, such as `topology=ring`; `TrainingAlgorithm.init` reads them.
     public let settings: [SettingFacts]
@@ -152,7 +152,8 @@ public enum EvaluatedParameters: Sendable {
     /// rank N if the algorithm has more ranks than workers, otherwise rank 0. An update counts when it reaches the last
     /// window.
     case window
-    /// The mean of the windows `parameters`, one per worker. Workers count their updates with `Communicator.countUpdate`.
+    /// The mean of the windows `parameters`, one per worker. Workers count their updates with
+    /// `Communicator.countUpdate`.
     case windows
 
     /// Whether a step is one worker's update; otherwise it is an iteration of all workers.

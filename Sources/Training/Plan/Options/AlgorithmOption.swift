@@ -1,4 +1,4 @@
-// Lists the settings that many algorithms support, but not all. Any thread may use these plain values.
+// Lists the settings that many algorithms support, but not all.
 
 public import Platform
 

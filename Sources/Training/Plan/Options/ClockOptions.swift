@@ -1,4 +1,4 @@
-// Defines the options of the clock of a run. Any thread may use these plain values.
+// Defines the options of the clock of a run.
 
 public import Collectives
 internal import Measurement
@@ -9,7 +9,8 @@ internal import SwitchModel
 /// The clock of a run, and the times that a modelled clock charges.
 public struct ClockOptions: Sendable {
     public var kind: FabricClock = .native
-    /// Seconds that a worker takes for one minibatch on a modelled clock; nil to measure them on this machine before the run.
+    /// Seconds that a worker takes for one minibatch on a modelled clock; nil to measure them on this machine before
+    /// the run.
     public var computeSeconds: Double?
     /// Whether `computeSeconds` was measured by an earlier run.
     public var computeWasMeasured = false

@@ -1,11 +1,12 @@
-// Defines the options of algorithms that exchange messages. Any thread may use these plain values.
+// Defines the options of algorithms that exchange messages.
 
 public import Compression
 internal import Platform
 
 /// What workers send, and how.
 public struct ExchangeOptions: Sendable {
-    /// The name of the collective, or of the method that averages compressed vectors; nil for the default of the algorithm and the clock.
+    /// The name of the collective, or of the method that averages compressed vectors; nil for the default of the
+    /// algorithm and the clock.
     public var collective: String?
     /// The codec Q; nil for the algorithm's default.
     public var codec: CodecConfiguration?

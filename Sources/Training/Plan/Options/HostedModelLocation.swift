@@ -1,4 +1,4 @@
-// Defines where a host program's algorithm keeps its model. Any thread may use these plain values.
+// Defines where a host program's algorithm keeps its model.
 
 /// Where a host program's algorithm keeps its model. The cases are in the order of `relaxed_home` in relaxed.h.
 package enum HostedModelLocation: Sendable, CaseIterable {

@@ -1,4 +1,4 @@
-// Parses an optimizer as written on the command line, such as `adamw:beta2=0.95`. Any thread may use these plain values.
+// Parses an optimizer as written on the command line, such as `adamw:beta2=0.95`.
 
 public import Platform
 

@@ -1,5 +1,4 @@
-// Lists the book's convergence theorems by name. The module Theory has their formulas. Any thread may use these plain
-// values.
+// Lists the book's convergence theorems by name. The module Theory has their formulas.
 
 /// The theorem that holds for an algorithm, or for the kind of relaxation it belongs to. The command `theory` derives
 /// the step size from this theorem.

@@ -25,7 +25,8 @@ public enum StalenessRecording: Sendable, Equatable {
     }
 }
 
-/// When to measure the cost of recording staleness. The measurement follows the run and does not count as training time.
+/// When to measure the cost of recording staleness. The measurement follows the run and does not count as training
+/// time.
 @_documentation(visibility: internal)
 public enum RecordingCost: Sendable {
     case never

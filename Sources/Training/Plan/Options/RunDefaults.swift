@@ -1,4 +1,4 @@
-// Chooses the default options of a run, for the command and for programs. Any thread may use this code.
+// Chooses the default options of a run, for the command and for programs.
 
 public import DataRows
 internal import Measurement

@@ -1,4 +1,4 @@
-// Says which algorithm can use which setting. Any thread may use this table.
+// Says which algorithm can use which setting.
 
 public import Platform
 

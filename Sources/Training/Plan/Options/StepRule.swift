@@ -1,4 +1,4 @@
-// Defines how workers and servers step along gradients. Any thread may use these plain values.
+// Defines how workers and servers step along gradients.
 
 internal import Measurement
 package import Platform

@@ -1,5 +1,4 @@
-// Defines step-size schedules, which give gamma as a function of the update t and the epoch. Any thread may use these
-// plain values.
+// Defines step-size schedules, which give gamma as a function of the update t and the epoch.
 
 internal import Glibc
 public import Platform
@@ -85,9 +84,11 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
         self.growth = growth
     }
 
-    /// The schedule with `value` in place of `auto`, rounded to four digits so that the run uses exactly what it prints.
+    /// The schedule with `value` in place of `auto`, rounded to four digits so that the run uses exactly what it
+    /// prints.
     ///
-    /// Throws if `value` is 0 or infinite in single precision, so that nothing could be learnt. `name` is the name of the data.
+    /// Throws if `value` is 0 or infinite in single precision, so that nothing could be learnt. `name` is the name of
+    /// the data.
     public func resolved(automatic value: Double, for name: String) throws(InputError) -> StepSize {
         guard start == nil else { return self }
         guard value >= Double(Float.leastNormalMagnitude), value <= Double(Float.greatestFiniteMagnitude) else {

@@ -1,4 +1,4 @@
-// Derives the options of a tuning trial, a pilot or a control run from those of a run. Any thread may use this code.
+// Derives the options of a tuning trial, a pilot or a control run from those of a run.
 
 internal import DataRows
 internal import Messaging

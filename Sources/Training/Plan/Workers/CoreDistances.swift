@@ -1,4 +1,4 @@
-// Tells how far apart the workers of a placement are. Any thread may use these plain values.
+// Tells how far apart the workers of a placement are.
 
 internal import Platform
 

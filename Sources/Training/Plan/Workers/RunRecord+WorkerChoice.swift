@@ -1,4 +1,4 @@
-// Defines how a record describes the choice of the number of workers. Any thread may use these plain values.
+// Defines how a record describes the choice of the number of workers.
 
 public import Measurement
 internal import Platform

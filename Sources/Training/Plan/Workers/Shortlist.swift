@@ -1,4 +1,4 @@
-// Decides which worker counts and layouts a trial times, and which of them wins. Any thread may use these plain values.
+// Decides which worker counts and layouts a trial times, and which of them wins.
 
 /// A number of workers with a layout, and its speed over a whole run.
 struct WorkerCandidate: Equatable {

@@ -1,5 +1,4 @@
-// Translates between `HostCall` and the structs of relaxed.h, which reuse the same fields for many operations. Any
-// thread may use this code.
+// Translates between `HostCall` and the structs of relaxed.h, which reuse the same fields for many operations.
 
 package import Messaging
 package import Platform

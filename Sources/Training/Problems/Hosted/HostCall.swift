@@ -1,5 +1,5 @@
 // Defines the calls from a run to a host program, and the host's answers. `CallFields.swift` translates both for
-// relaxed.h, which documents them. Any thread may use these plain values.
+// relaxed.h, which documents them.
 
 package import Messaging
 

@@ -1,4 +1,4 @@
-// Defines the requests that a run sends to a host program. These are plain values, which any thread may use.
+// Defines the requests that a run sends to a host program.
 
 /// Identifies a minibatch, so that a host can draw the same random numbers for it in every run.
 package struct MinibatchName: Sendable, Equatable {

@@ -1,5 +1,4 @@
-// Passes requests from the threads of a run to the threads of a host program, and the replies back. Any thread may use
-// this code.
+// Passes requests from the threads of a run to the threads of a host program, and the replies back.
 
 package import Messaging
 package import Platform

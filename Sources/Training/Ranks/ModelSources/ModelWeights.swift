@@ -1,5 +1,4 @@
-// Weights the workers' models by their numbers of rows. The types in this file are plain values, so any thread may use
-// them.
+// Weights the workers' models by their numbers of rows.
 
 internal import DataRows
 

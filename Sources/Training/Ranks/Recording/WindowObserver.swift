@@ -26,8 +26,8 @@ final class WindowObserver: @unchecked Sendable {
         trace = capacity > 0 ? try UpdateTrace(capacity: capacity) : nil
     }
 
-    /// The trace capacity for each worker and window, if a segment has `steps` updates. With `needsAll`, the traces must
-    /// hold all updates, so only their addresses are limited: to 16 GiB together.
+    /// The trace capacity for each worker and window, if a segment has `steps` updates. With `needsAll`, the traces
+    /// must hold all updates, so only their addresses are limited: to 16 GiB together.
     static func capacity(steps: Int, workers: Int, windows: Int, needsAll: Bool = false) -> Int {
         // If possible, give each worker room for all updates, because a few workers may make nearly all of them. Unused
         // room takes no memory.

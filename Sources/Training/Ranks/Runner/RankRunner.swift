@@ -7,7 +7,8 @@ internal import Messaging
 internal import Platform
 internal import Synchronization
 
-/// The runner of algorithms whose workers exchange messages. A segment is the part of the run between two possible evaluations.
+/// The runner of algorithms whose workers exchange messages. A segment is the part of the run between two possible
+/// evaluations.
 final class RankRunner: Runner {
     let group: any RankGroup
     private let plan: RankPlan

@@ -1,4 +1,4 @@
-// Remembers when a worker took no part in a run. The types in this file are plain values, so any thread may use them.
+// Remembers when a worker took no part in a run.
 
 /// The latest span of steps in which a worker was inactive, because a fault stopped it or because it was not sampled.
 struct Absence: Sendable {

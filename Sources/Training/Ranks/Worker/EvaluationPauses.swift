@@ -93,7 +93,8 @@ final class EvaluationPauses: @unchecked Sendable {
         }
     }
 
-    /// Returns this worker's x at the end of `segment`: the saved copy or, if this worker was the last to arrive, x as it is.
+    /// Returns this worker's x at the end of `segment`: the saved copy or, if this worker was the last to arrive, x as
+    /// it is.
     func takeModel(atEndOf segment: Int) -> [Float] { models.removeValue(forKey: segment) ?? parameters }
 
     /// Returns the absence that was saved with the model at the end of `segment`. If `segment` is nil, returns the

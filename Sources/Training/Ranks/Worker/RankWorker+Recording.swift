@@ -3,12 +3,14 @@
 internal import Messaging
 
 extension RankWorker {
-    /// The sampler of this worker's rows, for algorithms that compute gradients themselves. `computeGradient` advances it, too.
+    /// The sampler of this worker's rows, for algorithms that compute gradients themselves. `computeGradient` advances
+    /// it, too.
     ///
     /// Traps on a server, which has none.
     public var sampler: RowSampler { minibatches.samplers[0] }
 
-    /// Skips the rows of one step, so that every step uses the same rows whether or not earlier gradients were computed.
+    /// Skips the rows of one step, so that every step uses the same rows whether or not earlier gradients were
+    /// computed.
     public func skipGradient() { minibatches.skip() }
 
     /// One entry for each update, if the run keeps a log.
@@ -21,7 +23,8 @@ extension RankWorker {
     /// Algorithms whose workers all begin each step with the newest model do not call this: their staleness is 0.
     public func recordStaleness(_ tau: UInt64) { recorder.record(staleness: tau) }
 
-    /// Records that the model of worker `neighbour` was `steps` iterations behind this worker's own when it was averaged.
+    /// Records that the model of worker `neighbour` was `steps` iterations behind this worker's own when it was
+    /// averaged.
     public func recordStaleness(_ steps: UInt64, of neighbour: Int) {
         recorder.record(staleness: steps, of: neighbour)
     }
@@ -33,7 +36,8 @@ extension RankWorker {
         recordUpdate(read: t, t: t, part: part)
     }
 
-    /// Counts a gradient that goes into no update. It is neither a step nor a sample of the run. See `ExchangeShape.mayDrop`.
+    /// Counts a gradient that goes into no update. It is neither a step nor a sample of the run. See
+    /// `ExchangeShape.mayDrop`.
     public func recordDropped() { recorder.recordDropped(minibatch: ended) }
 
     /// Records which versions of the windows one read of the model has seen.
@@ -43,7 +47,8 @@ extension RankWorker {
     /// out which worker delayed which is then cheaper.
     func readsFollowUpdates(from read: UInt64) { recorder.readsFollowUpdates(from: read) }
 
-    /// Call this before requesting the lock of a window. Returns a time stamp for `endWait` if this wait is sampled, otherwise 0.
+    /// Call this before requesting the lock of a window. Returns a time stamp for `endWait` if this wait is sampled,
+    /// otherwise 0.
     @inline(__always) func beginWait(for window: @autoclosure () -> Window) -> UInt64 {
         recorder.beginWait(for: window)
     }

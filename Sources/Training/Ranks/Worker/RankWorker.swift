@@ -1,4 +1,5 @@
-// The state of one rank. Its own thread uses it while the run advances; the coordinator uses it before the run, in pauses and afterwards.
+// The state of one rank. Its own thread uses it while the run advances; the coordinator uses it before the run, in
+// pauses and afterwards.
 
 public import Collectives
 internal import Kernels
@@ -233,7 +234,8 @@ public final class RankWorker: @unchecked Sendable {
         if let sparse { sparse.own.removeAll() } else { gradient.fill(with: 0) }
     }
 
-    /// Like `computeGradient`, but stops if a message from `peer` arrives first. Returns whether the computation was completed.
+    /// Like `computeGradient`, but stops if a message from `peer` arrives first. Returns whether the computation was
+    /// completed.
     public func computeGradient(untilMessageFrom peer: Int) throws -> Bool {
         let found = try run.communicator.compute(seconds: computeSeconds, untilMessageFrom: peer) {
             defer { slowdown?.stall(step: begun &- 1) { run.communicator.hasMessage(from: peer) } }
@@ -312,9 +314,11 @@ public final class RankWorker: @unchecked Sendable {
             readSeconds: readSeconds ?? run.communicator.lastReadSeconds, seconds: run.communicator.now)
     }
 
-    /// Records an update of window `chunk`, at `seconds`, with the gradient of a minibatch. For models in several windows.
+    /// Records an update of window `chunk`, at `seconds`, with the gradient of a minibatch. For models in several
+    /// windows.
     ///
-    /// Under the virtual clock, the worker that makes the last update of a segment pauses the run here, wherever its loop is.
+    /// Under the virtual clock, the worker that makes the last update of a segment pauses the run here, wherever its
+    /// loop is.
     func recordUpdate(chunk: Int, minibatch: UInt64, read: UInt64, readSeconds: Double, t: UInt64, seconds: Double) {
         recorder.recordUpdate(chunk: chunk, read: read, t: t)
         if recorder.recordsTimes {

@@ -4,7 +4,8 @@ public import DataRows
 internal import Kernels
 public import Platform
 
-/// An endless sequence of minibatches of exactly B rows from one worker's partition. When an epoch's order is used up, the next one follows.
+/// An endless sequence of minibatches of exactly B rows from one worker's partition. When an epoch's order is used up,
+/// the next one follows.
 ///
 /// The rows depend only on the order, the seed, the rank and N.
 @_documentation(visibility: internal)
@@ -37,7 +38,8 @@ public final class RowSampler: @unchecked Sendable {
 
     /// The sampler for rank `rank` of `workers`, over `rowCount` rows of the data called `name`.
     ///
-    /// With `beginsAnywhere`, an order begins at a random row, otherwise with its first. Throws if the worker has no rows.
+    /// With `beginsAnywhere`, an order begins at a random row, otherwise with its first. Throws if the worker has no
+    /// rows.
     public convenience init(
         _ order: RowOrder, rowCount: Int, rank: Int, workers: Int, seed: UInt64, batchSize: Int, name: String,
         beginsAnywhere: Bool = true

@@ -6,8 +6,8 @@ internal import Measurement
 /// The length of all runs in the pairs of one finished run. A run that stopped at a lucky dip of its loss would bias a
 /// comparison, so pairs have no stop rules. They train for about as long as the finished run did.
 struct PairLength {
-    /// A diverged run does not show when it would have met its stop rule. Its pairs train for at least this many epochs,
-    /// if the run was planned for as many.
+    /// A diverged run does not show when it would have met its stop rule. Its pairs train for at least this many
+    /// epochs, if the run was planned for as many.
     private static let epochsAfterDivergence = 20.0
 
     /// The most epochs.

@@ -166,8 +166,8 @@ struct PairMaker {
         }
     }
 
-    /// The speed of one worker, over a fifth of the epochs. A short run is repeated for longer, because cold caches would
-    /// otherwise slow the single worker more than they slowed the run.
+    /// The speed of one worker, over a fifth of the epochs. A short run is repeated for longer, because cold caches
+    /// would otherwise slow the single worker more than they slowed the run.
     private func speedAlone(in runs: ComparedRuns, after seconds: Double) throws -> Double? {
         guard runs.run.workers > 1, hasUsualSpeed else { return nil }
         let share = min(1, max(0.2, 0.2 / max(seconds, 1e-9)))

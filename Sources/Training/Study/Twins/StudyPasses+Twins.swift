@@ -11,8 +11,8 @@ struct TwinJob {
 }
 
 extension StudyPasses {
-    /// The final loss of each twin; nil if a gradient was not finite. Twins are not timed, so up to `mostAtOnce` run side
-    /// by side, as far as the spare memory allows.
+    /// The final loss of each twin; nil if a gradient was not finite. Twins are not timed, so up to `mostAtOnce` run
+    /// side by side, as far as the spare memory allows.
     func finalLosses(of jobs: [TwinJob], mostAtOnce: Int) throws -> [Double?] {
         guard let run = jobs.first?.run else { return [] }
         let evaluator = try run.problem.makeEvaluator(team: team)

@@ -1,4 +1,5 @@
-// buckwild: hogwild on a model with 8-bit or 16-bit parameters (De Sa et al. 2015). Every worker runs the loop of hogwild.
+// buckwild: hogwild on a model with 8-bit or 16-bit parameters (De Sa et al. 2015). Every worker runs the loop of
+// hogwild.
 
 internal import DataRows
 public import Measurement

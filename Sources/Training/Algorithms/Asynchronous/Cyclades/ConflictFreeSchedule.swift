@@ -6,8 +6,8 @@ internal import Platform
 
 /// The rows of an epoch, cut into batches. Within a batch, rows that share a feature belong to the same worker.
 ///
-/// Workers process their rows of a batch in order, and wait for each other at the end of each batch. Every update then reads the same values as in a
-/// serial run.
+/// Workers process their rows of a batch in order, and wait for each other at the end of each batch. Every update then
+/// reads the same values as in a serial run.
 @safe final class ConflictFreeSchedule: @unchecked Sendable {
     // Sendable: only `init` writes to it.
 
@@ -153,15 +153,18 @@ struct BatchLength {
     }
 }
 
-/// The connected components of a graph whose vertices are the rows of a batch. An edge joins two rows that share a feature.
+/// The connected components of a graph whose vertices are the rows of a batch. An edge joins two rows that share a
+/// feature.
 ///
 /// An instance is reused for many batches without clearing `lastRow`.
 @safe struct ConflictGraph: ~Copyable {
     /// For each feature, the last row that had it. Rows count from 1, over all batches.
     private let lastRow: PageBuffer<UInt32>
-    /// A union-find forest: for each row of the batch, an earlier row of its component, or the row itself if it is the component's first.
+    /// A union-find forest: for each row of the batch, an earlier row of its component, or the row itself if it is the
+    /// component's first.
     private var parents: [Int32] = []
-    /// For the first row of each component, the component's cost: its nonzeros, plus `rowWeight` for each row. 0 for other rows.
+    /// For the first row of each component, the component's cost: its nonzeros, plus `rowWeight` for each row. 0 for
+    /// other rows.
     private(set) var weights: [Int] = []
     /// The cost of the heaviest component.
     private(set) var heaviest = 0
@@ -226,7 +229,8 @@ struct BatchLength {
         return row
     }
 
-    /// The worker for each row of the batch. Components are assigned from heaviest to lightest, each to the worker with the smallest load so far.
+    /// The worker for each row of the batch. Components are assigned from heaviest to lightest, each to the worker with
+    /// the smallest load so far.
     mutating func owners(workers: Int) -> [Int] {
         let components = weights.indices.filter { weights[$0] > 0 }
             .sorted { (weights[$1], $0) < (weights[$0], $1) }

@@ -1,4 +1,5 @@
-// cyclades: parallel SGD with the result of serial SGD, in batches without conflicts between workers (Pan et al. 2016). Every worker runs its loop.
+// cyclades: parallel SGD with the result of serial SGD, in batches without conflicts between workers (Pan et al. 2016).
+// Every worker runs its loop.
 
 internal import DataRows
 internal import Kernels
@@ -7,10 +8,11 @@ public import Measurement
 public import Platform
 internal import Synchronization
 
-/// SGD on single rows without races. Rows of a batch that share a feature belong to one worker, and workers wait for each other after each batch.
+/// SGD on single rows without races. Rows of a batch that share a feature belong to one worker, and workers wait for
+/// each other after each batch.
 ///
-/// The result is bit-identical for any number of workers. The order of the rows is drawn only once, because assigning rows to workers takes about as
-/// long as an epoch.
+/// The result is bit-identical for any number of workers. The order of the rows is drawn only once, because assigning
+/// rows to workers takes about as long as an epoch.
 @_documentation(visibility: internal)
 public struct Cyclades: SharedAlgorithm {
     public static let facts = AlgorithmFacts(
@@ -98,7 +100,8 @@ private final class CycladesTrainer: SharedTrainer {
         return (seconds + (t == 0 && first == 0 ? searchSeconds : 0), !segment.halt.isRequested)
     }
 
-    /// Processes a worker's rows in the batches from `first` on, until `rendezvous` ends the segment. `t` counts the updates before the epoch.
+    /// Processes a worker's rows in the batches from `first` on, until `rendezvous` ends the segment. `t` counts the
+    /// updates before the epoch.
     private static func run(
         _ worker: Int, of schedule: ConflictFreeSchedule, from first: Int, _ rendezvous: Rendezvous,
         _ segment: Segment, t: UInt64, _ step: LinearStep

@@ -3,8 +3,8 @@
 
 internal import Platform
 
-/// Each worker copies the shared model, computes the gradient of a minibatch at its copy, and subtracts it from the shared
-/// model. It takes no lock, so a copy can mix versions, and an update can overwrite parts of another.
+/// Each worker copies the shared model, computes the gradient of a minibatch at its copy, and subtracts it from the
+/// shared model. It takes no lock, so a copy can mix versions, and an update can overwrite parts of another.
 struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
     static var facts: AlgorithmFacts { Hogwild.facts }
 

@@ -29,8 +29,8 @@ extension GradientHogwild: LoggedAlgorithm {}
 /// The loops are compiled separately for this type, so the usual loops need no extra branch. One type has all three
 /// variations, because each further type would compile all loops again for every kind of model.
 ///
-/// A counted update is inlined like a usual one. A write is at risk while it waits in the core's store buffer, and calls
-/// put other stores there. With calls, an AMD EPYC loses up to 40 percent fewer writes.
+/// A counted update is inlined like a usual one. A write is at risk while it waits in the core's store buffer, and
+/// calls put other stores there. With calls, an AMD EPYC loses up to 40 percent fewer writes.
 @safe private struct ModifiedStep<Step: SharedRowStep>: RowStep {
     private let step: Step
     private let worker: SharedWorker

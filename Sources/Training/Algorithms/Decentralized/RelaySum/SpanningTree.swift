@@ -1,5 +1,4 @@
-// Finds the tree of the shortest paths from rank 0 on a graph. The types in this file are plain values, so any thread
-// may use them.
+// Finds the tree of the shortest paths from rank 0 on a graph.
 
 internal import Collectives
 internal import Graphs

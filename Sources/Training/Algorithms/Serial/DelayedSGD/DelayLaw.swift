@@ -1,5 +1,4 @@
-// Defines prescribed delays, which say how stale each gradient of a run is. The types in this file are plain values, so
-// any thread may use them.
+// Defines prescribed delays, which say how stale each gradient of a run is.
 
 internal import Glibc
 internal import Kernels
@@ -31,8 +30,8 @@ struct DelayLaw: Sendable {
     /// Reads one of `forms`.
     ///
     /// `uniform` draws whole numbers from a range, `geometric` has P(tau) = (1 - ratio) ratio^tau, and `cyclic` repeats
-    /// 0, 1, ... PERIOD - 1. `trace` is a file for `DelayTrace`: a sequence starts again at its end, and delays are drawn from
-    /// a histogram. `run` chooses one of the runs in that file.
+    /// 0, 1, ... PERIOD - 1. `trace` is a file for `DelayTrace`: a sequence starts again at its end, and delays are
+    /// drawn from a histogram. `run` chooses one of the runs in that file.
     /// Throws if a delay could be larger than a million.
     init(parsing text: String, run: Int? = nil, at place: String) throws(InputError) {
         let words = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)

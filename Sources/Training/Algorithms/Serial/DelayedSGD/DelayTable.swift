@@ -1,4 +1,4 @@
-// Draws delays from a table of their weights. The types in this file are plain values, so any thread may use them.
+// Draws delays from a table of their weights.
 
 internal import Measurement
 

@@ -9,8 +9,8 @@ internal import Platform
 /// and `mean` is (1/M) sum_m table_m a_m.
 ///
 /// The last two terms change every parameter, but a step only visits those of its row. The model is stored as
-/// x_t = scale_t base + drift_t mean, and two numbers that depend only on t apply these terms to all parameters. This is
-/// exact. Each stretch of steps ends by folding the two numbers into `base`.
+/// x_t = scale_t base + drift_t mean, and two numbers that depend only on t apply these terms to all parameters. This
+/// is exact. Each stretch of steps ends by folding the two numbers into `base`.
 ///
 /// Several workers add to `base` and `mean` atomically, and take t from `LockFreeWorkers`. The state is kept in double
 /// precision, because rounding errors in `mean` would never be corrected.

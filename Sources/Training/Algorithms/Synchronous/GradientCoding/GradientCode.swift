@@ -1,9 +1,11 @@
-// A code that gives the sum of N gradients without the results of k workers (Tandon et al. 2017). The server's thread decodes.
+// A code that gives the sum of N gradients without the results of k workers (Tandon et al. 2017). The server's thread
+// decodes.
 
 internal import Glibc
 internal import Platform
 
-/// Assigns gradients to workers redundantly, so that the sum of all N gradients is known even if any k workers are missing.
+/// Assigns gradients to workers redundantly, so that the sum of all N gradients is known even if any k workers are
+/// missing.
 ///
 /// If k + 1 divides N, groups of k + 1 workers compute the same k + 1 gradients. Otherwise the last c < 2 (k + 1)
 /// workers have a cyclic code, given by a c by c matrix B. Worker n sends f_n = sum_j B_nj g_j, which combines k + 1
@@ -49,10 +51,12 @@ final class GradientCode: @unchecked Sendable {
     /// The number of workers in groups. They come before those with the cyclic code.
     var repeated: Int { workers - cyclic }
 
-    /// The group of worker `n`, if it is in one. Without a cyclic code, the last group includes the workers that are left over.
+    /// The group of worker `n`, if it is in one. Without a cyclic code, the last group includes the workers that are
+    /// left over.
     func group(of n: Int) -> Int { min(n / (tolerated + 1), groups - 1) }
 
-    /// The workers whose gradients worker `n` computes: k + 1, or up to 2 k + 1 in a group with workers that were left over.
+    /// The workers whose gradients worker `n` computes: k + 1, or up to 2 k + 1 in a group with workers that were left
+    /// over.
     func partitions(of n: Int) -> [Int] {
         if n < repeated {
             let first = group(of: n) * (tolerated + 1)

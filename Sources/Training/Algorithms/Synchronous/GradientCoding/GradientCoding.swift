@@ -5,7 +5,8 @@ public import Measurement
 public import Messaging
 public import Platform
 
-/// x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t), as in data-parallel SGD, even if any k of the N workers are late or dead.
+/// x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t), as in data-parallel SGD, even if any k of the N workers are late or
+/// dead.
 ///
 /// Every worker computes the minibatches of k + 1 partitions, which takes k + 1 times as long, and sends a sum of them.
 /// If k + 1 divides N, groups of k + 1 workers compute the same minibatches, and one worker of each group is enough.

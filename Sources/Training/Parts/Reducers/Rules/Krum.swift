@@ -5,7 +5,8 @@ internal import Platform
 
 /// The vector with the smallest sum of squared distances to its N - f - 2 nearest others.
 ///
-/// It does poorly if attackers send zeros. Where the true gradient is smaller than the noise, a zero is the closest vector.
+/// It does poorly if attackers send zeros. Where the true gradient is smaller than the noise, a zero is the closest
+/// vector.
 struct Krum: RobustRule {
     static let name = "krum"
     private let f: Int
