@@ -25,8 +25,12 @@ import Testing
     func `no port has two messages in a slot, and there are no more slots than the busiest port needs`(
         name: String
     ) throws {
+        var accepted = 0
+        // A hypercube has the fewest sizes: the six powers of two.
+        defer { #expect(accepted >= 6) }
         for workers in 2...64 {
             guard let graph = try? graph(name, workers, seed: UInt64(workers)) else { continue }
+            accepted += 1
             for round in 0..<graph.period {
                 let slots = (0..<workers).map { graph.slots(of: $0, round: round) }
                 for rank in 0..<workers {
@@ -163,8 +167,11 @@ import Testing
     @Test(arguments: [2, 3, 4, 7, 8, 12, 16]) func `every matrix keeps the mean, and what is symmetric says so`(
         workers: Int
     ) throws {
+        var accepted = 0
+        defer { #expect(accepted >= GraphChoice.builtIn.count / 2) }
         for type in GraphChoice.builtIn where type != FileGraph.self {
             guard let graph = try? GraphChoice(type).make(workers: workers) else { continue }
+            accepted += 1
             for rule in MixingRule.allCases {
                 // To find the fastest weights takes hundreds of eigenvalue problems, so they are only tested for one N.
                 guard rule != .fastest || workers == 7, let mixing = try? Mixing(graph, rule) else { continue }

@@ -9,7 +9,8 @@ import Testing
 
     init() throws {
         let tests = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        let known = try String(contentsOf: tests.appendingPathComponent("Shared/Fixtures/known-run.json"), encoding: .utf8)
+        let known = try String(
+            contentsOf: tests.appendingPathComponent("Shared/Fixtures/known-run.json"), encoding: .utf8)
         // These keys are added here and not to the fixture, because they would change the name and target that the
         // report tests expect.
         let ofExperiments = """

@@ -28,14 +28,13 @@ struct SharedPartsTests {
     }
 
     /// Both accept the parts or both refuse them. Returns whether they accept.
-    @discardableResult private func compare(_ training: String, _ benchmark: String, bytes: Bool = true) throws -> Bool
-    {
+    private func compare(_ training: String, _ benchmark: String, bytes: Bool = true) throws -> Bool {
         let trained = try workspace.relaxed(
             "train rows --batch-size 1 --epochs 1 --step-size 1e-6 --compute 1ms \(clock) --algorithm \(training)")
         let timed = try workspace.relaxed("bench collectives -b 256 -e 256 -n 4 -w 0 \(clock) --algorithm \(benchmark)")
         // Training may accept a codec and then diverge.
         #expect((trained.code == 2 ? 2 : 0) == timed.code, "\(training): \(trained.errors) \(timed.errors)")
-        guard trained.code == 0, timed.code == 0 else { return false }
+        guard trained.code == 0, timed.code == 0 else { return timed.code == 0 }
         let expected = try decode(Training.self, trained.output).exchange.bytesPerIteration
         let found = try decode(Benchmark.self, timed.output).rows.last?.sentBytes
         #expect(!bytes || found == expected, "\(training)")
@@ -46,21 +45,30 @@ struct SharedPartsTests {
         let names = AllReduceAlgorithm.allCases.map(\.rawValue) + ["hierarchical:groups=2"]
         let accepted = try names.filter { try compare("gradient-aggregation --dense-messages --collective \($0)", $0) }
         #expect(accepted.count >= names.count - 1)
-        for name in Set(names + CompressedExchange.all.map(\.name)) {
-            try compare("csgd --codec fp16 --allow-bias --collective \(name)", "\(name) --codec fp16")
+        let compressing = CompressedExchange.all.map(\.name)
+        let acceptedWithCodec = try Set(names + compressing).filter {
+            try compare("csgd --codec fp16 --allow-bias --collective \($0)", "\($0) --codec fp16")
         }
+        // `natural` needs a codec whose messages can be added.
+        #expect(acceptedWithCodec == Set(compressing).subtracting(["natural"]))
     }
 
     @Test(arguments: GraphChoice.builtIn.map { $0.facts.name }) func `every graph`(name: String) throws {
-        try compare("dsgd:topology=\(name)", "gossip:topology=\(name)")
-        try compare("choco-sgd:topology=\(name) --codec sign", "gossip:topology=\(name) --codec sign")
+        // One needs a path, and the other is not connected.
+        let isUsable = !["file", "disconnected"].contains(name)
+        let isFixedAndUndirected = !["exponential", "one-peer-exponential", "base"].contains(name)
+        let gossip = "gossip:topology=\(name)"
+        #expect(try compare("dsgd:topology=\(name)", gossip) == isUsable)
+        let isAccepted = try compare("choco-sgd:topology=\(name) --codec sign", gossip + " --codec sign")
+        #expect(isAccepted == (isUsable && isFixedAndUndirected))
     }
 
     @Test(arguments: CodecKind.builtIn.flatMap { $0.facts.examples.prefix(1) }) func `every codec`(name: String) throws
     {
         // The size of other messages depends on the numbers.
         let isFixed = try CodecConfiguration(parsing: name).makeCodec(count: 16).hasFixedSize
-        try compare("ec-sgd --codec \(name) --collective multi-server", "multi-server --codec \(name)", bytes: isFixed)
+        let training = "ec-sgd --codec \(name) --collective multi-server"
+        #expect(try compare(training, "multi-server --codec \(name)", bytes: isFixed))
     }
 
     @Test(arguments: ["gossip:topology=complete", "ring-allreduce:density=0.1"])

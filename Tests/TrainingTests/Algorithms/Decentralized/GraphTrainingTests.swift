@@ -51,8 +51,12 @@ import Testing
     @Test(arguments: graphs, ["standard", "lazy"])
     func `dsgd matches its matrix iteration on every graph, in both orders`(graph: String, weights: String) throws {
         let steps = 20
+        var accepted = 0
+        // A hypercube has only two of these sizes.
+        defer { #expect(accepted >= 2) }
         for count in [2, 3, 5, 8, 9] {
             guard let made = try? GraphChoice(parsing: graph).make(workers: count) else { continue }
+            accepted += 1
             let mixing = try Mixing(made, #require(MixingRule(rawValue: weights)))
             let problem = TargetProblem(rows: count, width: 4)
             let rows = try rows(count)
@@ -141,7 +145,10 @@ import Testing
     func `a round takes as many messages one after the other as the busiest port has`(name: String, workers: Int) throws
     {
         let graph = name.split(separator: ",").first.map(String.init)!
-        guard let made = try? GraphChoice(parsing: graph).make(workers: workers) else { return }
+        guard let made = try? GraphChoice(parsing: graph).make(workers: workers) else {
+            #expect(workers != 64, "every graph takes 64 workers")
+            return
+        }
         let message = 1e-3 + 2 * 16e-6
         var expected = 0.0
         for round in 0..<made.period {
