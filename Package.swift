@@ -183,7 +183,7 @@ let package = Package(
                 "Theory", "Training", "Collectives", "Messaging", "Losses", "DataRows", "Measurement", "Reporting",
                 "Platform",
             ],
-            swiftSettings: strict),
+            swiftSettings: cold),
         .target(
             name: "RelaxedSGD",
             dependencies: [
@@ -230,7 +230,8 @@ let package = Package(
             swiftSettings: strict),
         .executableTarget(name: "relaxed", dependencies: ["Command", "Platform"], swiftSettings: strict),
         .target(
-            name: "TestSupport", dependencies: ["Messaging", "Platform"], path: "Tests/Shared/Support", swiftSettings: tests),
+            name: "TestSupport", dependencies: ["Messaging", "Platform"], path: "Tests/Shared/Support",
+            swiftSettings: tests),
         .target(
             name: "RatingFixtures", dependencies: ["Losses", "Datasets", "DataRows", "Kernels", "Platform"],
             path: "Tests/Shared/Fixtures/Ratings", swiftSettings: hot),

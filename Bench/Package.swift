@@ -50,5 +50,6 @@ let package = Package(
         benchmark("collectives", in: "Collectives", strict),
         benchmark("codecs", in: "Codecs", strict),
         benchmark("rates", in: "Rates", with: ["RateExperiments"], strict),
-        .testTarget(name: "BenchSupportTests", dependencies: ["BenchSupport"], path: "Programs/Tests", swiftSettings: tests),
+        .testTarget(
+            name: "BenchSupportTests", dependencies: ["BenchSupport"], path: "Programs/Tests", swiftSettings: tests),
     ])

@@ -25,7 +25,7 @@ extension LoadedVariant {
         let isLargest = run.workers == counts.max() || algorithm.facts.isSerial
         scope.explainsRun = isLargest && run.options.needsStaleness
         scope.needsGradientError = request.needsGradientError
-        scope.hasSingleWorker = counts.contains(1)
+        scope.includesOneWorker = counts.contains(1)
         let hasPrice = algorithm.facts.isSerial ? run.needs.hasTwin : run.workers > 1
         // A host program's loop may fail with one worker, so it runs alone only if the user asks for that.
         let mayRunAlone = !algorithm.isHosted || counts.contains(1)

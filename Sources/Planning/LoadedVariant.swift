@@ -216,7 +216,9 @@ package struct LoadedVariant {
         run.options.attached.files = rowsByProcess
         run.options.attached.rowGroups = groups
         run.options.attached.maxComparedWorkers = largestWorkerCount ?? 1
-        if request.purpose == .staleness, request.workers?.contains(1) ?? true { run.options.attached.probing = .forSpeedUp }
+        if request.purpose == .staleness, request.workers?.contains(1) ?? true {
+            run.options.attached.probing = .forSpeedUp
+        }
         run.options.attached.isOnlyRun =
             algorithms.count == 1 && request.seeds.count == 1 && request.purpose == .training
             && !request.hasOtherVariants

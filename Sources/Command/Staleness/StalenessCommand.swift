@@ -29,7 +29,8 @@ struct StalenessCommand: VerbCommand {
         if let log = given.log { return try show(log: log) }
         let grid = try arguments.grid()
         let plans = try CheckedVariant.all(of: grid, data: data, purpose: .staleness)
-        let (output, seeds) = (plans[0].output, plans[0].request.seeds)
+        let output = plans[0].output
+        let seeds = plans[0].request.seeds
         let environment = console.environment(seed: seeds[0])
         var requests = plans.map(\.request)
         let keepsDetails = output.isDetailed || output.given.json != nil || console.host != nil
@@ -83,7 +84,8 @@ struct StalenessCommand: VerbCommand {
             if output.isDetailed { output.show("\n" + TrainingTables.staleness(of: record)) }
         }
         try output.writeCSV(StalenessRow.all(of: [record]))
-        let (file, environment) = (RunRecords([record], isList: true), console.environment(seed: nil))
+        let file = RunRecords([record], isList: true)
+        let environment = console.environment(seed: nil)
         try console.host?.finish([(0, record)], file: file, environment)
         if let json = given.json { try file.write(environment, to: console.file(json)) }
     }

@@ -73,7 +73,8 @@ public struct Partition: Sendable, Equatable {
         let smaller = workers - rest
         /// The total number of blocks in the first `round` chunks of the first `ranks` workers.
         func blocks(of ranks: Int, before round: Int) -> Int {
-            let (few, many) = (min(ranks, smaller), max(0, ranks - smaller))
+            let few = min(ranks, smaller)
+            let many = max(0, ranks - smaller)
             return few * (share * round / rounds) + many * ((share + 1) * round / rounds)
         }
         chunks = (0..<rounds).map { round in

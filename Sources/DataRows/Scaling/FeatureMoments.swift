@@ -29,7 +29,8 @@ package struct FeatureMoments {
 
     /// The moments of all features that have a nonzero value, in ascending order of feature.
     package static func all(of data: SparseDataset) throws(InputError) -> [FeatureMoments] {
-        let (tiles, features) = (NonzeroTiles(data), data.featureCount)
+        let tiles = NonzeroTiles(data)
+        let features = data.featureCount
         // `table` has an entry for each band of rows and each feature. The entry is 0 until the feature is seen, and
         // then 1 + the index of its moments in `own`.
         let table = try PageBuffer<UInt32>(count: tiles.bands * features)

@@ -102,7 +102,8 @@ private struct WriteTimes {
 
     private mutating func advance() {
         index += 1
-        let (entry, following) = (log[index], log[index + 1])
+        let entry = log[index]
+        let following = log[index + 1]
         updates = following.completed &- entry.completed
         done = 0
         let length = Double(following.begin - min(following.begin, entry.begin))

@@ -115,7 +115,8 @@ struct BenchTimes: Decodable, Sendable {
         guard let old = options, let new = later.options else { return ofSettings }
         func text(_ value: String?) -> String { value == "" ? "yes" : value ?? "default" }
         let names = Set(old.keys).union(new.keys).subtracting(Self.shownOptions).filter { old[$0] != new[$0] }
-        return ofSettings + names.sorted().map { "\(Self.spelledOut[$0] ?? $0): \(text(old[$0])), then \(text(new[$0]))" }
+        return ofSettings
+            + names.sorted().map { "\(Self.spelledOut[$0] ?? $0): \(text(old[$0])), then \(text(new[$0]))" }
     }
 
     func usesSameCPUs(as other: BenchTimes) -> Bool {

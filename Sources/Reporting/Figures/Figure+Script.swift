@@ -110,7 +110,8 @@ extension Figure {
     /// The commands that give all panels the same ranges.
     var commonRanges: String {
         let points = curves.flatMap(\.points).filter(isDrawn)
-        let (right, bottom) = (max(1, points.map(\.x).max() ?? 1), points.map(\.y).min() ?? 1)
+        let right = max(1, points.map(\.x).max() ?? 1)
+        let bottom = points.map(\.y).min() ?? 1
         let least = y.scale == .linear ? 0 : Axis.decade(above: bottom) / 10
         return "set xrange [0:\(x.scale == .linear ? right : Axis.decade(above: right))]\n"
             + "set yrange [\(least):\(max(1, points.map(\.y).max() ?? 1))]\n"

@@ -31,7 +31,8 @@ extension ReportFigures {
                 let unit = own.last?.runs[0].delayLabel ?? ""
                 var curve = first.seriesCurve(
                     points, label: first.algorithm + unit + (tookTurns ? Self.turnsLabel : ""))
-                (curve.dash, curve.hasErrorBars) = (curve.dash + (tookTurns ? 1 : 0), true)
+                curve.dash = curve.dash + (tookTurns ? 1 : 0)
+                curve.hasErrorBars = true
                 if !points.isEmpty { curves.append(curve) }
             }
         }
@@ -188,7 +189,8 @@ extension ReportFigures {
         return known.enumerated().map { index, run in
             let (label, staleness) = run
             let rows = (staleness.delayedBy ?? []).map { $0.map { Double($0) } }
-            let (count, covered) = (Double(staleness.all.count), staleness.delayedByShare)
+            let count = Double(staleness.all.count)
+            let covered = staleness.delayedByShare
             let means = rows.enumerated().map { rank, row in
                 let own = staleness.perWorker.indices.contains(rank) ? Double(staleness.perWorker[rank].count) : nil
                 let updates = (own ?? count / Double(rows.count)) * covered

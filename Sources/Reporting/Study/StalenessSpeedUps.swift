@@ -61,7 +61,8 @@ package struct StalenessSpeedUps {
     /// The target loss that a run sets for others. It is the run's final loss, plus the share `slack` of its loss
     /// reduction. Nil if the loss did not fall.
     private static func goal(of run: RunRecord) -> Double? {
-        let (first, last) = (run.points[0].loss, run.kept.loss)
+        let first = run.points[0].loss
+        let last = run.kept.loss
         return last < first && run.status != .diverged ? last + slack * (first - last) : nil
     }
 
@@ -90,7 +91,8 @@ package struct StalenessSpeedUps {
         speedUp.loss = loss
         guard run.status != .diverged else { return speedUp }
         if !run.evaluations.contains(where: { $0.loss <= loss }) {
-            (loss, speedUp.ownLoss) = (run.kept.loss, run.kept.loss)
+            loss = run.kept.loss
+            speedUp.ownLoss = run.kept.loss
         }
         guard loss < first, let own = run.crossing(where: { $0.loss <= loss }), own.after.seconds > 0,
             let alone = single.crossing(where: { $0.loss <= loss })
@@ -103,7 +105,8 @@ package struct StalenessSpeedUps {
         var seconds = [own, alone].map { isUnknown($0) ? $0.after.seconds : $0.seconds(at: loss) }
         // If both times are unknown, get a lower bound by assuming that the single worker needed only one update.
         if isUnknown(own) && isUnknown(alone) { seconds[1] = 1 / single.updatesPerSecond }
-        (speedUp.secondsToLoss, speedUp.inTimeToLoss) = (seconds[0], pace * seconds[1] / seconds[0])
+        speedUp.secondsToLoss = seconds[0]
+        speedUp.inTimeToLoss = pace * seconds[1] / seconds[0]
         speedUp.bound = isUnknown(own) ? ">" : isUnknown(alone) ? "<" : nil
         return speedUp
     }

@@ -24,7 +24,8 @@ extension RunPlan {
     /// The ratings problem, if each gradient in `store` comes from a single rating and there is no `GradientProbe`; nil
     /// otherwise.
     func singleRatings(in store: GradientStore) -> RatingsProblem? {
-        guard case .coordinates(let problem) = store, options.batchSize == 1, options.attached.gradientProbe == nil else {
+        guard case .coordinates(let problem) = store, options.batchSize == 1, options.attached.gradientProbe == nil
+        else {
             return nil
         }
         return problem as? RatingsProblem

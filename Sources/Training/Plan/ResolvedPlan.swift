@@ -31,7 +31,8 @@ struct ResolvedPlan {
     func announceBeginning() { run.capabilities.host?.beginRun(announcing: beginning) }
 
     private var beginning: HostCall {
-        let (options, facts) = (run.options, run.options.algorithm.facts)
+        let options = run.options
+        let facts = run.options.algorithm.facts
         let hasClients = updatesAreRounds || options.algorithm.type is any FederatedAlgorithm.Type
         let steps: HostCall.Steps =
             if hasClients { .ofClients } else if facts.evaluates == .rank0 { .same } else { .own }

@@ -25,7 +25,8 @@ extension GradientComparing {
 @safe final class GradientProbe: @unchecked Sendable {
     // Sendable: only the thread that has set `isBusy` uses the buffers and the sums.
 
-    private static let (fewestSamples, mostSamples) = (64, 8_192)
+    private static let fewestSamples = 64
+    private static let mostSamples = 8_192
     /// For dense models, this limits the number of samples times the number of parameters.
     private static let mostCoordinates = 1 << 28
 
@@ -51,7 +52,8 @@ extension GradientComparing {
 
     /// A probe for the first epoch of `run`.
     init(for run: RunPlan) throws(InputError) {
-        let (d, batchSize) = (run.problem.parameterCount, run.options.rowsPerUpdate)
+        let d = run.problem.parameterCount
+        let batchSize = run.options.rowsPerUpdate
         sparse = run.capabilities.sparseRows
         dense = sparse == nil ? try run.makeGradients(batchSize: batchSize) : nil
         workers = run.workers
@@ -161,7 +163,8 @@ extension GradientComparing {
     }
 
     private func addAndClear(_ run: ParameterRun) {
-        let (read, write) = unsafe (atRead.floats + run.first, atWrite.floats + run.first)
+        let read = unsafe atRead.floats + run.first
+        let write = unsafe atWrite.floats + run.first
         unsafe addScaled(into: read, write, scale: -1, count: run.count)
         squaredError += unsafe sumOfSquares(read, count: run.count)
         squaredNorm += unsafe sumOfSquares(write, count: run.count)

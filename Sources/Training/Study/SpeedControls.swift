@@ -94,7 +94,9 @@ struct SpeedControls {
         var candidates = remedies.filter { $0.unshared != nil || affordsPrivateModels }[...]
         let withoutIntercept = try run.capabilities.withoutIntercept?()
         if candidates.isEmpty && withoutIntercept == nil { return }
-        var (shared, plain, remedied) = ([Trial](), [Trial](), [Trial]())
+        var shared = [Trial]()
+        var plain = [Trial]()
+        var remedied = [Trial]()
         for number in 0..<Self.rounds {
             let run = run.repetition(number)
             shared.append(try trial(run))

@@ -9,7 +9,7 @@ package import Platform
 
 /// The extra runs that `relaxed staleness` makes after a run. Each starts from an initial model, and none changes the
 /// run's own results.
-package struct StalenessStudy {
+package final class StalenessStudy {
     /// The plan of the original run.
     private let plan: ResolvedPlan
     private let problem: any MinibatchProblem

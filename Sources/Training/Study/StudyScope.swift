@@ -15,7 +15,7 @@ package struct StudyScope: Sendable {
     package var explainsRun = false
     package var needsGradientError = true
     /// Whether the study has a run with one worker, so that the finished run's pair need not time one.
-    package var hasSingleWorker = false
+    package var includesOneWorker = false
     /// If a search or a theorem has chosen the run's step size: the options that it has chosen for one worker.
     package var searchedWithOneWorker: TrainingOptions?
     /// Whether the runs call the code of a host program, which can serve only one run at a time.

@@ -36,7 +36,9 @@ extension RowStepTrainer {
 
     /// Adds the share of lost writes to the result of a run that trained for `seconds`. Overwrites the model.
     func countLostWrites(_ result: inout RunnerResult, seconds: Double, status: RunStatus) throws(InputError) {
-        guard let sampler, !run.plan.options.attached.isTrial, status != .interrupted, seconds > 0, updates > 0 else { return }
+        guard let sampler, !run.plan.options.attached.isTrial, status != .interrupted, seconds > 0, updates > 0 else {
+            return
+        }
         let share = min(1, secondsToCount(after: seconds) / seconds)
         let rows = min(Self.mostCountedRows, max(1, share * Double(result.samples)))
         // A straggler can stall for much longer than the time limit has let the run last.

@@ -97,7 +97,9 @@ package struct RunDefaults: Sendable {
                     ? work : Double(summary.train.nonzeros) / Double(problem.rowCount) * work,
                 startsAtZero: options.startParameters == nil && problem.startsAtZero)
             options.epochsPerEvaluation = budget.epochsPerEvaluation
-            if options.attached.probing == .forSpeedUp, options.attached.maxComparedWorkers > 1, !problem.capabilities.isHosted {
+            if options.attached.probing == .forSpeedUp, options.attached.maxComparedWorkers > 1,
+                !problem.capabilities.isHosted
+            {
                 // Evaluate about five times, to find when a loss is reached. Workers pause after each epoch anyway, so
                 // this does not change tau.
                 options.epochsPerEvaluation = min(budget.epochsPerEvaluation, max(1, options.epochs / 5))

@@ -35,7 +35,8 @@ package struct RunNeeds: Sendable {
         throws(InputError)
     {
         let plan = try ResolvedPlan.check(problem, workers: workers, options)
-        (epochs, stepSize) = (plan.run.options.epochs, plan.step.size.start ?? 1)
+        epochs = plan.run.options.epochs
+        stepSize = plan.step.size.start ?? 1
         mayBeRepeated = plan.mayBeRepeated
         mayBeTimed = plan.mayBeTimed
         hasTwin = plan.hasTwin

@@ -74,6 +74,8 @@ extension TrainingOptions {
     /// Makes `hogwild` take the layout of `choice`, if that has one.
     package mutating func use(_ choice: RunRecord.WorkerChoice) {
         let layout = choice.layout.flatMap { HogwildLayout(rawValue: $0) }
-        attached.chosenLayout = layout.flatMap { $0 == .auto ? nil : ChosenLayout(layout: $0, wasTimed: !choice.trial.isEmpty) }
+        attached.chosenLayout = layout.flatMap {
+            $0 == .auto ? nil : ChosenLayout(layout: $0, wasTimed: !choice.trial.isEmpty)
+        }
     }
 }

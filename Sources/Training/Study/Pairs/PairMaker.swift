@@ -6,7 +6,7 @@ internal import Messaging
 internal import Platform
 
 /// Makes the pairs of one finished run. Each has a seed and a shuffle of its own, so they are independent.
-struct PairMaker {
+final class PairMaker {
     typealias Result = RunRecord.Pair.Result
 
     private let passes: StudyPasses
@@ -19,8 +19,8 @@ struct PairMaker {
     private let runs: ComparedRuns
     /// The most twins that train at the same time.
     private let mostTwins: Int
-    /// See `StudyScope.hasSingleWorker`.
-    private let hasSingleWorker: Bool
+    /// See `StudyScope.includesOneWorker`.
+    private let includesOneWorker: Bool
 
     /// `run` is the finished run without its outputs and its rules on the loss.
     init(
@@ -43,7 +43,7 @@ struct PairMaker {
         runs = try ComparedRuns(
             unlimited, repeating: plan, searched: scope.searchedWithOneWorker, hasTwins: order != nil)
         mostTwins = scope.callsHost ? 1 : .max
-        hasSingleWorker = scope.hasSingleWorker
+        includesOneWorker = scope.includesOneWorker
     }
 
     /// The most pairs that `make` should get at once. Each holds a copy of the rows until its twins have trained.
@@ -90,7 +90,7 @@ struct PairMaker {
         }
         // The twins must go on, or they would never meet a later step that is too large even without staleness.
         if result.hasDiverged { order.extend(to: length.updates(of: plan), workers: plan.run.workers) }
-        let alone = number == 0 && hasSingleWorker ? nil : try speedAlone(in: runs, after: seconds)
+        let alone = number == 0 && includesOneWorker ? nil : try speedAlone(in: runs, after: seconds)
         return Repeat(runs: runs, result: result, order: order, rowsPerSecondAlone: alone)
     }
 

@@ -1,7 +1,7 @@
 // Trains twins side by side, and evaluates them. Runs on the coordinator's thread.
 
-internal import Measurement
 internal import Losses
+internal import Measurement
 internal import Platform
 
 /// A twin that is to be trained.
