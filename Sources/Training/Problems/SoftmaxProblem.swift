@@ -140,7 +140,7 @@ extension SoftmaxProblem: InPlaceProblem {
     }
 }
 
-/// An upper bound on the mean of p (1 - p) over K classes: (1 - 1/K) / K. p (1 - p) is the curvature of the loss along
+/// An upper bound, (1 - 1/K) / K, on the mean of p (1 - p) over K classes. That term is the curvature of the loss along
 /// the score of a class.
 func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Float(classes) }
 
