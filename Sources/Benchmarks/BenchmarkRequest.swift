@@ -72,8 +72,8 @@ public struct BenchmarkRequest: Sendable {
         }
         let outcomes = try bench.run(sweeps, of: values, in: &harness).compactMap(\.self)
         return BenchmarkResult(
-            answer: Contest(outcomes.map(\.entry)).lines(), rows: outcomes.map(BenchmarkResult.Row.init),
-            warnings: harness.warnings)
+            answer: Contest(ofCodecs: outcomes.map { [$0] }, limit: ErrorLimit()).lines,
+            rows: outcomes.map(BenchmarkResult.Row.init), warnings: harness.warnings)
     }
 
     private func timeCollectives(in harness: inout BenchHarness) throws -> BenchmarkResult {
@@ -99,7 +99,7 @@ public struct BenchmarkRequest: Sendable {
         let placement = try Placement(.physicalFirst, workers: workers, on: machine)
         let rows = try harness.rows(of: parts, on: placement).flatMap(\.self)
         return BenchmarkResult(
-            answer: CollectiveRow.answer(rows, isExact: false), rows: rows.map(BenchmarkResult.Row.init),
+            answer: Contest(ofCollectives: rows).lines, rows: rows.map(BenchmarkResult.Row.init),
             warnings: placement.notices + harness.warnings)
     }
 }

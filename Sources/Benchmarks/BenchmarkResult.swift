@@ -22,7 +22,8 @@ public struct BenchmarkResult: Sendable, CustomStringConvertible {
         public let wrong: Int
     }
 
-    /// For each range of sizes, a line that names the fastest contestant or a tie. Empty for a single contestant.
+    /// For each range of sizes, a line that names the fastest contestant, a tie, or undecided leaders. Empty for a single
+    /// contestant.
     public let answer: [String]
     public let rows: [Row]
     /// Why the times may be wrong, such as a busy machine.
@@ -56,7 +57,7 @@ extension BenchmarkResult.Row {
 
     init(_ row: CollectiveRow) {
         self.init(
-            name: row.algorithm.label, bytes: row.bytes, seconds: row.seconds.p50Seconds,
+            name: row.algorithm.label, bytes: row.bytes, seconds: row.done.p50Seconds,
             compressionRatio: row.compressionRatio, relativeSquaredError: row.relativeSquaredError,
             wrong: row.wrong ?? 0)
     }

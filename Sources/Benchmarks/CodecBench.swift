@@ -80,22 +80,22 @@ package struct CodecBench: Sendable {
                 share(range)
                 filled = range.upperBound
             }
-            var effort = whole.effort
-            effort.divide(among: rounds, isFirst: round == 0)
-            var part = CodecSweep(
-                configuration: whole.configuration, shape: whole.shape, seed: whole.seed, effort: effort)
-            part.stop = stop
+            let part = whole.part(ofRounds: rounds, isFirst: round == 0, stop: stop)
             var result: (times: CodecSweep.Times, outcome: CodecSweep.Outcome?) = ([], nil)
             try guarding(whole.configuration) { result = try run(part, findsErrors: round == 0) }
             return result
         }
         return found.map { rounds in
             guard var outcome = rounds.first?.outcome else { return nil }
-            let times = rounds.map(\.times)
-            outcome.speed = CodecSweep.Speed(times[0].indices.map { operation in times.flatMap { $0[operation] } })
-            outcome.roundSeconds = times.map(CodecSweep.Speed.init).map { ($0.encode.p50Seconds, $0.decode.p50Seconds) }
+            for round in rounds { outcome.add(round.times) }
             return outcome
         }
+    }
+
+    /// Times a sweep for one more round, on the same input as before.
+    package func addRound(of sweep: CodecSweep, to outcome: inout CodecSweep.Outcome, in harness: BenchHarness) throws {
+        let part = sweep.part(ofRounds: harness.rounds, isFirst: false, stop: harness.stop)
+        outcome.add(try run(part, findsErrors: false).0)
     }
 
     private func run(_ sweep: CodecSweep, findsErrors: Bool) throws -> (CodecSweep.Times, CodecSweep.Outcome?) {
@@ -129,13 +129,44 @@ package struct CodecBench: Sendable {
 
 extension CodecSweep {
     fileprivate var label: String { "\(configuration) \(Quantity.bytes(4 * count))" }
+
+    /// The share of this sweep that one round measures.
+    fileprivate func part(ofRounds rounds: Int, isFirst: Bool, stop: StopRequest) -> CodecSweep {
+        var effort = effort
+        effort.divide(among: rounds, isFirst: isFirst)
+        var part = CodecSweep(configuration: configuration, shape: shape, seed: seed, effort: effort)
+        part.stop = stop
+        return part
+    }
 }
 
-extension CodecSweep.Outcome {
-    /// The codec as a contestant, whose time is that of encoding and decoding.
-    package var entry: Contest.Entry {
-        Contest.Entry(
-            name: configuration.description, bytes: 4 * count, roundSeconds: roundSeconds.map { $0.encode + $0.decode },
-            seconds: speed.encode.p50Seconds + speed.decode.p50Seconds)
+extension Contest {
+    /// A contest in encoding and decoding. Each contestant has the outcomes of one codec on the same tensors, or on one
+    /// vector. It competes if its error is within `limit` in each of them.
+    package init(ofCodecs contestants: [[CodecSweep.Outcome]], limit: ErrorLimit) {
+        let allowed = contestants.map { $0.allSatisfy { limit.allows($0.relativeError, isUnbiased: $0.isUnbiased) } }
+        let field = " to encode and decode" + (allowed.contains(false) ? " within the error limit" : "")
+        self.init(
+            zip(contestants, allowed).map { outcomes, isAllowed in
+                var entry = Entry(ofCodec: outcomes)
+                entry.field = field
+                return isAllowed ? entry : nil
+            })
+    }
+}
+
+extension Contest.Entry {
+    /// One codec's time to encode and decode all its tensors, and to send them in `transferSeconds`.
+    package init(ofCodec outcomes: [CodecSweep.Outcome], transferSeconds: Double = 0) {
+        let coding = outcomes.reduce(0) { $0 + $1.speed.encode.p50Seconds + $1.speed.decode.p50Seconds }
+        var rounds = [Double](repeating: 0, count: outcomes.map(\.roundSeconds.count).min() ?? 0)
+        for outcome in outcomes {
+            rounds = zip(rounds, outcome.roundSeconds).map { $0 + $1.encode + $1.decode }
+        }
+        self.init(
+            name: outcomes[0].configuration.description, bytes: 4 * outcomes.reduce(0) { $0 + $1.count },
+            roundSeconds: (rounds.isEmpty ? [coding] : rounds).map { $0 + transferSeconds },
+            seconds: coding + transferSeconds)
+        measuredShare = coding / (coding + transferSeconds)
     }
 }

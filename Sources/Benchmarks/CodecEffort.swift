@@ -11,6 +11,8 @@ package struct CodecEffort: Sendable {
     package var isChecked = true
     var leastRounds = 5
     var seconds = 0.25
+    /// After this time, no further pair of draws begins, and the bound is left out.
+    package var errorSeconds = Double.infinity
     /// Whether to compute the codec's bound on the error, which takes longer than many encodings.
     var findsBound = true
     /// Whether a codec that remembers earlier vectors is reset before each draw.

@@ -1,5 +1,6 @@
-// Makes the vectors that `relaxed bench codecs` encodes. They are random or read from a file.
+// Makes the vectors that the benchmarks encode. They are random or read from a file.
 
+import Collectives
 import Kernels
 
 /// The kind of vector that `--input` names.
@@ -10,7 +11,8 @@ package enum CodecInput: Sendable {
     case normal
     /// One element in a hundred is standard normal; the others are 0.
     case sparse
-    /// The numbers of a file, repeated as often as needed.
+    /// The numbers of a file, repeated as often as needed. Each further copy begins at a random place, because equal
+    /// copies would make a matrix of low rank.
     case recorded([Float], path: String)
 
     private static let random = [Self.heavyTailed, .normal, .sparse]
@@ -49,7 +51,24 @@ package enum CodecInput: Sendable {
                 unsafe vector[i] = stream.next(upperBound: 100) == 0 ? Float(stream.nextNormal()) : 0
             }
         case .recorded(let values, _):
-            for i in range { unsafe vector[i] = values[i % values.count] }
+            for copy in range.lowerBound / values.count...(range.upperBound - 1) / values.count {
+                var places = RandomStream(seed: UInt64(copy))
+                let shift = copy == 0 ? 0 : Int(places.next(upperBound: UInt64(values.count)))
+                for i in range.clamped(to: copy * values.count..<(copy + 1) * values.count) {
+                    unsafe vector[i] = values[(i + shift) % values.count]
+                }
+            }
+        }
+    }
+
+    /// One worker's gradient of `count` floats. All workers get the numbers of a file, but different random numbers.
+    func gradient(count: Int, seed: UInt64, rank: Int) -> SampleGradient {
+        if case .recorded(let values, _) = self { return SampleGradient(real: values) }
+        var stream = RandomStream(seed: seed &* 65_537 &+ UInt64(rank))
+        return SampleGradient(count: count) { count in
+            var numbers = [Float](repeating: 0, count: count)
+            unsafe numbers.withUnsafeMutableBufferPointer { unsafe fill($0.baseAddress!, 0..<count, from: &stream) }
+            return numbers
         }
     }
 }

@@ -38,12 +38,26 @@ package struct CodecSweep: Sendable {
         /// The number of workers that were timed at once.
         package let workers: Int
         package let draws: Int
-        package internal(set) var speed: Speed
+        package private(set) var speed: Speed
         package let accuracy: Accuracy
         /// The number of inconsistent results that `check` found; nil if it did not run.
         package let wrong: Int?
         /// The median time to encode and to decode, for each round.
-        package internal(set) var roundSeconds: [(encode: Double, decode: Double)] = []
+        package private(set) var roundSeconds: [(encode: Double, decode: Double)] = []
+        private(set) var rounds: [Times] = []
+
+        /// Adds the times of a round. `speed` then covers all rounds that were added.
+        mutating func add(_ times: Times) {
+            let own = Speed(times)
+            rounds.append(times)
+            roundSeconds.append((own.encode.p50Seconds, own.decode.p50Seconds))
+            speed = Speed(times.indices.map { operation in rounds.flatMap { $0[operation] } })
+        }
+
+        /// The mean of |Q(y) - y|^2 / |y|^2 over the draws. An error of 0 gives 0, even for a vector of zeros.
+        package var relativeError: Double {
+            accuracy.squaredError.value == 0 ? 0 : accuracy.squaredError.value / accuracy.squaredNorm
+        }
     }
 
     /// The times of the operations of `Speed`, in the order of its properties.
@@ -90,11 +104,11 @@ package struct CodecSweep: Sendable {
         let times = try unsafe measureSpeed(codec!, arena, message: bytes, rank: rank, in: lockstep)
         guard rank == 0, findsErrors else { return (times, nil) }
         // `take()` hands the codec over, so that its buffers are freed before `check` creates more codec instances.
-        let accuracy = try unsafe measureAccuracy(codec.take()!, arena, message: bytes)
+        let (accuracy, draws) = try unsafe measureAccuracy(codec.take()!, arena, message: bytes)
         let wrong = effort.isChecked ? try unsafe check(arena, message: bytes) : nil
         let outcome = Outcome(
             configuration: configuration, name: name, isUnbiased: isUnbiased, count: count, workers: lockstep.count,
-            draws: effort.draws, speed: Speed(times), accuracy: accuracy, wrong: wrong)
+            draws: draws, speed: Speed(times), accuracy: accuracy, wrong: wrong)
         return (times, outcome)
     }
 
@@ -167,7 +181,7 @@ package struct CodecSweep: Sendable {
     // MARK: Accuracy
 
     private func measureAccuracy(_ codec: any Codec, _ arena: CodecArena, message: UnsafeMutablePointer<UInt8>) throws
-        -> Accuracy
+        -> (Accuracy, draws: Int)
     {
         let input = unsafe UnsafePointer(arena.input.pointer)
         var lengths = 0
@@ -182,7 +196,8 @@ package struct CodecSweep: Sendable {
         var products: [Double] = []
         let first = unsafe arena.target.pointer
         let second = unsafe arena.other.pointer
-        for step in stride(from: 0, to: effort.draws, by: 2) {
+        let deadline = monotonicNanoseconds(in: effort.errorSeconds)
+        for step in stride(from: 0, to: effort.draws, by: 2) where step == 0 || monotonicNanoseconds() < deadline {
             try unsafe draw(step, into: first)
             try unsafe draw(step + 1, into: second)
             var ofFirst = 0.0
@@ -198,11 +213,13 @@ package struct CodecSweep: Sendable {
             errors += [ofFirst, ofSecond]
             products.append(product)
         }
-        return Accuracy(
-            encodedBytes: Double(lengths) / Double(effort.draws), squaredNorm: unsafe sumOfSquares(input, count: count),
+        let findsBound = effort.findsBound && monotonicNanoseconds() < deadline
+        let accuracy = Accuracy(
+            encodedBytes: Double(lengths) / Double(errors.count), squaredNorm: unsafe sumOfSquares(input, count: count),
             squaredError: EstimatedConstant(meanOf: errors),
             squaredBias: EstimatedConstant(meanOf: products),
-            bound: effort.findsBound ? unsafe codec.errorBound(for: Span(_unsafeStart: input, count: count)) : nil)
+            bound: findsBound ? unsafe codec.errorBound(for: Span(_unsafeStart: input, count: count)) : nil)
+        return (accuracy, errors.count)
     }
 
     /// Counts inconsistent results. A result is inconsistent if

@@ -48,9 +48,12 @@ final class CodingClock {
     private var callsUntilTimed = 0
     private var dice: UInt32 = 1
     private let timesAll: Bool
+    /// Whether the codec works on the calling thread. See `DelegatingCodec`.
+    private let isOnThisThread: Bool
 
-    init(_ codecTime: CodecTime) {
+    init(_ codecTime: CodecTime, isOnThisThread: Bool = true) {
         self.codecTime = codecTime
+        self.isOnThisThread = isOnThisThread
         timesAll = codecTime == .measured
     }
 
@@ -71,11 +74,13 @@ final class CodingClock {
             dice = dice &* 1_664_525 &+ 1_013_904_223
             callsUntilTimed = Int(dice >> 27)
         }
-        // Long calls are measured in processor time, which excludes other threads. Short calls are measured in real
-        // time, because reading the processor time is a slow system call.
-        let start = isShort ? Double(monotonicNanoseconds()) / 1e9 : threadSeconds()
+        // Real time includes other threads that had the core. Processor time includes the slow system call that reads
+        // it. So the smaller one counts. A sample of short calls does without that system call.
+        let used = isOnThisThread && (timesAll || !isShort) ? threadSeconds() : nil
+        let start = monotonicNanoseconds()
         let failure = Self.failure(of: body)
-        seconds = (isShort ? Double(monotonicNanoseconds()) / 1e9 : threadSeconds()) - start
+        seconds = Double(monotonicNanoseconds() - start) / 1e9
+        if let used { seconds = min(seconds, threadSeconds() - used) }
         timedCalls.add(seconds: seconds, floats: count)
         return failure
     }
@@ -120,6 +125,11 @@ public class CodedMessages {
     /// The number of messages that this rank has sent and received.
     public private(set) var exchangedMessages = 0
 
+    /// The bytes of the floats that were encoded, divided by the bytes of their messages; nil before the first message.
+    package var compressionRatio: Double? { encodedBytes > 0 ? Double(uncompressedBytes) / Double(encodedBytes) : nil }
+    /// The compression ratio that predictions assume for messages of varying size, such as that of a `CodecTrial`.
+    package var assumedRatio: Double?
+
     let seed: UInt64
     let sites: CompressionSites
     let messages: MessageSlots
@@ -136,7 +146,8 @@ public class CodedMessages {
         self.workers = workers
         self.hasFeedback = hasFeedback
         self.seed = seed
-        coding = CodingClock(codecTime)
+        let delegates = sites.count > 0 && sites.codec(of: 0).codec is any DelegatingCodec
+        coding = CodingClock(codecTime, isOnThisThread: !delegates)
         messages = try MessageSlots(
             count: slots ?? sites.count,
             capacity: (0..<sites.count).reduce(0) { max($0, sites.codec(of: $1).maximumEncodedBytes) })
@@ -152,6 +163,7 @@ public class CodedMessages {
     func messageBytes(of site: Int, isTypical: Bool = false) -> Int {
         let codec = sites.codec(of: site)
         if codec.fixedBytes != nil { return codec.maximumEncodedBytes }
+        if let assumedRatio { return Int(Double(4 * codec.codec.count) / assumedRatio) }
         if exchangedMessages > 0 { return (exchangedBytes + exchangedMessages / 2) / exchangedMessages }
         return isTypical ? codec.typicalBytes : codec.maximumEncodedBytes
     }

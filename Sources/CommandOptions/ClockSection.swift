@@ -10,6 +10,9 @@ public final class ClockSection: OptionSection {
     /// Verbs that use real time by default. Their network options need `--clock virtual` or `--clock wall`.
     private static let clocked: Set<Verb> = [.train, .staleness, .benchCollectives]
 
+    private static let severalBandwidths =
+        "Bandwidth of each worker's port: one rate, a list such as 1Gbps,10Gbps, or a range such as 1Gbps-100Gbps. Default: 10Gbps."
+
     public let clock = choice(
         .clock, "clock", ["native", "wall", "virtual", "mpi"],
         """
@@ -27,7 +30,8 @@ public final class ClockSection: OptionSection {
 
     public let bandwidth = text(
         .bandwidth, "rate", "Bandwidth of each worker's port in the modelled network, such as 1GB/s. Default: 10Gbps.",
-        networked, example: "1Gbps")
+        networked, OptionTraits(help: [.advise: severalBandwidths, .benchCollectives: severalBandwidths]),
+        example: "1Gbps")
 
     public let compute = time(
         .compute, "Time for one minibatch gradient on a modelled clock, such as 5ms.",
@@ -78,9 +82,10 @@ public final class ClockSection: OptionSection {
         `group 0-7`, `within 50us 10Gbps`, `between 1ms 1Gbps`, `link 0 9 20ms 100Mbps`, `access 0-7 1Mbps 20Mbps` (up \
         and down) and `site 1Gbps` (shared by a group). Or `measured`: the network that \
         `bench collectives --clock mpi --fit` measured last.
-        """, [.train, .staleness, .theory, .advise, .simulate],
+        """, [.train, .staleness, .theory, .advise, .simulate, .benchCollectives],
         OptionTraits(
-            rareVerbs: [.staleness, .theory, .advise], soughtAs: ["links", "groups", "uplink", "sites"],
+            rareVerbs: [.staleness, .theory, .advise, .benchCollectives],
+            soughtAs: ["links", "groups", "uplink", "sites"],
             help: [
                 .train:
                     "A file that describes links of unequal speed, with lines such as `group 0-7`, `within 50us 10Gbps` and `between 1ms 1Gbps`."
@@ -145,6 +150,7 @@ public final class ClockSection: OptionSection {
         let needs = [
             OptionRule(ranksPerProcess.facts, needs: clock.facts, of: ["mpi"]),
             gradientMegabytes.needs(modelMegabytes), modelMegabytes.needs(gradientMegabytes),
+            OptionRule(gradientMegabytes.facts, excludes: exchange.codec.facts, verbs: [.advise]),
             OptionRule(overlap.facts, needs: layers.facts, verbs: [.simulate]),
             OptionRule(straggler.facts, needs: clock.facts, of: ["virtual", "wall"], verbs: [.benchCollectives]),
             OptionRule(layerwise.facts, needs: layers.facts, verbs: [.simulate]),

@@ -8,10 +8,13 @@ public final class ExchangeSection: OptionSection {
 
     public let codec = text(
         .codec, "codec", "Compress messages with this codec, such as sign. `relaxed codecs` lists all codecs.",
-        verbs.union([.benchCodecs, .benchCollectives]),
+        verbs.union([.benchCodecs, .benchCollectives, .advise]),
         OptionTraits(
             soughtAs: ["compression", "compress", "quantize"], separator: ";",
-            help: [.benchCollectives: "Time AllReduce with these codecs, such as 'sign;fp16', and without."]),
+            help: [
+                .benchCollectives: "Time AllReduce with these codecs, such as 'sign;fp16', and without.",
+                .advise: "Compare these codecs, such as 'sign;fp8', instead of the usual ones.",
+            ]),
         example: "sign")
 
     public let collective = text(

@@ -17,11 +17,12 @@ private let swept = """
     Make a run for each value of an option or setting, such as l2=0,0.01. Several sweeps make a grid. Some options \
     take a list directly: --step-size 0.01,0.1.
     """
-private let shortened = "Make fewer iterations, so that all sizes together take about this long at most."
+private let shortened =
+    "Make fewer iterations, and leave out large sizes, so that the benchmark takes about this long at most."
 private let repeated = "Repeat each run with this many seeds, or with the seeds of a list such as 1,2,7."
 private let roundsOfSweep = """
     Repeat the whole sweep this many times, at most 1000. -n and -w apply to each round. `bench compare` estimates the \
-    noise from the rounds. Default: 5; with -n, --clock or a file of tensors, 1.
+    noise from the rounds. Default: 5, and more for undecided leaders; with -n, --clock or a file of tensors, usually 1.
     """
 
 public final class RunSection: OptionSection {

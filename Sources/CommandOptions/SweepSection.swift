@@ -6,7 +6,8 @@ public final class SweepSection: OptionSection {
     public let title = "Benchmark"
 
     public let b = text(
-        "b", "bytes", "Smallest size, such as 4, 16K or 1M (K is 1,024).", .benchmarks, example: "4K")
+        "b", "bytes", "Smallest size, such as 4, 16K, 1.5M or 100MB. K and KiB are 1,024; kB is 1,000.", .benchmarks,
+        example: "4K")
     public let e = text("e", "bytes", "Largest size.", .benchmarks, example: "4K")
     public let f = count(
         "f", value: "factor", in: 1...Int.max, "Factor from one size to the next. Default: 4.", .benchmarks)
@@ -22,17 +23,23 @@ public final class SweepSection: OptionSection {
         """
         The vectors to encode: heavy-tailed, normal or sparse random numbers, or a file: safetensors, .npy, .npz, or \
         float32 as from train --gradient-out. Default: heavy-tailed.
-        """, [.benchCodecs], example: "normal")
+        """, [.benchCodecs, .benchCollectives], example: "normal")
 
     public let tensors = text(
         "tensors", "pattern",
         "Use only the tensors with these names, separated by commas. * stands for any text, as in '*.mlp.*'.",
-        [.benchCodecs, .codecs], OptionTraits(soughtAs: ["tensor", "layers"], separator: ","), example: "*.weight")
+        [.benchCodecs, .benchCollectives, .codecs],
+        OptionTraits(rareVerbs: [.benchCollectives], soughtAs: ["tensor", "layers"], separator: ","),
+        example: "*.weight")
 
     public let maxError = number(
         "max-error", "alpha",
         "Recommend only codecs with at most this error in each tensor, and name the one with the smallest messages. Default: 1 for csgd, 0.9 for ec-sgd. The limit for ec-sgd is never above 1.",
-        [.benchCodecs],
+        [.benchCodecs, .benchCollectives],
+        OptionTraits(help: [
+            .benchCollectives:
+                "Let only codecs win whose mean has at most this relative squared error. Default: 1, or 0.9 for a biased codec, whose limit is never above 1."
+        ]),
         expected: "a number of at least 0"
     ) { $0 >= 0 }
 
@@ -58,11 +65,8 @@ public final class SweepSection: OptionSection {
             OptionRule(
                 Options.run.maxSeconds.facts, excludes: Options.clock.clock.facts, of: ["virtual", "wall", "mpi"],
                 verbs: [.benchCollectives]),
-            fit.excludes(Options.clock.compute), fit.excludes(Options.exchange.codec),
-            OptionRule(
-                Options.run.rounds.facts, excludes: Options.clock.clock.facts, of: ["virtual"],
-                verbs: [.benchCollectives, .benchMailboxes]),
-            OptionRule(Options.clock.codecTime.facts, needs: Options.exchange.codec.facts, verbs: [.benchCollectives]),
+            fit.excludes(Options.clock.compute), fit.excludes(Options.exchange.codec), fit.excludes(input),
+            fit.excludes(maxError), fit.excludes(Options.clock.network),
         ]
     }
 }

@@ -10,6 +10,8 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
     package private(set) var tree: SettingTree?
     /// Whether the codec only leaves out the zeros, and loses nothing.
     package private(set) var omitsZeros = false
+    /// Whether its codecs know the shapes of a model's tensors.
+    package internal(set) var isLayered = false
     private let place: String
     private let factory: @Sendable (_ count: Int) throws(InputError) -> any Codec
 

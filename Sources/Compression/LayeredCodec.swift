@@ -17,10 +17,12 @@ extension CodecConfiguration {
         guard (try? makeCodec(count: 1)) is any LayeredCodec,
             try (makeCodec(count: whole) as? any LayeredCodec)?.layered(shapes) != nil
         else { return nil }
-        return CodecConfiguration(description) { count throws(InputError) in
+        var layered = CodecConfiguration(description) { count throws(InputError) in
             let codec = try makeCodec(count: count)
             guard count == whole else { return codec }
             return try (codec as? any LayeredCodec)?.layered(shapes) ?? codec
         }
+        layered.isLayered = true
+        return layered
     }
 }

@@ -1,7 +1,7 @@
 // Describes a modelled network in words.
 
 internal import Platform
-package import Reporting
+internal import Reporting
 package import SwitchModel
 
 extension NetworkCost {
@@ -63,12 +63,5 @@ extension NetworkCost {
                     + "to avoid that, end the line's ranks at \(workers - 1)")
         }
         return notes
-    }
-}
-
-extension Quantity {
-    /// The rate with a unit, such as `21.5 Gbps`.
-    package static func bitRate(_ bitsPerSecond: Double) -> String {
-        bitsPerSecond.isFinite ? count(bitsPerSecond) + "bps" : "unlimited bandwidth"
     }
 }

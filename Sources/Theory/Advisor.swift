@@ -1,5 +1,5 @@
 internal import Collectives
-internal import Compression
+package import Compression
 public import Messaging
 public import Platform
 public import SwitchModel
@@ -13,6 +13,8 @@ public struct Advisor {
     private let seed: UInt64
     /// Restricts the candidates to those that run one of these algorithms; nil for all.
     package var algorithms: [Algorithm]?
+    /// The codecs of the compressing candidates; nil for the usual ones.
+    package var codecs: [CodecConfiguration]?
 
     /// - `advice`: predicts the cost of an iteration.
     /// - `runs`: trains on the data until a target loss. If nil, candidates are compared by their time per gradient.
@@ -69,8 +71,14 @@ public struct Advisor {
     }
 
     private func candidates(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
-        guard let algorithms else { return try Candidate.all(workers: workers, over: cost) }
-        return try Candidate.running(algorithms, workers: workers, over: cost).filter(suitsModel)
+        let all =
+            if let algorithms {
+                try Candidate.running(algorithms, workers: workers, over: cost).filter(suitsModel)
+            } else {
+                try Candidate.all(workers: workers, over: cost)
+            }
+        guard let codecs else { return all }
+        return try Candidate.replacingCodecs(of: all, by: codecs)
     }
 
     /// The candidates that average the models only rarely (see `Candidate.withLongPeriods`). Empty if the user has

@@ -137,6 +137,17 @@ public struct Candidate: Sendable, CustomStringConvertible {
         return chosen
     }
 
+    /// Replaces the compressing candidates of `all` by one for each of `codecs`. A biased codec gets error feedback.
+    static func replacingCodecs(of all: [Candidate], by codecs: [CodecConfiguration]) throws(InputError) -> [Candidate]
+    {
+        let own = try codecs.map { codec throws(InputError) in
+            let algorithm = try codec.makeCodec(count: 1_024).isUnbiased ? "csgd" : "ec-sgd"
+            return try Candidate(.compression, algorithm, codec: codec.description)
+        }
+        return all.filter { $0.relaxation == .none } + own
+            + all.filter { ![.none, .compression].contains($0.relaxation) }
+    }
+
     private init(_ other: Candidate, with algorithm: Algorithm) {
         relaxation = other.relaxation
         self.algorithm = algorithm

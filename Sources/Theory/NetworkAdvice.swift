@@ -55,7 +55,7 @@ public struct NetworkAdvice {
         let name = codec.description
         let time =
             if let known = timesByWorkers[name]?[workers] { known } else {
-                try codec.codingTime(parameters: parameters, workers: workers, now: monotonicNanoseconds)
+                try codec.codingTime(parameters: parameters, workers: workers)
             }
         timesByWorkers[name, default: [:]][workers] = time
         codingTimes[name] = time

@@ -244,7 +244,7 @@ import Training
                 && relaxed_run_parameters(job, 1, &floats, 4) == invalid)
         for handle in [0, 1, .max] as [UInt64] { #expect(relaxed_job_cancel(handle) == RELAXED_BAD_HANDLE.code) }
         #expect(relaxed_codec_reset(job) == RELAXED_BAD_HANDLE.code)
-        #expect(try Client("bench codecs", hasProblem: false).finish() == invalid)
+        #expect(try Client("survey", hasProblem: false).finish() == invalid)
     }
 
     @Test func `the description has the declarations of the options`() throws {

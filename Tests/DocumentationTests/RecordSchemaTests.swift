@@ -22,7 +22,7 @@ import Training
     private struct WithoutExample: Decodable {
         struct Figures: Decodable {
             let processes, ranksPerProcess: Int?
-            let cutsLayers, sendsLists: Bool?
+            let cutsLayers, choosesWithinChunks, sendsLists: Bool?
             let unreadOptions: String?
             let pollingCoreShare, computeLostShare, workersPerCPU, modelledSeconds, passOverRows: Double?
         }
@@ -49,9 +49,13 @@ import Training
     /// Benchmark keys that are not always present. One needs at least two CPUs, and warnings need a disturbed run.
     private struct Probed: Decodable {
         let cacheLineSeconds: Double?
-        let warnings: [String]?
+        let warnings, answer: [String]?
+        let shareOfCalls: [String: Double]?
     }
-    private struct Warned: Decodable { let warnings: [String]? }
+    private struct Warned: Decodable {
+        let warnings, answer: [String]?
+        let shareOfCalls: [String: Double]?
+    }
 
     private struct Surveyed: Decodable {
         /// A row of `bench`, whose keys the schema has there.
@@ -85,6 +89,8 @@ import Training
         "local-sgd:period=adaptive", "delayed-sgd:probes=1",
     ].map { $0 + " --clock virtual --compute 1ms" }
 
+    private static let standing = #""standing": "", "relativeTime": 1, "relativeTimeLow": 1, "relativeTimeHigh": 1"#
+
     /// Parts of records with the keys that depend on measured times, or on rare options and data.
     private static let rare = [
         "train": #"{"movingShare": 1}"#,
@@ -93,13 +99,16 @@ import Training
           "measuredCodingSecondsPerMegabyte": 1, "codingStandardError": 1, "iterationsLookedAt": 1}],
          "asked": {"straggler": ""}}
         """,
-        "bench-codecs": #"{"smallestCodec": "", "choices": [{"compressedSeconds": 1, "givenCodec": ""}]}"#,
+        "bench-codecs": """
+        {"smallestCodec": "", "choices": [{"compressedSeconds": 1, "givenCodec": ""}], "rows": [{\(standing)}],
+         "totals": [{\(standing)}]}
+        """,
         "bench-collectives": """
-        {"straggler": "", "fits": [{"distance": ""}], "placement": {"notices": [""]},
+        {"straggler": "", "fits": [{"distance": ""}], "placement": {"notices": [""]}, "cost": {"links": [""]},
          "rows": [{"lateP50Seconds": 1, "lateMaximumSeconds": 1, "distance": "", "cpus": ""}]}
         """,
-        "bench-mailboxes": #"{"rows": [{"distance": "", "cpus": ""}]}"#,
-        "bench-compare": #"{"rows": [{"distance": ""}]}"#,
+        "bench-mailboxes": #"{"rows": [{"distance": "", "cpus": "", \#(standing)}]}"#,
+        "bench-compare": #"{"rows": [{"distance": "", "bitsPerSecond": 1}]}"#,
         "topology": #"{"imaginaryParts": [1]}"#, "predict": #"{"meanSquaredError": 1, "classes": [""]}"#,
         "data": #"{"labelRange": {"min": 1, "max": 1, "mean": 1}}"#, "data-dense": #"{"labelRange": {"min": 1}}"#,
     ]
@@ -174,6 +183,7 @@ import Training
                     "bench collectives --workers 2 -b 16 -e 16 -n 1 --codec sign",
                     "bench collectives --clock virtual --workers 4 -b 16 -e 16 -n 1 --algorithm gossip",
                     "bench collectives --clock virtual --workers 2 -b 16 -e 64 -n 1 --fit",
+                    "bench collectives --clock virtual --workers 2 -b 4K -n 1 --input normal --bandwidth 1Mbps,1Gbps",
                 ]
             ),
             (

@@ -10,7 +10,7 @@ extension CollectiveSweep {
     /// The number of messages in one iteration. With a codec it is an upper bound.
     package var messageCount: Int {
         if let hierarchy { return workers * hierarchy.rounds }
-        if let gossip { return Int(gossip.figures.degree * Double(workers)) }
+        if let gossip { return Int(gossip.figures.degree * Double(workers * cycle)) }
         if collective == .pairs { return workers / 2 * 2 }
         return boundingPattern?.messageCount(workers: workers, updates: 0) ?? 0
     }
@@ -24,8 +24,8 @@ extension CollectiveSweep {
         }
     }
 
-    /// The step numbers of the timed iterations at the size `sizes[size]`. The straggler model uses a step number to
-    /// decide which workers are slow.
+    /// The numbers of the timed iterations at the size `sizes[size]`. The straggler model uses such a number to decide
+    /// which workers are slow.
     package func steps(size: Int) -> Range<UInt64> {
         let before = iterations[..<size].reduce(0, +) + (size + 1) * warmups
         return UInt64(before)..<UInt64(before + iterations[size])
@@ -38,20 +38,34 @@ extension CollectiveSweep {
     ///
     /// - Precondition: the collective sends messages.
     package func predictedSeconds(over cost: NetworkCost, bytes: Int, steps: Range<UInt64>) -> [Double] {
-        let communication = programs(elements: bytes / 4)
+        let exchanges = programs(bytes: bytes)
+        return predictedSeconds(over: cost, steps: steps) { _ in exchanges }
+    }
+
+    /// The same for any `exchanges` of a cycle, which get the slowdown factor of each worker.
+    func predictedSeconds(over cost: NetworkCost, steps: Range<UInt64>, exchanges: ([Double]) -> [any RankPrograms])
+        -> [Double]
+    {
         func seconds(_ step: UInt64) -> Double {
-            let rounds = ComputingPrograms(
-                communication: communication,
-                computeSeconds: (0..<workers).map { straggler.factor(rank: $0, step: step) * computeSeconds })
+            let factors = (step * UInt64(cycle)..<(step + 1) * UInt64(cycle)).map { step in
+                (0..<workers).map { straggler.factor(rank: $0, step: step) }
+            }
+            let computing = factors.map { $0.map { $0 * computeSeconds } }
+            let rounds = ComputingPrograms(exchanges(factors[0]), computeSeconds: computing)
             let timeline = Timeline(running: rounds, cost: cost, keepingPassages: false)
-            return max(timeline.lastEnd, rounds.computeSeconds.max() ?? 0)
+            return max(timeline.lastEnd, timeline.programsEnd) / Double(cycle)
         }
         return straggler.isDrawn ? steps.map(seconds) : Array(repeating: seconds(0), count: steps.count)
     }
 
-    private func programs(elements: Int) -> any RankPrograms {
+    /// The messages of each exchange of a cycle, without any codec.
+    func programs(bytes: Int) -> [any RankPrograms] { (0..<cycle).map { programs(elements: bytes / 4, round: $0) } }
+
+    private func programs(elements: Int, round: Int) -> any RankPrograms {
         if let hierarchy { return hierarchy.programs(VectorChunks(elements: elements, count: workers)) }
-        if let gossip { return NeighbourPrograms(gossip.mixing.graph, round: 0, megabytes: Double(4 * elements) / 1e6) }
+        if let gossip {
+            return NeighbourPrograms(gossip.mixing.graph, round: round, megabytes: Double(4 * elements) / 1e6)
+        }
         guard let pattern = boundingPattern else {
             return PairPrograms(rankCount: workers, megabytes: Double(4 * elements) / 1e6)
         }
@@ -72,16 +86,47 @@ private struct PairPrograms: RankPrograms {
     }
 }
 
-/// A communication pattern before which each worker computes. A dedicated server does not compute.
+/// Exchanges one after the other, before each of which the workers compute. A dedicated server does not compute.
 private struct ComputingPrograms: RankPrograms {
-    let communication: any RankPrograms
-    /// The time that each worker computes.
-    let computeSeconds: [Double]
+    private let exchanges: [any RankPrograms]
+    /// For each exchange, the time that each worker computes.
+    private let computeSeconds: [[Double]]
+    /// For each exchange but the last, the number of each rank's operations.
+    private let lengths: [[Int]]
 
-    var rankCount: Int { communication.rankCount }
+    init(_ exchanges: [any RankPrograms], computeSeconds: [[Double]]) {
+        self.exchanges = exchanges
+        self.computeSeconds = computeSeconds
+        lengths = exchanges.dropLast().map { exchange in
+            (0..<exchange.rankCount).map { exchange.operations(of: $0).count }
+        }
+    }
+
+    var rankCount: Int { exchanges[0].rankCount }
 
     func operation(of rank: Int, at step: Int) -> RankOperation? {
-        guard step == 0 else { return communication.operation(of: rank, at: step - 1) }
-        return .compute(seconds: rank < computeSeconds.count ? computeSeconds[rank] : 0)
+        var index = 0
+        var step = step
+        while index < lengths.count, step > lengths[index][rank] {
+            step -= 1 + lengths[index][rank]
+            index += 1
+        }
+        guard step == 0 else { return exchanges[index].operation(of: rank, at: step - 1) }
+        return .compute(seconds: rank < computeSeconds[index].count ? computeSeconds[index][rank] : 0)
+    }
+}
+
+extension RankPrograms {
+    fileprivate func operations(of rank: Int) -> [RankOperation] {
+        var all: [RankOperation] = []
+        while let next = operation(of: rank, at: all.count) { all.append(next) }
+        return all
+    }
+
+    /// The bytes that all ranks send.
+    var sentBytes: Double {
+        (0..<rankCount).lazy.flatMap(operations).reduce(0) { sum, operation in
+            if case .send(_, let megabytes) = operation { sum + (1e6 * megabytes).rounded() } else { sum }
+        }
     }
 }

@@ -19,7 +19,7 @@ package struct CollectiveSweep: Sendable {
     let computeSeconds: Double
     let straggler: Straggler
     /// The sizes of the vectors in bytes.
-    package let sizes: [Int]
+    package private(set) var sizes: [Int]
     /// The number of timed iterations for each size, in one round.
     package var iterations: [Int] = []
     package let warmups: Int
@@ -36,11 +36,18 @@ package struct CollectiveSweep: Sendable {
     package var hierarchy: Hierarchy?
     /// The seed of the codec and of its input.
     package var seed: UInt64 = 1
+    /// The numbers that codecs encode.
+    package var input = CodecInput.heavyTailed
     package var codecTime = CodecTime.measured
     /// After this request, the sweep ends with the sizes that it has finished.
     var stop = StopRequest()
     /// The graph of gossip and its figures. `prepare` sets them.
     private(set) var gossip: (mixing: Mixing, figures: GraphMixing)?
+    /// Whether the codec is biased, and so has error feedback. `prepare` sets it.
+    private(set) var hasFeedback = false
+    /// The exchanges in one iteration. A graph that changes from round to round goes through its whole cycle, and its
+    /// times and bytes are the mean of that cycle.
+    var cycle: Int { gossip?.mixing.graph.period ?? 1 }
 
     package init(
         collective: SweptCollective, workers: Int, clock: FabricClock, computeSeconds: Double, straggler: Straggler,
@@ -77,6 +84,8 @@ package struct CollectiveSweep: Sendable {
         var compressionRatio: Double?
         /// The bytes that the rank sent in the timed iterations.
         var sentBytes = 0
+        /// The time that the rank spent on encoding and decoding in the timed iterations.
+        var codingSeconds = 0.0
 
         init() {}
 
@@ -104,7 +113,7 @@ package struct CollectiveSweep: Sendable {
             gossip = (mixing, GraphMixing(mixing, findsRho: collective != .ringExchange))
         }
         for bytes in sizes {
-            do { _ = try codedMessages(rank: 0, elements: bytes / 4) } catch {
+            do { hasFeedback = try codedMessages(rank: 0, elements: bytes / 4)?.hasFeedback ?? false } catch {
                 guard error.place == "\(Setting.collective)" else { throw error }
                 throw InputError(at: place, found: error.found, expected: error.expected)
             }
@@ -117,6 +126,14 @@ package struct CollectiveSweep: Sendable {
         iterations = sizes.map { max(min(max((256 << 20) / (workers * $0 + (16 << 10)), 20), 5_000) / rounds, 4) }
         secondsPerSize = min(seconds, 0.2 / Double(min(rounds, BenchHarness.usualRounds)))
         warmupSeconds = secondsPerSize / 4
+    }
+
+    /// The same sweep with only some of its sizes.
+    func restricted(to kept: [Int]) -> CollectiveSweep {
+        var sweep = self
+        sweep.sizes = sizes.filter(kept.contains)
+        sweep.iterations = zip(sizes, iterations).filter { kept.contains($0.0) }.map(\.1)
+        return sweep
     }
 
     /// Whether a rank needs a second vector: for memcpy, for mixing, or to check a codec.
@@ -173,24 +190,34 @@ package struct CollectiveSweep: Sendable {
             if !group.isLeader { return ([], nil) }
             times += all.dropFirst(times.count)
         }
-        return (times[0].indices.map { i in round(of: times.map { $0[i] }, isChecked: isChecked) }, fabric.timeline)
+        let found = times[0].indices.map { i in round(of: times.map { $0[i] }, bytes: sizes[i], isChecked: isChecked) }
+        return (found, fabric.timeline)
     }
 
-    private func round(of all: [Times], isChecked: Bool) -> CollectiveRound {
+    private func round(of all: [Times], bytes: Int, isChecked: Bool) -> CollectiveRound {
         let busy = all.prefix(collective.busyRanks(workers: workers))
         let iterations = all[0].starts.indices
-        let seconds = iterations.map { i in
+        let cycle = Double(cycle)
+        let own = busy.map { rank in zip(rank.ends, rank.starts).map { ($0 - $1) / cycle } }
+        // On real clocks, compare durations and not moments, because the clocks of processes differ.
+        let done = iterations.map { i in
             clock.isModel
-                ? all.map { $0.ends[i] }.max()! - all.map { $0.starts[i] }.min()!
-                : busy.reduce(0) { $0 + ($1.ends[i] - $1.starts[i]) } / Double(busy.count)
+                ? (all.map { $0.ends[i] }.max()! - all.map { $0.starts[i] }.min()!) / cycle : own.map { $0[i] }.max()!
         }
-        var check = all[0].check
-        check.wrong = all.reduce(0) { $0 + $1.check.wrong }
-        return CollectiveRound(
-            seconds: seconds, rankSeconds: busy.map { Samples(zip($0.ends, $0.starts).map(-)).p50Seconds },
-            lateSeconds: all[0].late.isEmpty ? [] : iterations.map { i in all.map { $0.late[i] }.max()! },
-            copySeconds: all.map { Samples($0.copySeconds).p50Seconds }.max()!, check: isChecked ? check : nil,
-            compressionRatio: all[0].compressionRatio, sentBytes: all.reduce(0) { $0 + $1.sentBytes })
+        let exchanges = cycle * Double(iterations.count)
+        var round = CollectiveRound(
+            bytes: bytes, done: done, sentBytes: Double(all.reduce(0) { $0 + $1.sentBytes }) / exchanges)
+        if !clock.isModel { round.seconds = iterations.map { i in own.reduce(0) { $0 + $1[i] } / Double(own.count) } }
+        round.rankSeconds = own.map { Samples($0).p50Seconds }
+        if !all[0].late.isEmpty { round.lateSeconds = iterations.map { i in all.map { $0.late[i] }.max()! } }
+        round.copySeconds = all.map { Samples($0.copySeconds).p50Seconds }.max()!
+        round.compressionRatio = all[0].compressionRatio
+        if codecTime == .measured { round.codingSeconds = all.map(\.codingSeconds).max()! / exchanges }
+        if isChecked {
+            round.wrong = all.reduce(0) { $0 + $1.check.wrong }
+            round.relativeSquaredError = all[0].check.relativeSquaredError
+        }
+        return round
     }
 
     // MARK: One rank
@@ -204,7 +231,7 @@ package struct CollectiveSweep: Sendable {
                 var times = try measure(timed, communicator, count: iterations[i], cuts[i])
                 // A stop request may come before the first timed iteration.
                 if times.ends.isEmpty { return nil }
-                times.compressionRatio = timed.compressionRatio
+                times.compressionRatio = timed.coded?.compressionRatio
                 if !clock.isModel {
                     times.copySeconds = try unsafe measureCopy(
                         communicator, from: vector.floats, to: spare.floats, times.ends.count)
@@ -221,19 +248,21 @@ package struct CollectiveSweep: Sendable {
     /// The part with which this rank would exchange such a vector in training.
     func part(of communicator: Communicator, vector: Vector, spare: Vector) throws(InputError) -> any TimedCollective {
         let coded = try codedMessages(rank: communicator.rank, elements: vector.count)
+        let gradient = coded.map { _ in input.gradient(count: vector.count, seed: seed, rank: communicator.rank) }
         if let mixing = gossip?.mixing {
             return GossipRound(
-                mixing, through: coded as? CompressedGossip, seed: seed, communicator, vector: vector, spare: spare)
+                mixing, through: coded as? CompressedGossip, input: gradient, communicator, vector: vector, spare: spare
+            )
         }
-        if let average = coded as? CompressedAverage {
-            return CompressedAllReduce(average, seed: seed, communicator, vector: vector, spare: spare)
+        if let average = coded as? CompressedAverage, let gradient {
+            return CompressedAllReduce(average, input: gradient, communicator, vector: vector, spare: spare)
         }
         guard case .lists(let algorithm, let density) = collective else {
             return ExactCollective(self, communicator, vector: vector, spare: spare)
         }
         // A sum of lists needs an element for each worker.
         let elements = max(workers, vector.count)
-        var price = SparseSum.Price.dense
+        var price: SparseSum.Price = clock.isModel ? .list : .dense
         if clock.isModel, let priced = CompressedCollective(rawValue: algorithm.rawValue) {
             price = .nonzeros(
                 try CompressedAverage(
@@ -252,6 +281,7 @@ package struct CollectiveSweep: Sendable {
         var times = Times()
         times.starts.reserveCapacity(count)
         times.ends.reserveCapacity(count)
+        let cycle = cycle
         var firstStart = 0.0
         var end = 0.0
         for iteration in 0..<warmups + count {
@@ -271,17 +301,21 @@ package struct CollectiveSweep: Sendable {
                 }
             }
             let sentBefore = communicator.sent.bytes
+            let codingBefore = timed.coded?.codecSeconds ?? 0
             let start = try communicator.beginTogether()
             if iteration >= cuts.end.load(ordering: .relaxed) { break }
-            if computeSeconds > 0, communicator.rank < workers {
-                try communicator.compute(seconds: computeSeconds) {}
+            for step in iteration * cycle..<(iteration + 1) * cycle {
+                if computeSeconds > 0, communicator.rank < workers {
+                    try communicator.compute(seconds: computeSeconds) {}
+                }
+                end = try timed.perform(from: start, iteration: step)
             }
-            end = try timed.perform(from: start, iteration: iteration)
             if iteration == 0 { firstStart = start }
             if iteration < min(warmups, cuts.firstTimed.load(ordering: .relaxed)) { continue }
             times.starts.append(start)
             times.ends.append(end)
             times.sentBytes += communicator.sent.bytes - sentBefore
+            times.codingSeconds += (timed.coded?.codecSeconds ?? 0) - codingBefore
             if case .wall = clock { times.late.append(communicator.largestLatenessSeconds) }
             if times.ends.count == count { break }
         }

@@ -11,20 +11,20 @@ final class CompressedAllReduce: TimedCollective {
     private let communicator: Communicator
     private let vector: Vector
     private let spare: Vector
-    private let input: HeavyTailedInput
+    private let input: SampleGradient
 
     /// `spare` is as long as `vector`.
-    init(_ average: CompressedAverage, seed: UInt64, _ communicator: Communicator, vector: Vector, spare: Vector) {
+    init(
+        _ average: CompressedAverage, input: SampleGradient, _ communicator: Communicator, vector: Vector, spare: Vector
+    ) {
         self.average = average
         self.communicator = communicator
         self.vector = vector
         self.spare = spare
-        // A dedicated server has no gradient.
-        let scale = communicator.rank < average.workers ? 1e-3 : 0
-        input = HeavyTailedInput(count: vector.count, seed: seed, rank: communicator.rank, scale: scale)
+        self.input = input
     }
 
-    var compressionRatio: Double? { average.compressionRatio }
+    var coded: CodedMessages? { average }
 
     func prepare(iteration: Int) { input.fill(vector, iteration: iteration) }
 
@@ -35,28 +35,16 @@ final class CompressedAllReduce: TimedCollective {
 
     /// Counts the elements that are not finite or that differ from rank 0's result.
     func check() throws -> CollectiveCheck {
+        prepare(iteration: 0)
+        let error = try average.errorOfFirstStep(vector, spare: spare, over: communicator)
         let vector = unsafe vector.floats
         let spare = unsafe spare.floats
-        // Without the residuals of error feedback, the error is that of a single step.
-        average.reset()
-        prepare(iteration: 0)
-        _ = unsafe spare.update(fromContentsOf: vector)
-        try unsafe communicator.allReduce(spare, by: .tree)
-        _ = try perform(from: 0, iteration: 0)
-        var error = 0.0
-        var norm = 0.0
-        for i in 0..<vector.count {
-            let mean = unsafe Double(spare[i]) / Double(average.workers)
-            let difference = unsafe Double(vector[i]) - mean
-            error += difference * difference
-            norm += mean * mean
-        }
         _ = unsafe spare.update(fromContentsOf: vector)
         try unsafe communicator.broadcast(spare)
         // Skip the comparison on a dedicated server. The server keeps the mean as it was before being compressed for
         // the workers, so its vector differs from theirs.
         if communicator.rank == average.workers { return CollectiveCheck(wrong: 0) }
         let wrong = (0..<vector.count).count { i in unsafe !vector[i].isFinite || vector[i] != spare[i] }
-        return CollectiveCheck(wrong: wrong, relativeSquaredError: norm > 0 ? error / norm : nil)
+        return CollectiveCheck(wrong: wrong, relativeSquaredError: error)
     }
 }

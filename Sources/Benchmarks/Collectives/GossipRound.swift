@@ -16,12 +16,11 @@ final class GossipRound: TimedCollective {
     private let communicator: Communicator
     private let x: Vector
     private let mixed: Vector
-    private let input: HeavyTailedInput?
+    private let input: SampleGradient?
 
     init(
-        _ mixing: Mixing, through messages: CompressedGossip?, seed: UInt64, _ communicator: Communicator,
-        vector: Vector,
-        spare: Vector
+        _ mixing: Mixing, through messages: CompressedGossip?, input: SampleGradient?, _ communicator: Communicator,
+        vector: Vector, spare: Vector
     ) {
         self.mixing = mixing
         self.messages = messages
@@ -29,10 +28,10 @@ final class GossipRound: TimedCollective {
         neighbours = Neighbourhood(mixing, rank: communicator.rank)
         x = vector
         mixed = spare
-        input = messages.map { _ in HeavyTailedInput(count: vector.count, seed: seed, rank: communicator.rank) }
+        self.input = input
     }
 
-    var compressionRatio: Double? { messages?.compressionRatio }
+    var coded: CodedMessages? { messages }
 
     func prepare(iteration: Int) {
         if let input { input.fill(x, iteration: iteration) } else { x.fill(with: Float(communicator.rank + 1)) }

@@ -92,6 +92,17 @@ package enum SweptCollective: Hashable, Sendable {
     /// Whether the sizes of messages follow from the size of the vector, so that the switch model can predict them.
     package var isPredictable: Bool { if case .lists = self { false } else { codec == nil } }
 
+    /// Whether every worker ends with the sum or the mean of all vectors.
+    package var isAllReduce: Bool {
+        switch self {
+        case .allReduce, .hierarchical, .compressed, .lists, .own, .library: true
+        case .gossip, .reduceScatter, .allGather, .broadcast, .barrier, .pairs: false
+        }
+    }
+
+    /// The share of nonzeros, if the collective sums lists.
+    var density: Double? { if case .lists(_, let density) = self { density } else { nil } }
+
     /// The name, and the codec if there is one.
     package var label: String { name + (codec.map { " \($0)" } ?? "") }
 

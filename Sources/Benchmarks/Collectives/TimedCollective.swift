@@ -1,5 +1,6 @@
 // Defines what a sweep needs from a collective. Each worker's thread has instances of its own.
 
+import Collectives
 import Messaging
 
 /// One rank's part in a collective on a vector of one size. All ranks make the same calls.
@@ -10,12 +11,12 @@ protocol TimedCollective {
     func perform(from start: Double, iteration: Int) throws -> Double
     /// Performs the collective once more, on a vector for which the result is known.
     func check() throws -> CollectiveCheck
-    /// The bytes of the floats that this rank has encoded, divided by the bytes of the messages; nil without a codec.
-    var compressionRatio: Double? { get }
+    /// This rank's codecs and their counts; nil without a codec.
+    var coded: CodedMessages? { get }
 }
 
 extension TimedCollective {
-    var compressionRatio: Double? { nil }
+    var coded: CodedMessages? { nil }
 }
 
 /// The outcome of checking a collective's result on one rank.

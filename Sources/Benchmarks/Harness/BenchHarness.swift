@@ -10,27 +10,41 @@ package import Training
 package struct BenchHarness {
     /// The number of rounds if the user asks for no other.
     package static let usualRounds = 5
+    /// Undecided contestants get up to this many rounds in all.
+    private static let mostRounds = 20
+    /// Further rounds take at most this share of the time of the planned ones, or a second if that is longer.
+    private static let shareOfFurtherRounds = 0.3
+    /// The length of a probe of the load. It spans several time slices of the scheduler.
+    private static let probeSeconds = 0.012
 
     /// The number of rounds that are planned.
     package let rounds: Int
     /// After this request, the benchmark ends with what it has measured.
     package let stop: StopRequest
+    /// Whether `measureFurther` may add rounds.
+    package var addsRounds = false
     /// The time to pass a cache line between the workers, as the median over the rounds; nil if it was not measured.
     package var cacheLineSeconds: Double? { lineSeconds.isEmpty ? nil : Samples(lineSeconds).p50Seconds }
     /// Called before each case, with its name and the share of the work that is done.
     package var progress: (_ label: String, _ fraction: Double) -> Void = { _, _ in }
+    /// Whether the time limit has passed.
+    package var isOverdue: Bool { monotonicNanoseconds() >= deadline }
 
-    /// No round begins after this many seconds.
-    private let mostSeconds: Double
+    private let start = monotonicNanoseconds()
+    /// No round begins that would probably end after this time.
+    private let deadline: UInt64
+    /// The fewest rounds that any case has had before the deadline.
+    private var fewestRounds: Int
     private var lineSeconds: [Double] = []
-    private var load = CoreLoad()
+    private var probes: [[Double]] = []
     private var nextProbe: UInt64 = 0
     private var readsRealClock = false
 
     package init(rounds: Int, mostSeconds: Double = .infinity, stop: StopRequest) {
         self.rounds = rounds
-        self.mostSeconds = mostSeconds
         self.stop = stop
+        deadline = monotonicNanoseconds(in: mostSeconds)
+        fewestRounds = rounds
     }
 
     /// Returns the results of `body` for each case, one for each round. After a stop request, cases may have fewer, or
@@ -41,11 +55,16 @@ package struct BenchHarness {
         _ cases: [Case], on placement: Placement?, timesCacheLine: Bool = false, label: (Case) -> String,
         _ body: (Case, _ round: Int) throws -> Result
     ) throws -> [[Result]] {
-        let deadline = monotonicNanoseconds(in: mostSeconds)
         var found = cases.map { _ in [Result]() }
         readsRealClock = readsRealClock || placement != nil
         try probe(placement)
-        for round in 0..<rounds where !stop.isRequested && (round == 0 || monotonicNanoseconds() < deadline) {
+        var expected: UInt64 = 0
+        for round in 0..<rounds where !stop.isRequested {
+            let begin = monotonicNanoseconds()
+            if round > 0 && begin + expected > deadline {
+                fewestRounds = min(fewestRounds, round)
+                break
+            }
             if timesCacheLine, let placement, let seconds = try CacheLineProbe.seconds(across: placement) {
                 lineSeconds.append(seconds)
             }
@@ -53,23 +72,50 @@ package struct BenchHarness {
                 progress(label(one), Double(round * cases.count + index) / Double(rounds * cases.count))
                 do { found[index].append(try body(one, round)) } catch is CancellationError {}
             }
-            try probe(placement, isForced: load.count < 2 && round == rounds - 1)
+            try probe(placement, isForced: probes.count < 2 && round == rounds - 1)
+            // The first round also checks the results and estimates errors.
+            expected = (monotonicNanoseconds() - begin) / (round == 0 ? 2 : 1)
         }
         return found
     }
 
+    /// Spends further rounds on the cases that `undecided` returns, until there are none or the time is up.
+    package func measureFurther<Case>(
+        _ undecided: () -> [Case], _ body: (_ cases: [Case], _ round: Int) throws -> Void
+    ) throws {
+        guard addsRounds else { return }
+        let spent = Double(monotonicNanoseconds() - start) / 1e9
+        let end = min(deadline, monotonicNanoseconds(in: max(1, Self.shareOfFurtherRounds * spent)))
+        var expected: UInt64 = 0
+        for round in rounds..<max(rounds, Self.mostRounds) {
+            let begin = monotonicNanoseconds()
+            guard !stop.isRequested, begin + expected < end, case let cases = undecided(), !cases.isEmpty else {
+                return
+            }
+            progress("further rounds for undecided leaders", 1)
+            do { try body(cases, round) } catch is CancellationError { return }
+            expected = monotonicNanoseconds() - begin
+        }
+    }
+
     /// Probes the load, unless that was done just now. A file of many small tensors would otherwise mostly wait for
-    /// this.
+    /// this. Workers that share cores are not probed, because they would count each other as load.
     private mutating func probe(_ placement: Placement?, isForced: Bool = false) throws {
-        guard let placement, isForced || monotonicNanoseconds() >= nextProbe else { return }
-        try load.probe(placement)
+        guard let placement, placement.oversubscription <= 1, isForced || monotonicNanoseconds() >= nextProbe else {
+            return
+        }
+        probes.append(try WorkerTeam(placement: placement).lostShares(seconds: Self.probeSeconds))
         nextProbe = monotonicNanoseconds(in: 0.1)
     }
 
     /// Why the times may be wrong or incomplete; empty if there is no reason to think so.
     package var warnings: [String] {
-        [
-            load.warning, readsRealClock ? ClockCost.warning : nil,
+        let load = MachineLoad(probes: probes).finding
+        return [
+            load.map { "the machine is busy: \($0). Repeat the measurement when it is idle" },
+            readsRealClock ? ClockCost.warning : nil,
+            fewestRounds < rounds
+                ? "the time limit ended the benchmark after \(fewestRounds) of \(rounds) rounds" : nil,
             stop.isRequested ? "the benchmark was interrupted, so rows or rounds are missing" : nil,
         ].compactMap(\.self)
     }

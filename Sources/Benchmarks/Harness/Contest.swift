@@ -1,11 +1,10 @@
 // Names the fastest contestant of a benchmark for each range of sizes.
 
-import Glibc
-import Measurement
+package import Measurement
 import Platform
-import Reporting
+package import Reporting
 
-/// Compares contestants round by round, so that a change in the machine's speed affects all of them alike.
+/// Compares each contestant with the fastest one of the same size and field.
 package struct Contest {
     /// The times of one contestant at one size.
     package struct Entry {
@@ -14,6 +13,12 @@ package struct Contest {
         /// The median time of each round; never empty.
         let roundSeconds: [Double]
         let seconds: Double
+        /// What was timed, as in ` at N = 4`. Only entries of one field compete.
+        package var field = ""
+        /// The share of the time that was measured, and not modelled.
+        package var measuredShare = 1.0
+        /// Whether the answer names the field's winner. Only such fields get further rounds.
+        package var isInAnswer = true
 
         /// `seconds` is the time that the table shows, so that the answer agrees with it. Default: the rounds' median.
         package init(name: String, bytes: Int, roundSeconds: [Double], seconds: Double? = nil) {
@@ -22,86 +27,143 @@ package struct Contest {
             self.bytes = bytes
             self.roundSeconds = roundSeconds
         }
+
+        /// This contestant's time over that of `other`.
+        package func ratio(over other: Entry) -> TimeRatio {
+            TimeRatio(
+                roundSeconds, over: other.roundSeconds, value: seconds / other.seconds,
+                measuredShare: max(measuredShare, other.measuredShare))
+        }
+
+        fileprivate var isUsable: Bool { (roundSeconds + [seconds]).allSatisfy { $0 > 0 && $0.isFinite } }
+    }
+
+    package enum Place: String, Encodable {
+        /// All rivals are clearly slower.
+        case fastest
+        /// Equal to the leader within 5 percent.
+        case equal
+        case undecided, slower
+    }
+
+    /// How a contestant compares with the leader, which has the shortest time.
+    package struct Standing {
+        package let place: Place
+        package let ratio: TimeRatio
+
+        package var json: JSONObject {
+            [
+                "standing": place, "relativeTime": ratio.value, "relativeTimeLow": ratio.interval.lowerBound,
+                "relativeTimeHigh": ratio.interval.upperBound,
+            ]
+        }
     }
 
     /// Adjacent sizes with the same outcome.
     private struct Span {
         var sizes: ClosedRange<Int>
-        /// The contestants that are not clearly slower than the fastest, at any of these sizes.
-        var leaders: [String]
-        /// For a single leader: how many times as fast as the next it was, at each size.
-        var leads: [Double]
+        let place: Place
+        /// The contestants that are not clearly slower than the leader.
+        var names: [String]
+        /// The ratio of each size's runner-up to its leader.
+        var leads: [TimeRatio]
+        /// The lowest end of any rival's interval.
+        var leastLead: Double
     }
 
-    /// The error of a logarithmic ratio that rounds cannot show, such as where code and data lie in memory. A single
-    /// round shows no spread at all, so it gets a larger error.
-    private static let leastError = (ofRounds: 0.03, ofOneRound: 0.1)
-    /// The chance that one of two equal contestants is called faster at one size.
-    private static let falseLead = 0.005
+    /// The standing of each entry; nil if it has no rival.
+    package private(set) var standings: [Standing?]
+    private let entries: [Entry?]
+    /// The indices of the entries that compete with each other, the fastest first.
+    private var heats: [[Int]] = []
 
-    private let entries: [Entry]
-    private let isExact: Bool
-
-    /// `isExact` says that the times have no noise.
-    package init(_ entries: [Entry], isExact: Bool = false) {
-        self.entries = entries.filter { $0.roundSeconds.allSatisfy { $0 > 0 && $0.isFinite } }
-        self.isExact = isExact
-    }
-
-    /// A line for each range of sizes; empty without two contestants. `subject` says what was timed, as in ` at N = 4`.
-    package func lines(_ subject: String = "") -> [String] {
-        spans.map { span in
-            let sizes = [span.sizes.lowerBound, span.sizes.upperBound].distinct.map { Quantity.bytes($0) }
-            let place = "\(subject) for \(sizes.joined(separator: " to "))"
-            guard let least = span.leads.min(), let most = span.leads.max() else {
-                let shown =
-                    span.leaders.count > 4
-                    ? span.leaders.prefix(3) + ["\(span.leaders.count - 3) more"] : span.leaders[...]
-                return "tie\(place): \(Array(shown).listed("and"))"
+    /// A nil entry does not compete.
+    package init(_ entries: [Entry?]) {
+        self.entries = entries
+        standings = entries.map { _ in nil }
+        let usable = entries.enumerated().compactMap { index, entry in entry.map { (index: index, entry: $0) } }
+            .filter(\.entry.isUsable)
+        for field in usable.grouped(by: \.entry.field) {
+            for rivals in field.sorted(by: { $0.entry.bytes < $1.entry.bytes }).grouped(by: \.entry.bytes) {
+                if rivals.count > 1 { judge(rivals.sorted { $0.entry.seconds < $1.entry.seconds }) }
             }
-            let leads = [least, most].map { Quantity.number($0, digits: least < 1.1 ? 3 : 2) }.distinct
-            return "fastest\(place): \(span.leaders[0]), by a factor of \(leads.joined(separator: " to "))"
         }
     }
 
-    private var spans: [Span] {
+    private mutating func judge(_ ranked: [(index: Int, entry: Entry)]) {
+        var places: Set<Place> = []
+        for rival in ranked.dropFirst() {
+            let ratio = rival.entry.ratio(over: ranked[0].entry)
+            let place: Place =
+                switch ratio.verdict() {
+                case .slower: .slower
+                case .equal: .equal
+                case .faster, .undecided: .undecided
+                }
+            standings[rival.index] = Standing(place: place, ratio: ratio)
+            places.insert(place)
+        }
+        let place = [Place.undecided, .equal].first(where: places.contains) ?? .fastest
+        standings[ranked[0].index] = Standing(place: place, ratio: TimeRatio(1, noise: 1))
+        heats.append(ranked.map(\.index))
+    }
+
+    private var heatsInAnswer: [[Int]] { heats.filter { entries[$0[0]]?.isInAnswer == true } }
+
+    /// The indices of the entries that need further rounds.
+    package var undecided: [Int] { heatsInAnswer.joined().filter { standings[$0]?.place == .undecided }.sorted() }
+
+    /// A line for each field and range of sizes; empty without two contestants.
+    package var lines: [String] {
+        heatsInAnswer.grouped { entries[$0[0]]?.field }.flatMap { heats in
+            spans(of: heats).map { Self.line($0, field: entries[heats[0][0]]?.field ?? "") }
+        }
+    }
+
+    private func spans(of heats: [[Int]]) -> [Span] {
         var spans: [Span] = []
-        for rivals in entries.grouped(by: \.bytes).sorted(by: { $0[0].bytes < $1[0].bytes }) where rivals.count > 1 {
-            let next = span(of: rivals)
-            let common = spans.last?.leaders.filter(next.leaders.contains) ?? []
-            guard let last = spans.last, last.leads.isEmpty == next.leads.isEmpty,
-                common.count >= (next.leads.isEmpty ? 2 : 1)
-            else {
-                spans.append(next)
-                continue
+        for heat in heats {
+            let ranked = heat.compactMap { index in
+                entries[index].flatMap { entry in standings[index].map { (entry, $0) } }
             }
-            spans[spans.count - 1] = Span(
-                sizes: last.sizes.lowerBound...next.sizes.upperBound, leaders: common, leads: last.leads + next.leads)
+            let (leader, own) = ranked[0]
+            var next = Span(
+                sizes: leader.bytes...leader.bytes, place: own.place,
+                names: ranked.filter { $0.1.place != .slower }.map(\.0.name), leads: [ranked[1].1.ratio],
+                leastLead: ranked.dropFirst().map(\.1.ratio.interval.lowerBound).min() ?? 1)
+            if let last = spans.last, last.place == next.place,
+                next.place == .undecided || Set(last.names) == Set(next.names)
+            {
+                next.sizes = last.sizes.lowerBound...leader.bytes
+                next.names = (last.names + next.names).distinct
+                next.leads += last.leads
+                next.leastLead = min(last.leastLead, next.leastLead)
+                spans.removeLast()
+            }
+            spans.append(next)
         }
         return spans
     }
 
-    private func span(of rivals: [Entry]) -> Span {
-        let ranked = rivals.sorted { $0.seconds < $1.seconds }
-        let best = ranked[0]
-        let bytes = rivals[0].bytes
-        let tied = ranked.dropFirst().filter { !isClearlySlower($0, than: best) }.map(\.name)
-        return Span(
-            sizes: bytes...bytes, leaders: [best.name] + tied,
-            leads: tied.isEmpty ? [ranked[1].seconds / ranked[0].seconds] : [])
+    private static func line(_ span: Span, field: String) -> String {
+        let sizes = [span.sizes.lowerBound, span.sizes.upperBound].distinct.map { Quantity.bytes($0) }
+        let head = "\(field) for \(sizes.joined(separator: " to ")): \(shortList(span.names))"
+        guard span.place == .fastest else {
+            return span.place == .equal ? "tie\(head), equal within 5%" : "undecided\(head)"
+        }
+        let leads = span.leads.map(\.value)
+        let factor = range(leads.min() ?? 1, leads.max() ?? 1)
+        let interval = range(span.leastLead, span.leads.map(\.interval.upperBound).max() ?? 1)
+        return "fastest\(head), by a factor of \(factor)" + (interval == factor ? "" : " (interval \(interval))")
     }
 
-    /// A paired t-test on the logarithms of the rounds' times.
-    private func isClearlySlower(_ rival: Entry, than best: Entry) -> Bool {
-        guard let gap = SampleMean(zip(rival.roundSeconds, best.roundSeconds).map { log($0 / $1) }) else {
-            return false
-        }
-        if isExact { return gap.value > 0.005 }
-        guard let spread = gap.standardError else {
-            return gap.value > Self.leastError.ofOneRound * StudentT.quantile(above: Self.falseLead, freedom: .infinity)
-        }
-        let freedom = Double(min(rival.roundSeconds.count, best.roundSeconds.count) - 1)
-        return gap.value > hypot(spread, Self.leastError.ofRounds)
-            * StudentT.quantile(above: Self.falseLead, freedom: freedom)
+    /// Up to four names, or three and the number of the others.
+    package static func shortList(_ names: [String]) -> String {
+        (names.count > 4 ? names.prefix(3) + ["\(names.count - 3) more"] : names).listed("and")
+    }
+
+    /// Two factors as `1.5 to 2.0`, or one if they look alike.
+    package static func range(_ least: Double, _ most: Double) -> String {
+        [least, most].map { Quantity.number($0, digits: least < 1.1 ? 3 : 2) }.distinct.joined(separator: " to ")
     }
 }

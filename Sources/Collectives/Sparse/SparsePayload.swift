@@ -39,7 +39,7 @@ struct SparsePayload: ExactPayload {
         }
         var byteCount = 0
         unsafe forEachList { byteCount += $0.count }
-        let price = price(head.count + tail.count, nonzeros: nonzeros(head))
+        let price = price(head.count + tail.count, nonzeros: nonzeros(head) + nonzeros(tail))
         try unsafe communicator.send(byteCount: byteCount, pricedAs: price, to: peer) { message in
             var rest = unsafe message
             unsafe forEachList { list in
@@ -59,15 +59,14 @@ struct SparsePayload: ExactPayload {
         }
     }
 
-    /// The nonzeros of a single chunk. The collectives of the codec never send several chunks at once.
-    private func nonzeros(_ chunk: Range<Int>) -> Int {
-        unsafe sum.chunks[sum.chunks(of: chunk).lowerBound].entries.nonzeroCount
+    private func nonzeros(_ elements: Range<Int>) -> Int {
+        sum.chunks(of: elements).reduce(0) { unsafe $0 + sum.chunks[$1].entries.nonzeroCount }
     }
 
     private func price(_ elements: Int, nonzeros: @autoclosure () -> Int) -> Int {
         switch sum.price {
         case .dense: 4 * elements
-        case .nonzeros: NonzerosCodec.encodedBytes(count: elements, nonzeros: nonzeros())
+        case .nonzeros, .list: NonzerosCodec.encodedBytes(count: elements, nonzeros: nonzeros())
         }
     }
 }

@@ -15,6 +15,8 @@ package final class SparseSum {
         case dense
         /// The size under the codec `nonzeros`. The exchange is counted as one of this average.
         case nonzeros(CompressedAverage)
+        /// The same size, in a collective that cannot run codecs.
+        case list
     }
 
     let elements: Int
@@ -46,7 +48,7 @@ package final class SparseSum {
         sorter = SparseSorter(elements: elements)
         sorted = SparseVector(width: width)
         // The codec's chunks cut through entries. Single floats keep its sizes exact.
-        let sentWidth = if case .nonzeros = price { 1 } else { width }
+        let sentWidth = if case .dense = price { width } else { 1 }
         result = SparseVector(width: sentWidth)
         spare = SparseVector(width: sentWidth)
         let chunkCount = collective.cutsVector ? workers : 1

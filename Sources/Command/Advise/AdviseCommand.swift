@@ -4,8 +4,8 @@
 import ArgumentParser
 import Collectives
 import CommandOptions
+import Compression
 import Datasets
-import Glibc
 import Messaging
 import Planning
 import Platform
@@ -39,6 +39,7 @@ struct AdviseCommand: VerbCommand {
         let algorithms = try given.algorithm.map { try Algorithm.list(parsing: $0) }
         // Before any data is read, refuse an algorithm that has no candidate.
         if let algorithms { _ = try Candidate.running(algorithms, workers: sweep.workers[0], over: sweep.networks[0]) }
+        let codecs = try given.codecList()
         let plan = try DataPlan(given, path: data)
         let output = try OutputPlan(given, inputs: plan.inputs)
         output.note(sweep.networks[0].notes(workers: sweep.workers.max() ?? 1, servers: 1))
@@ -84,6 +85,7 @@ struct AdviseCommand: VerbCommand {
                 parameters: size, computeSeconds: computeSeconds, codecSecondsPerMegabyte: coding), runs: runs,
             straggler: given.straggler, seed: seed)
         advisor.algorithms = algorithms
+        advisor.codecs = codecs
         let header = AdviceHeader(
             data: rows?.rows.name, parameters: size, batchSize: batchSize,
             computeSeconds: computeSeconds, computeWasMeasured: given.compute == nil, straggler: given.straggler,
@@ -183,31 +185,15 @@ extension ProgressLine.State {
 /// The worker counts and networks from --workers and --bandwidth, each of which may be a range `FIRST-LAST`.
 struct NetworkSweep {
     let workers: [Int]
-    /// The networks, from the slowest to the fastest. A range has at least three for each factor of 10 in bandwidth.
+    /// The networks, from the slowest to the fastest.
     let networks: [NetworkCost]
     /// Whether there are several worker counts or a range of bandwidths.
     let isRange: Bool
 
     init(_ given: GivenOptions) throws(InputError) {
         workers = try given.workerCounts(in: 2...1_024) ?? [8]
-        let (from, to) = try given.networkCosts()
-        isRange = workers.count > 1 || to != nil
-        guard let to else {
-            networks = [from]
-            return
-        }
-        guard to.secondsPerMegabyte < from.secondsPerMegabyte else {
-            throw InputError(
-                at: "\(Options.clock.bandwidth)", found: given.bandwidth ?? "",
-                expected: "the smaller rate first, as in 100Mbps-100Gbps")
-        }
-        let steps = max(1, (3 * log10(from.secondsPerMegabyte / to.secondsPerMegabyte)).rounded(.up))
-        networks = try (0...Int(steps)).map { step throws(InputError) in
-            try NetworkCost(
-                latencySeconds: from.latencySeconds,
-                secondsPerMegabyte: from.secondsPerMegabyte
-                    * pow(to.secondsPerMegabyte / from.secondsPerMegabyte, Double(step) / steps), ports: from.ports)
-        }
+        networks = try given.networkCosts()
+        isRange = workers.count > 1 || networks.count > 1
     }
 }
 

@@ -24,27 +24,14 @@ struct BenchCodecsCommand: VerbCommand {
 
     func run() throws {
         let plan = try CodecPlan(given)
-        let name = given.input ?? "heavy-tailed"
-        if let random = CodecInput(named: name) {
-            guard given.tensors == nil else {
-                throw InputError(at: "\(Options.sweep.tensors)", "needs a file as \(Options.sweep.input)")
-            }
-            return try VectorComparison(plan, input: random).run()
-        }
-        let checkpoint = try open(name)
+        if let random = try given.randomInput() { return try VectorComparison(plan, input: random).run() }
+        let name = given.input ?? ""
+        let checkpoint = try given.inputFile()
         if let file = checkpoint.vector, file.isRaw || plan.hasSizes {
             let tensor = try checkpoint.floats(matching: given.tensors).tensors[0]
             return try VectorComparison(plan, input: .recorded(file.values(of: tensor), path: name)).run()
         }
         try TensorComparison(plan, file: checkpoint, path: name).run()
-    }
-
-    private func open(_ path: String) throws(InputError) -> Checkpoint {
-        do { return try Checkpoint(path) } catch {
-            guard let nearest = CodecInput.names.nearest(to: path) else { throw error }
-            throw InputError(
-                at: error.place, found: error.found, expected: error.expected + "; did you mean \(nearest)?")
-        }
     }
 }
 

@@ -5,6 +5,7 @@ import ArgumentParser
 import Benchmarks
 import Collectives
 import CommandOptions
+import Compression
 import Messaging
 import Planning
 import Platform
@@ -21,7 +22,8 @@ struct BenchCollectivesCommand: VerbCommand {
             per second: algbw * 2 (N - 1) / N for AllReduce. --algorithm takes \(SweptCollective.names). Default: the \
             first eight; with --clock mpi, ring-allreduce and mpi-allreduce; with --codec, multi-server. \
             gossip alone compares all graphs, and takes the settings of dsgd, as in gossip:topology=torus. \
-            With density, as in ring-allreduce:density=0.001, an AllReduce sums lists of nonzeros.
+            With density, as in ring-allreduce:density=0.001, an AllReduce sums lists of nonzeros. \
+            With --input and several values of --bandwidth, it names the best codec for your gradient on each network.
             """)
 
     @OptionGroup var arguments: VerbArguments<Self>
@@ -31,9 +33,15 @@ struct BenchCollectivesCommand: VerbCommand {
 
     func run() throws {
         let grid = try arguments.grid()
-        let output = try OutputPlan(given)
-        var harness = try given.harness()
-        let plan = try CollectivePlan(grid.variants.map(\.given), rounds: harness.rounds, keptEvents: output.keptEvents)
+        let gradient = try ExchangedGradient(given)
+        let output = try OutputPlan(given, inputs: gradient.paths)
+        let plan = try CollectivePlan(grid.variants.map(\.given), gradient: gradient, keptEvents: output.keptEvents)
+        let isNoisy =
+            given.clockKind == .native || given.clockKind == .virtual && plan.timesCodecs && !plan.hasRandomDelays
+        var harness = try given.harness(usual: plan.usualRounds, isNoisy: isNoisy)
+        if given.fit != nil, plan.networks.count > 1 {
+            throw InputError(at: "\(Options.sweep.fit)", "needs one \(Options.clock.bandwidth)")
+        }
         if let option = [Options.files.svg, Options.files.trace].first(where: { given.has($0.facts) }),
             plan.parts.count > 1
         {
@@ -48,19 +56,29 @@ struct BenchCollectivesCommand: VerbCommand {
             given.clockKind != .native || workers < 2 || comparesDistances
             ? nil : try pingPongSeconds(stop: harness.stop)
         let running = output.running()
-        let sweeps = try measure(plan, &harness, output)
+        let sweeps = try measure(plan, of: gradient, &harness, output)
         if Processes.isFollower { return }
         let rows = sweeps.flatMap(\.self)
+        let cost = plan.networks[0]
         let fits = sweeps.filter { given.fit != nil && ![.library, .barrier].contains($0[0].algorithm) }.map {
-            CollectiveFit(of: $0, ports: plan.cost.ports, isOverMPI: given.processes != nil)
+            CollectiveFit(of: $0, ports: cost.ports, isOverMPI: given.processes != nil)
         }
-        let timesCodecs = try given.codec != nil && given.codingTime() ?? .measured == .measured
-        let isReproducible = given.clockKind == .virtual && !timesCodecs
+        let contest = Contest(ofCollectives: rows)
         // After an interruption, some contestants are missing.
-        if !harness.stop.isRequested {
-            running?.show(lines: CollectiveRow.answer(rows, isExact: isReproducible && !plan.hasRandomDelays))
+        let isWhole = !harness.stop.isRequested
+        let choices = given.asksForChoice && isWhole ? ExchangeChoices(rows, contest) : nil
+        let answer = choices?.answer ?? (isWhole ? contest.lines : [])
+        running?.show(lines: answer)
+        if let choices, !output.isDetailed {
+            let latency = given.clockKind.isModel && cost.links == nil ? cost.latencySeconds : nil
+            running?.show(
+                choices.text(limit: ErrorLimit(given.maxError), isFile: !gradient.paths.isEmpty, latency: latency))
+        } else {
+            running?.show(table(of: sweeps, plan, isDetailed: output.isDetailed))
         }
-        running?.show(table(of: sweeps, plan, isDetailed: output.isDetailed))
+        if rows.contains(where: { $0.algorithm == .broadcast }) {
+            running?.show("broadcast sends the whole vector down a binomial tree\n")
+        }
         if comparesDistances { running?.show(DistanceOutline.legend(plan.placements)) }
         if let pingPong { running?.show("ping-pong: a round trip of 8 bytes takes \(Quantity.seconds(pingPong))\n") }
         for fit in fits {
@@ -74,43 +92,45 @@ struct BenchCollectivesCommand: VerbCommand {
                 "\(row.algorithm.name) at \(Quantity.bytes(row.bytes)): measured times are too long, "
                     + "because the machine is too slow for the modelled delays")
         }
-        let cost = plan.cost
         let isModel = given.clockKind.isModel
         let network: JSONObject = [
-            "latencySeconds": cost.latencySeconds, "secondsPerMegabyte": cost.secondsPerMegabyte, "ports": cost.ports,
+            "latencySeconds": cost.latencySeconds, "ports": cost.ports, "links": cost.links?.lines,
+            "secondsPerMegabyte": plan.networks.count > 1 ? nil : cost.secondsPerMegabyte,
         ]
         try output.finish(
-            rows,
+            contest.judging(rows),
             [
                 "clock": given.clockKind.rawValue, "workers": workers,
                 "placement": comparesDistances ? nil : plan.placements[0],
                 "pingPongSeconds": pingPong, "cacheLineSeconds": harness.cacheLineSeconds,
                 "fits": given.fit == nil ? nil : fits, "cost": isModel ? network : nil,
                 "computeSeconds": isModel ? given.compute ?? 0 : nil, "straggler": given.straggler,
+                "input": given.input, "choices": choices?.all,
             ],
             console.environment(
-                seed: plan.hasRandomDelays || given.codec != nil ? given.seed ?? 1 : nil,
-                isReproducible: isReproducible), running, warnings: CollectiveRow.warnings(rows), harness)
+                seed: plan.hasRandomDelays || plan.collectives.contains { $0.codec != nil } ? given.seed ?? 1 : nil,
+                isReproducible: given.clockKind == .virtual && !plan.timesCodecs), running, answer: answer,
+            warnings: CollectiveRow.warnings(rows), harness)
         if let measured { try MeasuredNetwork.save(measured) }
     }
 
     /// Measures the rows of each part of the plan. Only process 0 gets rows.
-    private func measure(_ plan: CollectivePlan, _ harness: inout BenchHarness, _ output: OutputPlan) throws
-        -> [[CollectiveRow]]
-    {
+    private func measure(
+        _ plan: CollectivePlan, of gradient: ExchangedGradient, _ harness: inout BenchHarness, _ output: OutputPlan
+    ) throws -> [[CollectiveRow]] {
         let isReal = given.clockKind == .native || given.clockKind == .wall
-        let sweeps = try harness.showingProgress(isQuiet: output.isQuiet) { harness in
-            try harness.rows(
-                of: plan.parts, on: isReal ? plan.placements.last : nil,
-                timesCacheLine: given.clockKind == .native && !comparesDistances, isChecked: given.checksResults
-            ) { try output.write($0, title: $1.collective.name, workers: $1.workers) }
-        }
-        return zip(plan.parts, sweeps).filter { !$1.isEmpty }.map { part, rows in
-            rows.map { row in
-                var row = row
-                row.compared = comparesDistances ? part.placement : nil
-                return row
-            }
+        var parts = plan.parts
+        for index in parts.indices { parts[index].comparesPlacements = comparesDistances }
+        do {
+            return try harness.showingProgress(isQuiet: output.isQuiet) { harness in
+                try harness.rows(
+                    of: parts, on: isReal ? plan.placements.last : nil,
+                    timesCacheLine: given.clockKind == .native && !comparesDistances, isChecked: given.checksResults
+                ) { try output.write($0, title: $1.collective.name, workers: $1.workers) }
+            }.filter { !$0.isEmpty }
+        } catch let error as CodecError where !gradient.paths.isEmpty {
+            throw InputError(
+                at: gradient.numbers.name, found: "\(error)", expected: "numbers that all codecs can encode")
         }
     }
 
@@ -124,6 +144,7 @@ struct BenchCollectivesCommand: VerbCommand {
         }
         var fields = CollectiveRow.details(
             rows.map(\.algorithm), isModel: given.clockKind.isModel, namesWorkers: namesWorkers)
+        if plan.networks.count > 1 { fields.insert(CollectiveRow.bandwidthField, at: 1) }
         if comparesDistances { fields.insert(CollectiveRow.distanceField, at: 1) }
         if rows.contains(where: { $0.mixing?.rho != nil }) { fields += CollectiveRow.mixingFields }
         return RowTable(fields).rendered(rows)

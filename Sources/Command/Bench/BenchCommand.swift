@@ -46,17 +46,41 @@ extension Array where Element: BenchRow {
     }
 }
 
+/// A result with its standing in a contest.
+struct Judged<Row: JSONRecord & SendableMetatype>: JSONRecord {
+    let row: Row
+    let standing: Contest.Standing?
+
+    var json: JSONObject { standing.map { row.json.merging($0.json) } ?? row.json }
+}
+
+extension Judged: BenchRow where Row: BenchRow {
+    var wrong: Int? { row.wrong }
+}
+
+extension Contest {
+    /// `rows` has the result of each entry.
+    func judging<Row>(_ rows: [Row]) -> [Judged<Row>] { zip(rows, standings).map(Judged.init) }
+}
+
 extension OutputPlan {
     /// Writes the warnings and the results of a benchmark, and ends its output. Throws exit code 1 if a result is
     /// wrong, or the signal's exit code if the harness was stopped.
     func finish(
         _ rows: [some BenchRow], _ record: JSONObject, _ environment: RunEnvironment, _ running: RunningOutput?,
-        warnings own: [String] = [], _ harness: BenchHarness
+        answer: [String], warnings own: [String] = [], _ harness: BenchHarness
     ) throws {
         let all = harness.warnings + own
-        running?.show(lines: all)
+        let calls = console.parts.sharesOfCalls
+        running?.show(
+            lines: calls.sorted { $0.key < $1.key }.map {
+                "\($0): \(Quantity.percent($1)) of its time is the call into your program, with the copies of vectors"
+            } + all)
         let options = given.texts(without: (Options.output.options + Options.files.options).map(\.facts))
-        let added: JSONObject = ["options": options, "rows": rows, "warnings": all.isEmpty ? nil : all]
+        let added: JSONObject = [
+            "options": options, "rows": rows, "warnings": all.isEmpty ? nil : all,
+            "answer": answer.isEmpty ? nil : answer, "shareOfCalls": calls.isEmpty ? nil : calls,
+        ]
         try writeJSON(record.merging(added), environment)
         try writeCSV(rows)
         running?.end()

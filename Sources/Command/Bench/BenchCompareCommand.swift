@@ -55,7 +55,7 @@ struct BenchCompareCommand: VerbCommand {
         ]
         if unclear > 0 {
             notes.append(
-                "unclear: \(Quantity.plural(unclear, "row")) changed by more than \(limit), within noise")
+                "unclear: \(Quantity.plural(unclear, "row")) may have changed by more than \(limit)")
         }
         let drifts = [("memcpy", comparison.copyTimeRatio), ("latency between cores", comparison.latencyRatio)]
             .compactMap { name, value in value.map { "\(name) \(ratio($0))" } }

@@ -53,7 +53,9 @@ struct BenchMailboxesCommand: VerbCommand {
         let rows = try harness.showingProgress(isQuiet: output.isQuiet) {
             try measure(cases, on: placements, single: single, &$0)
         }
-        if !harness.stop.isRequested { running?.show(lines: MailboxRow.answer(rows)) }
+        let contest = Contest(rows.map(\.contestant))
+        let answer = harness.stop.isRequested ? [] : contest.lines
+        running?.show(lines: answer)
         running?.show("median time of a message, round trip or update between two workers:\n")
         var writes: LatestValueWrites?
         if let single, contests.contains(.latestValue), !harness.stop.isRequested {
@@ -72,11 +74,11 @@ struct BenchMailboxesCommand: VerbCommand {
             running?.show("\(Options.output.details) shows all sizes, percentiles and message rates\n")
         }
         try output.finish(
-            rows,
+            contest.judging(rows),
             [
                 "placement": single, "capacity": capacity, "latestValueWrites": writes,
                 "cacheLineSeconds": harness.cacheLineSeconds,
-            ], console.environment(seed: nil), running, warnings: MailboxRow.warnings(rows), harness)
+            ], console.environment(seed: nil), running, answer: answer, warnings: MailboxRow.warnings(rows), harness)
     }
 
     /// Measures a row for each placement and case. `single` is the placement to use unless distances are compared. By
@@ -88,17 +90,28 @@ struct BenchMailboxesCommand: VerbCommand {
         let stop = harness.stop
         let rounds = harness.rounds
         let all = placements.flatMap { placement in cases.map { (placement: placement, contest: $0, bytes: $1) } }
-        let found = try harness.measure(all, on: placements.last, timesCacheLine: single != nil, label: \.contest.name)
-        { one, _ in
-            try one.contest.measure(
+        func round(of index: Int) throws -> MailboxRound {
+            let one = all[index]
+            return try one.contest.measure(
                 bytes: one.bytes, capacity: capacity, batches: given.n ?? max(4, 20 / rounds),
                 warmUps: given.w ?? max(1, given.warmUps / rounds), team: WorkerTeam(placement: one.placement),
                 stop: stop)
         }
-        return zip(all, found).filter { !$1.isEmpty }.map { one, times in
-            var row = MailboxRow(one.contest, bytes: one.bytes, times, isChecked: given.checksResults)
-            row.compared = single == nil ? one.placement : nil
-            return row
+        var found = try harness.measure(
+            Array(all.indices), on: placements.last, timesCacheLine: single != nil, label: { all[$0].contest.name },
+            { index, _ in try round(of: index) })
+        func rows() -> [MailboxRow?] {
+            zip(all, found).map { one, times in
+                if times.isEmpty { return nil }
+                var row = MailboxRow(one.contest, bytes: one.bytes, times, isChecked: given.checksResults)
+                row.compared = single == nil ? one.placement : nil
+                return row
+            }
         }
+        func undecided() -> [Int] { Contest(rows().map { $0?.contestant }).undecided }
+        try harness.measureFurther(undecided) { cases, _ in
+            for index in cases { found[index].append(try round(of: index)) }
+        }
+        return rows().compactMap(\.self)
     }
 }

@@ -36,32 +36,56 @@ extension GivenOptions {
         return sizes
     }
 
+    /// The sizes that `contestants` can all get through within `--max-seconds`, unless `-e` asks for more. The first
+    /// size is always kept.
+    func sizesInTime(_ sizes: [Int], contestants: Int) -> [Int] {
+        guard self.e == nil, let seconds = self.maxSeconds else { return sizes }
+        // Even the fewest iterations take up to 40 ns for each byte of the largest size, with allocation and checks.
+        return sizes.filter { $0 == sizes[0] || 40e-9 * Double($0) * Double(contestants) <= seconds }
+    }
+
+    /// The note that the default sizes were cut to `sizes`.
+    static func note(onEndOf sizes: [Int]) -> String {
+        "the sizes end at \(Quantity.bytes(sizes[sizes.count - 1])), to save time and memory; "
+            + "\(Options.sweep.e) sets the largest size"
+    }
+
     /// Throws if the sweep needs more memory than is free: about `memory` bytes at the size `largest`.
     func requireMemory(_ memory: Int, at largest: Int) throws(InputError) {
         try BenchHarness.requireMemory(memory, at: largest, for: "\(Options.sweep.e)")
     }
 
     /// The harness for `--rounds` and `--max-seconds`. Ctrl-C stops it. `usual` is the default number of rounds.
-    func harness(usual: Int = BenchHarness.usualRounds) throws(InputError) -> BenchHarness {
+    /// `isNoisy` says whether further rounds could decide a contest.
+    func harness(usual: Int = BenchHarness.usualRounds, isNoisy: Bool = true) throws(InputError) -> BenchHarness {
         if let rounds = self.rounds, rounds > 1_000 {
             throw InputError(at: "\(Options.run.rounds)", found: "\(rounds)", expected: "1 to 1000")
         }
-        return BenchHarness(
-            rounds: self.rounds ?? (self.n == nil && clockKind == .native ? usual : 1),
-            mostSeconds: self.rounds == nil ? min(30, (self.maxSeconds ?? .infinity) * 0.6) : .infinity,
+        var harness = BenchHarness(
+            rounds: self.rounds ?? (self.n == nil ? usual : 1),
+            mostSeconds: self.rounds == nil ? min(40, (self.maxSeconds ?? .infinity) * 0.9) : .infinity,
             // With several processes there is no early stop, because they would have to agree on where to stop.
             stop: processes == nil ? console.stopRequest() : StopRequest())
+        harness.addsRounds = isNoisy && self.rounds == nil && self.n == nil
+        return harness
     }
 
+    /// Reads a size. As in nccl-tests, a letter alone is a power of 1,024, like KiB. kB and MB are powers of 1,000.
     private static func bytes(_ text: String, option: String) throws(InputError) -> Int {
-        let factors: [Character: Int] = ["k": 1 << 10, "m": 1 << 20, "g": 1 << 30]
-        let factor = text.lowercased().last.flatMap { factors[$0] }
-        guard let value = Int(factor == nil ? text : String(text.dropLast())), value >= 0,
-            value <= (1 << 40) / (factor ?? 1)
-        else {
-            throw InputError(at: option, found: "\"\(text)\"", expected: "bytes, such as 4, 16K or 64M")
+        var units: [String: Double] = ["": 1, "b": 1]
+        for (letter, binary, decimal) in [("k", 0x1p10, 1e3), ("m", 0x1p20, 1e6), ("g", 0x1p30, 1e9)] {
+            units[letter] = binary
+            units[letter + "ib"] = binary
+            units[letter + "b"] = decimal
         }
-        return value * (factor ?? 1)
+        let digits = text.prefix { $0.isASCII && ($0.isNumber || $0 == "." || $0 == "+") }
+        guard let unit = units[text.dropFirst(digits.count).drop { $0 == " " }.lowercased()],
+            let value = Double(digits),
+            value * unit <= 0x1p40, unit > 1 || value == value.rounded()
+        else {
+            throw InputError(at: option, found: "\"\(text)\"", expected: "bytes, such as 4, 16K, 1.5MiB or 100MB")
+        }
+        return Int((value * unit).rounded())
     }
 
     /// Parses `text`, a list of names separated by commas, into items of `all`. Throws an error about `option` if a

@@ -1,7 +1,9 @@
 // Recommends a codec for each network, for `relaxed bench codecs`. The main thread uses this code.
 
+import Benchmarks
 import CommandOptions
 import Compression
+import Measurement
 import Planning
 import Platform
 import Reporting
@@ -17,11 +19,14 @@ struct CodecChoices {
         let plainSeconds: Double
         /// The codec, and its time to encode, send and decode; nil if no suitable codec saves time.
         let best: (codec: String, seconds: Double)?
+        /// Whether the choice is clearly faster than all alternatives.
+        let hasClearLead: Bool
 
         var json: JSONObject {
             [
                 "bitsPerSecond": bitsPerSecond, "algorithm": algorithm, "maxError": largestError,
                 "uncompressedSeconds": plainSeconds, "givenCodec": best?.codec, "compressedSeconds": best?.seconds,
+                "hasClearLead": hasClearLead,
             ]
         }
     }
@@ -38,11 +43,8 @@ struct CodecChoices {
 
     /// Bandwidths for which a codec is recommended, in bits per second.
     private static let networks = [1e9, 1e10, 1e11]
-    /// The algorithms for which a codec is recommended, each with its default limit on the relative squared error.
-    /// `csgd` needs an unbiased codec. The error feedback of `ec-sgd` corrects a bias, but amplifies an error above 1.
-    private static let algorithms = [
-        (name: "csgd", hasFeedback: false, largestError: 1.0), (name: "ec-sgd", hasFeedback: true, largestError: 0.9),
-    ]
+    /// The algorithms for which a codec is recommended. `csgd` needs an unbiased codec.
+    private static let algorithms = [(name: "csgd", hasFeedback: false), (name: "ec-sgd", hasFeedback: true)]
 
     /// Chooses among `totals`, which must be results for the same input and must not be empty. `largestError` replaces
     /// the algorithms' default limits.
@@ -64,7 +66,7 @@ struct CodecChoices {
     {
         networks.flatMap { rate in
             algorithms.map { algorithm in
-                let limit = min(largestError ?? algorithm.largestError, algorithm.hasFeedback ? 1 : .infinity)
+                let limit = ErrorLimit(largestError).value(withFeedback: algorithm.hasFeedback)
                 let plain = 8 * Double(totals[0].storedBytes) / rate
                 let suitable = totals.filter { ($0.isUnbiased || algorithm.hasFeedback) && error($0) <= limit }
                 let times: [(codec: String, seconds: Double)] = suitable.map {
@@ -72,9 +74,23 @@ struct CodecChoices {
                 }
                 return Choice(
                     bitsPerSecond: rate, algorithm: algorithm.name, largestError: limit, plainSeconds: plain,
-                    best: times.filter { $0.seconds < plain }.min { $0.seconds < $1.seconds })
+                    best: times.filter { $0.seconds < plain }.min { $0.seconds < $1.seconds },
+                    hasClearLead: leadIsClear(suitable, bitsPerSecond: rate, plainSeconds: plain))
             }
         }
+    }
+
+    private static func leadIsClear(_ totals: [CodecTotal], bitsPerSecond: Double, plainSeconds: Double) -> Bool {
+        let codecs = totals.map {
+            Contest.Entry(ofCodec: $0.outcomes, transferSeconds: 8 * $0.encodedBytes / bitsPerSecond)
+        }
+        guard let first = totals.first else { return true }
+        let rounds = totals.flatMap(\.outcomes).map(\.roundSeconds.count).max() ?? 0
+        var plain = Contest.Entry(
+            name: "no codec", bytes: 4 * first.outcomes.reduce(0) { $0 + $1.count },
+            roundSeconds: Array(repeating: plainSeconds, count: max(1, rounds)))
+        plain.measuredShare = 0
+        return Contest(codecs + [plain]).standings.contains { $0?.place == .fastest }
     }
 
     /// The recommendation as text. `subject` names the input.
@@ -95,8 +111,11 @@ struct CodecChoices {
         for rate in Self.networks {
             let own = all.filter { $0.bitsPerSecond == rate }
             let plain = Quantity.seconds(own[0].plainSeconds)
-            let found = own.compactMap { choice in
-                choice.best.map { "\(choice.algorithm) with \($0.codec) (\(Quantity.seconds($0.seconds)))" }
+            let found = own.compactMap { choice -> String? in
+                let doubt = choice.hasClearLead ? "" : ", no clear lead"
+                return choice.best.map {
+                    "\(choice.algorithm) with \($0.codec) (\(Quantity.seconds($0.seconds))\(doubt))"
+                }
             }
             let line =
                 found.isEmpty ? "no codec (\(plain))" : found.joined(separator: " or ") + "; without a codec \(plain)"

@@ -14,6 +14,7 @@ struct CodecPlan {
     let workers: Int
 
     var seed: UInt64 { given.seed ?? 1 }
+    var errorLimit: ErrorLimit { ErrorLimit(given.maxError) }
     var hasSizes: Bool { given.b != nil || given.e != nil }
 
     init(_ given: GivenOptions) throws(InputError) {
@@ -51,7 +52,11 @@ struct CodecPlan {
     func sweep(_ configuration: CodecConfiguration, shape: [Int], usual: CodecEffort, share: Double) -> CodecSweep {
         var effort = usual
         // Give the timed rounds a quarter of the time limit. The rest is for warm-ups, error estimates and checks.
-        if let limit = given.maxSeconds { effort.shorten(to: limit * share / Double(4 * configurations.count)) }
+        if let limit = given.maxSeconds {
+            let quarter = limit * share / Double(4 * configurations.count)
+            effort.shorten(to: quarter)
+            if given.draws == nil { effort.errorSeconds = quarter / 2 }
+        }
         effort.rounds = given.n
         effort.isChecked = given.checksResults
         effort.warmups = given.w ?? usual.warmups

@@ -10,7 +10,7 @@ import Reporting
 /// The result for one codec on one vector or tensor. Rates are in bytes of float32 per second and worker, at the median
 /// time.
 struct CodecRow: BenchRow {
-    let outcome: CodecSweep.Outcome
+    var outcome: CodecSweep.Outcome
     /// The tensor that was encoded; nil for a plain vector.
     let tensor: StoredTensor?
 
@@ -24,7 +24,7 @@ struct CodecRow: BenchRow {
     private var ratio: Double { Double(storedBytes) / accuracy.encodedBytes }
     private var bitsPerValue: Double { 8 * accuracy.encodedBytes / Double(outcome.count) }
     /// The relative squared error alpha: the mean of |Q(y) - y|^2 / |y|^2 over the draws.
-    private var relativeError: Double { relative(accuracy.squaredError.value) }
+    private var relativeError: Double { outcome.relativeError }
     /// The bandwidth below which a transfer takes less time with the codec than without it; 0 if it never does. For a
     /// vector of S bytes it is S (1 - 1/ratio) / (t_encode + t_decode).
     private var breakEven: Double {

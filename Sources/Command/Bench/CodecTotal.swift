@@ -27,6 +27,7 @@ struct CodecTotal: JSONRecord {
     /// The codec's name with all its settings. If the settings depend on the tensor, it is the name as the user gave
     /// it.
     private let name: String
+    let outcomes: [CodecSweep.Outcome]
     private let count: Int
     private let workers: Int
 
@@ -34,6 +35,7 @@ struct CodecTotal: JSONRecord {
     init(_ rows: [CodecRow]) {
         let outcomes = rows.map(\.outcome)
         func sum(_ value: (CodecSweep.Outcome) -> Double) -> Double { outcomes.reduce(0) { $0 + value($1) } }
+        self.outcomes = outcomes
         configuration = outcomes[0].configuration
         workers = outcomes[0].workers
         name = Set(outcomes.map(\.name)).count == 1 ? outcomes[0].name : configuration.description
@@ -44,10 +46,7 @@ struct CodecTotal: JSONRecord {
         encodedBytes = sum(\.accuracy.encodedBytes)
         let error = sum(\.accuracy.squaredError.value)
         relativeError = error == 0 ? 0 : error / sum(\.accuracy.squaredNorm)
-        let errors = rows.map { row in
-            let error = row.outcome.accuracy.squaredError.value
-            return (error: error == 0 ? 0 : error / row.outcome.accuracy.squaredNorm, tensor: row.tensor?.name)
-        }
+        let errors = rows.map { (error: $0.outcome.relativeError, tensor: $0.tensor?.name) }
         worst = errors.max { $0.error < $1.error } ?? (0, nil)
         let large = zip(outcomes, errors).filter { [count] in 1_000 * $0.0.count >= count }
         let areMost = 20 * large.reduce(0) { $0 + $1.0.count } >= 19 * count

@@ -11,6 +11,7 @@ struct CollectiveOutline {
     private let sweeps: [[CollectiveRow]]
     private let barriers: [CollectiveRow]
     private let namesWorkers: Bool
+    private let namesBandwidths: Bool
     private let hasCodecs: Bool
 
     /// The maximum number of table lines, which leaves room for the notes on one screen.
@@ -22,34 +23,39 @@ struct CollectiveOutline {
         sweeps = sized.filter { $0.count == sized[0].count }
         barriers = all.map { $0[0] }.filter { $0.algorithm == .barrier }
         namesWorkers = Set(all.map { $0[0].workers }).count > 1
+        namesBandwidths = Set(all.map { $0[0].bitsPerSecond }).count > 1
         hasCodecs = all.contains { $0[0].algorithm.codec != nil }
     }
 
     var text: String {
-        if !sweeps.isEmpty, sweeps.allSatisfy({ $0[0].mixing?.rho != nil }) {
+        let allMix = sweeps.allSatisfy { $0[0].mixing?.rho != nil || $0[0].algorithm.isAllReduce }
+        if allMix, sweeps.contains(where: { $0[0].mixing?.rho != nil }) {
             return graphText + barrierNote.map { $0 + "\n" }.joined()
         }
         let table = if sweeps.isEmpty { barrierTable } else if sweeps.count == 1 { sizeTable } else { comparison }
         return table.rendered(width: Terminal.shortWidth) + notes.map { $0.wrapped() + "\n" }.joined()
     }
 
-    /// One line for each graph at the largest size and N, those that mix fastest first.
+    /// One line for each graph and AllReduce at the largest size and N, those that mix fastest first.
     private var graphText: String {
         let most = sweeps.map { $0[0].workers }.max()
         let rows = sweeps.compactMap(\.last).filter { $0.workers == most }
             .sorted {
-                ($0.secondsToTenth ?? .infinity, $0.seconds.p50Seconds) < (
-                    $1.secondsToTenth ?? .infinity, $1.seconds.p50Seconds
-                )
+                func key(_ row: CollectiveRow) -> (Double, Double, Double) {
+                    (row.bitsPerSecond ?? 0, row.secondsToTenth ?? .infinity, row.done.p50Seconds)
+                }
+                return key($0) < key($1)
             }
-        let fields: [TableField<CollectiveRow>] = [
+        var fields: [TableField<CollectiveRow>] = [
             .text("graph") { String($0.algorithm.label.trimmingPrefix("gossip:topology=")) },
-            .number("messages") { Quantity.plain($0.mixing?.degree ?? 0, digits: 3) },
-            .number("round") { Quantity.seconds($0.seconds.p50Seconds) },
+            .number("messages") { $0.mixing.map { Quantity.plain($0.degree, digits: 3) } ?? "-" },
+            .number("round") { Quantity.seconds($0.done.p50Seconds) },
         ]
+        if namesBandwidths { fields.insert(CollectiveRow.bandwidthField, at: 1) }
         let note =
             "N = \(rows[0].workers), vectors of \(Quantity.bytes(rows[0].bytes)). messages: of a worker in a round; round: its "
             + "median time; rho: the share of the disagreement that it leaves; tenfold: the time to reduce the workers' disagreement tenfold"
+            + (rows.contains(where: \.algorithm.isAllReduce) ? ", for which one AllReduce suffices" : "")
             + (rows.count < sweeps.joined().count ? "; --details shows all sizes and N" : "")
         let ratio = hasCodecs ? [CollectiveRow.codecFields[0]] : []
         return TextTable(rows, fields + CollectiveRow.mixingFields + ratio).rendered(width: Terminal.shortWidth)
@@ -58,15 +64,15 @@ struct CollectiveOutline {
 
     private static var tail: [TableField<CollectiveRow>] {
         [
-            .number("p99.9") { $0.seconds.supportedP999Seconds.map(Quantity.seconds) ?? "-" },
-            .number("max") { Quantity.seconds($0.seconds.maximumSeconds) },
+            .number("p99.9") { $0.done.supportedP999Seconds.map(Quantity.seconds) ?? "-" },
+            .number("max") { Quantity.seconds($0.done.maximumSeconds) },
         ]
     }
 
     private var barrierTable: TextTable {
         TextTable(
             barriers,
-            [CollectiveRow.workersField, .number("barrier") { Quantity.seconds($0.seconds.p50Seconds) }] + Self.tail)
+            [CollectiveRow.workersField, .number("barrier") { Quantity.seconds($0.done.p50Seconds) }] + Self.tail)
     }
 
     /// One line for each size of a single collective.
@@ -79,7 +85,7 @@ struct CollectiveOutline {
             sweeps[0],
             [
                 .number("size") { Quantity.bytes($0.bytes) },
-                .number("time") { Quantity.seconds($0.seconds.p50Seconds) },
+                .number("time") { Quantity.seconds($0.done.p50Seconds) },
                 .number("algbw", unit: "GB/s") { CollectiveRow.gigabytes($0.bytesPerSecond) },
                 .number("busbw", unit: "GB/s") { CollectiveRow.gigabytes($0.busBytesPerSecond) }, limit,
             ] + Self.tail)
@@ -93,9 +99,11 @@ struct CollectiveOutline {
     private var shownSweeps: [[CollectiveRow]] {
         if sweeps.count <= Self.mostLines { return sweeps }
         return sweeps.filter { sweep in
-            let rivals = sweeps.filter { $0[0].workers == sweep[0].workers }
+            let rivals = sweeps.filter {
+                $0[0].workers == sweep[0].workers && $0[0].bitsPerSecond == sweep[0].bitsPerSecond
+            }
             return shownSizes.contains { i in
-                rivals.min { $0[i].seconds.p50Seconds < $1[i].seconds.p50Seconds }?[0].algorithm == sweep[0].algorithm
+                rivals.min { $0[i].done.p50Seconds < $1[i].done.p50Seconds }?[0].algorithm == sweep[0].algorithm
             }
         }
     }
@@ -104,8 +112,9 @@ struct CollectiveOutline {
     private var comparison: TextTable {
         var fields: [TableField<[CollectiveRow]>] = [.text("collective") { $0[0].algorithm.label }]
         if namesWorkers { fields.append(.number("N") { "\($0[0].workers)" }) }
+        if namesBandwidths { fields.append(CollectiveRow.bandwidthField.of { $0[0] }) }
         fields += shownSizes.map { i -> TableField<[CollectiveRow]> in
-            .number(Quantity.bytes(sweeps[0][i].bytes)) { Quantity.seconds($0[i].seconds.p50Seconds) }
+            .number(Quantity.bytes(sweeps[0][i].bytes)) { Quantity.seconds($0[i].done.p50Seconds) }
         }
         fields +=
             hasCodecs
@@ -129,12 +138,12 @@ struct CollectiveOutline {
         let rate = CollectiveRow.gigabytes(Self.average(best))
         let legend =
             if sweeps.count == 1 {
-                "average bus bandwidth: \(rate) GB/s"
+                "times are until the slowest rank is done; average bus bandwidth: \(rate) GB/s"
             } else if hasCodecs {
-                "times are medians, and include the codec. At the largest size, messages are `ratio` times "
+                "times are medians until the slowest rank is done, and include the codec. At the largest size, messages are `ratio` times "
                     + "smaller, and `error` is |result - mean|^2 / |mean|^2"
             } else {
-                "times are medians; busbw is the average bus bandwidth over all sizes. "
+                "times are medians until the slowest rank is done; busbw is the average bus bandwidth over all sizes. "
                     + "Highest: \(name(best[0])), \(rate) GB/s"
             }
         var notes = [legend]
@@ -144,7 +153,7 @@ struct CollectiveOutline {
 
     private var barrierNote: [String] {
         let times = barriers.map {
-            Quantity.seconds($0.seconds.p50Seconds) + (namesWorkers ? " (N = \($0.workers))" : "")
+            Quantity.seconds($0.done.p50Seconds) + (namesWorkers ? " (N = \($0.workers))" : "")
         }
         return times.isEmpty ? [] : ["barrier: " + times.joined(separator: ", ")]
     }
@@ -153,11 +162,13 @@ struct CollectiveOutline {
     /// largest worker count. Empty for a single worker.
     private func spread(_ rows: [CollectiveRow]) -> [String] {
         let most = rows.filter { $0.workers > 1 && $0.workers == rows.last?.workers }
-        guard let row = most.min(by: { $0.seconds.p50Seconds < $1.seconds.p50Seconds }) else { return [] }
+        guard let row = most.min(by: { $0.done.p50Seconds < $1.done.p50Seconds }), let fastest = row.fastest,
+            let slowest = row.slowest
+        else { return [] }
         let size = row.algorithm == .barrier ? "" : " at \(Quantity.bytes(row.bytes))"
         return [
-            "\(name(row))\(size): fastest \(Quantity.seconds(row.fastest.seconds)) (rank \(row.fastest.rank)), "
-                + "slowest \(Quantity.seconds(row.slowest.seconds)) (rank \(row.slowest.rank))"
+            "\(name(row))\(size): fastest \(Quantity.seconds(fastest.seconds)) (rank \(fastest.rank)), "
+                + "slowest \(Quantity.seconds(slowest.seconds)) (rank \(slowest.rank))"
         ]
     }
 }

@@ -21,12 +21,22 @@ struct CollectivePlan {
     let placements: [Placement]
     /// The sizes in bytes, which are the same for all worker counts.
     let sizes: [Int]
-    let cost: NetworkCost
+    /// The modelled networks, from the slowest to the fastest.
+    let networks: [NetworkCost]
     let hasRandomDelays: Bool
     private(set) var parts: [CollectivePart] = []
     private(set) var notes: [String] = []
 
     private let given: GivenOptions
+    private let gradient: ExchangedGradient
+    private let keptEvents: Int
+    /// The number of rounds if the user asks for no other.
+    let usualRounds: Int
+    /// Whether the times include the real time of codecs.
+    let timesCodecs: Bool
+    /// Whether the switch model prices the exchanges that it can, so that they need not run.
+    private let isPriced: Bool
+    private var rounds: Int { given.rounds ?? (given.n == nil ? usualRounds : 1) }
     /// The number of messages that one round of the benchmark sends on a modelled clock. `modelledSeconds` is the
     /// duration of that round.
     private var messages = 0.0
@@ -41,21 +51,29 @@ struct CollectivePlan {
     /// `SimulateCommand.mostMessages` messages, or if the wall clock would run for more than an hour.
     ///
     /// `variants` differ only in their placements.
-    init(_ variants: [GivenOptions], rounds: Int, keptEvents: Int) throws(InputError) {
+    init(_ variants: [GivenOptions], gradient: ExchangedGradient, keptEvents: Int) throws(InputError) {
         let given = variants[0]
         self.given = given
-        cost = try given.networkCost()
-        collectives = try given.sweptCollectives()
-        // All graphs at all sizes would take minutes.
-        let isOneSize = given.b == nil && given.e == nil && collectives.contains(where: \.standsForAllGraphs)
-        let usualLargest = given.clockKind == .mpi ? "4M" : "64M"
-        let asked = try given.sizes(unit: 4, smallest: isOneSize ? "1M" : "4", largest: isOneSize ? "1M" : usualLargest)
+        self.gradient = gradient
+        self.keptEvents = keptEvents
+        networks = try given.networkCosts()
+        collectives = try given.sweptCollectives(shapes: gradient.shapes)
+        let codingTime = try given.codingTime() ?? .measured
+        timesCodecs = codingTime == .measured && collectives.contains { $0.codec != nil }
+        isPriced = given.clockKind == .virtual && given.asksForChoice && keptEvents == 0
+        usualRounds = given.clockKind == .native || isPriced && timesCodecs ? BenchHarness.usualRounds : 1
+        if given.clockKind == .virtual, given.rounds != nil, !timesCodecs {
+            throw InputError(at: "\(Options.run.rounds)", "needs measured times, but these virtual times are exact")
+        }
+        let asked = try Self.askedSizes(given, collectives, gradient)
         let counts = try Self.workerCounts(given, collectives)
         let placed = try variants.map { variant throws(InputError) in try variant.place(workers: counts?.last) }
         let most = placed[0].placement.workers.count
         placements = placed.map(\.placement)
         workerCounts = counts ?? [most]
-        sizes = given.e == nil ? Self.affordable(asked, workers: most, given) : asked
+        sizes = given.sizesInTime(
+            given.e == nil ? Self.affordable(asked, workers: most, given) : asked,
+            contestants: collectives.count * (counts?.count ?? 1) * variants.count)
         hasRandomDelays = try Self.straggler(given, workers: most).isDrawn
         if given.seed != nil, !hasRandomDelays, !collectives.contains(where: \.acceptsSeed) {
             throw InputError(
@@ -66,17 +84,14 @@ struct CollectivePlan {
         // On the virtual clock all workers share one thread, so their placement does not matter.
         if given.clockKind == .native || given.clockKind == .wall { notes = placed.flatMap(\.notices).distinct }
         if let note = given.processes?.bindingNote { notes.append(note) }
-        if sizes.count < asked.count {
-            notes.append(
-                "with \(most) workers the sizes end at \(Quantity.bytes(sizes[sizes.count - 1])), to save time and "
-                    + "memory; \(Options.sweep.e) sets the largest size")
-        }
+        if sizes.count < asked.count { notes.append("with \(most) workers " + GivenOptions.note(onEndOf: sizes)) }
+        notes += gradient.notes + networks[0].notes(workers: most, servers: 0)
         for workers in workerCounts {
             for collective in collectives.flatMap({ $0.contestants(workers: workers, seed: given.seed ?? 1) }).distinct
             {
                 for variant in variants {
                     let placement = try variant.place(ranks: collective.ranks(workers: workers))
-                    try add(collective, workers: workers, on: placement, rounds: rounds, keptEvents: keptEvents)
+                    try add(collective, workers: workers, on: placement)
                 }
             }
         }
@@ -92,6 +107,24 @@ struct CollectivePlan {
                 expected: "at most \(Quantity.seconds(Self.longestWait)): "
                     + "reduce the iterations (\(Options.sweep.n)), sizes or delays")
         }
+    }
+
+    /// The size of a file's gradient, or the sizes of the options.
+    private static func askedSizes(
+        _ given: GivenOptions, _ collectives: [SweptCollective], _ gradient: ExchangedGradient
+    )
+        throws(InputError) -> [Int]
+    {
+        if let count = gradient.numbers.recordedCount { return [4 * count] }
+        // All graphs, or all bandwidths, at all sizes would take minutes.
+        guard given.asksForChoice || collectives.contains(where: \.standsForAllGraphs) else {
+            return try given.sizes(unit: 4, largest: given.clockKind == .mpi ? "4M" : "64M")
+        }
+        if given.asksForChoice, let size = given.b ?? given.e {
+            return try given.sizes(unit: 4, smallest: size, largest: size)
+        }
+        let isOneSize = given.b == nil && given.e == nil
+        return try given.sizes(unit: 4, smallest: isOneSize ? "1M" : "4", largest: isOneSize ? "1M" : "64M")
     }
 
     /// The worker counts of `--workers`, in ascending order. Without that option, the count depends on the clock: as
@@ -144,28 +177,47 @@ struct CollectivePlan {
 
     // MARK: One part
 
-    private mutating func add(
-        _ collective: SweptCollective, workers: Int, on placement: Placement?, rounds: Int, keptEvents: Int
-    )
-        throws(InputError)
+    /// Adds a part for each network.
+    private mutating func add(_ collective: SweptCollective, workers: Int, on placement: Placement?) throws(InputError)
     {
+        let pricing = isPriced && ExchangePricing.suits(collective) ? ExchangePricing() : nil
+        for network in networks {
+            var part = try part(collective, workers: workers, on: placement, over: network, pricing: pricing)
+            part.pricing = pricing
+            part.errorLimit = ErrorLimit(given.maxError)
+            let hasBandwidth = given.clockKind.isModel && network.links == nil && network.bitsPerSecond.isFinite
+            if given.asksForChoice && hasBandwidth { part.bitsPerSecond = network.bitsPerSecond }
+            parts.append(part)
+        }
+    }
+
+    private mutating func part(
+        _ collective: SweptCollective, workers: Int, on placement: Placement?, over network: NetworkCost,
+        pricing: ExchangePricing?
+    ) throws(InputError) -> CollectivePart {
         let isModel = given.clockKind.isModel
         let straggler = try Self.straggler(given, workers: workers)
         var sweep = CollectiveSweep(
-            collective: collective, workers: workers, clock: try given.fabricClock(workers: workers),
+            collective: collective, workers: workers, clock: given.fabricClock(workers: workers, over: network),
             computeSeconds: given.compute ?? 0, straggler: straggler, sizes: collective == .barrier ? [0] : sizes,
             warmups: isModel ? min(given.warmUps, 1) : given.warmUps, keptEvents: keptEvents)
         sweep.processes = given.processes
         sweep.seed = given.seed ?? 1
+        sweep.input = gradient.numbers
         sweep.codecTime = try given.codingTime() ?? .measured
         if case .hierarchical(let groups) = collective {
             sweep.hierarchy = try hierarchy(groups: groups, workers: workers, placement)
         }
-        try given.requireMemory(sweep.memoryBytes, at: sweep.sizes.max() ?? 0)
+        func requireMemory() throws(InputError) {
+            let place = gradient.paths.first ?? "\(Options.sweep.e)"
+            let memory = pricing?.memoryBytes(of: sweep) ?? sweep.memoryBytes
+            try BenchHarness.requireMemory(memory, at: sweep.sizes.max() ?? 0, for: place)
+        }
+        try requireMemory()
         try sweep.prepare(at: "\(Options.run.algorithm)")
         var predicted: [Double]?
         if isModel {
-            predicted = try model(&sweep, straggler)
+            predicted = try model(&sweep, straggler, over: network)
         } else {
             // Half of a time limit is left for warm-ups and checks.
             let cases = collectives.count * workerCounts.count * placements.count * sizes.count * rounds
@@ -178,16 +230,18 @@ struct CollectivePlan {
             if given.w != nil { sweep.warmupSeconds = .infinity }
         }
         // The graph's messages are known only now.
-        try given.requireMemory(sweep.memoryBytes, at: sweep.sizes.max() ?? 0)
-        parts.append(
-            CollectivePart(
-                sweep: sweep, placement: placement, predictedSeconds: collective.isPredictable ? predicted : nil))
+        try requireMemory()
+        return CollectivePart(
+            sweep: sweep, placement: placement, predictedSeconds: collective.isPredictable ? predicted : nil)
     }
 
     /// The groups of the hierarchical AllReduce. By default, each MPI process is a group. Within one process, groups
-    /// follow the machine's topology, but only on the native clock.
+    /// follow the network file, or on the native clock the machine's topology.
     private func hierarchy(groups: Int?, workers: Int, _ placement: Placement?) throws(InputError) -> Hierarchy {
         let place = "\(Options.run.algorithm) \(Hierarchy.name)"
+        if groups == nil, let links = networks[0].links, !links.groups.isEmpty {
+            return try Hierarchy(groups: links.groups(workers: workers), at: place)
+        }
         let perProcess = given.processes?.ranksPerProcess ?? 1
         let count = groups ?? (perProcess > 1 && workers.isMultiple(of: perProcess) ? workers / perProcess : nil)
         let real = given.clockKind == .native ? placement : nil
@@ -195,8 +249,10 @@ struct CollectivePlan {
     }
 
     /// Sets the iterations of a sweep on a modelled clock, and returns the predicted median time of each size.
-    private mutating func model(_ sweep: inout CollectiveSweep, _ straggler: Straggler) throws(InputError) -> [Double] {
-        let cost = cost.placingServers(after: sweep.workers)
+    private mutating func model(_ sweep: inout CollectiveSweep, _ straggler: Straggler, over network: NetworkCost)
+        throws(InputError) -> [Double]
+    {
+        let cost = network.placingServers(after: sweep.workers)
         try requireEnd(messages: Double(sweep.messageCount * sizes.count))
         let first = sizes.map { sweep.predictedSeconds(over: cost, bytes: $0, steps: 0..<1)[0] }
         try requireFinite(first)
@@ -226,7 +282,7 @@ struct CollectivePlan {
     private func modelledIterations(_ sweep: CollectiveSweep, predicted: Double, _ straggler: Straggler) -> Int {
         if let n = given.n { return n }
         if given.clockKind == .wall { return min(max(Int(1 / max(predicted, 1e-4)), 5), 200) }
-        let most = if straggler.isDrawn { 20 } else if sweep.collective.isPredictable { 1 } else { 5 }
+        let most = if straggler.isDrawn { 20 } else if sweep.collective.isPredictable || isPriced { 1 } else { 5 }
         return min(max(300_000 / max(1, sweep.messageCount), 2), most)
     }
 

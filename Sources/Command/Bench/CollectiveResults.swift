@@ -11,9 +11,9 @@ extension CollectiveRow: PlacedBenchRow {
     private var busFactor: Double { mixing?.degree ?? algorithm.busFactor(workers: workers) }
     /// The algorithm bandwidth (algbw), from which the bus bandwidth follows. Both use the median time, which
     /// interrupted iterations do not affect.
-    var bytesPerSecond: Double { Double(bytes) / seconds.p50Seconds }
+    var bytesPerSecond: Double { Double(bytes) / done.p50Seconds }
     var busBytesPerSecond: Double { bytesPerSecond * busFactor }
-    private var p50OverPredicted: Double? { predictedSeconds.flatMap { $0 > 0 ? seconds.p50Seconds / $0 : nil } }
+    private var p50OverPredicted: Double? { predictedSeconds.flatMap { $0 > 0 ? done.p50Seconds / $0 : nil } }
     private var lateP50Seconds: Double? { lateSeconds.isEmpty ? nil : Samples(lateSeconds).p50Seconds }
 
     /// Whether the machine was too slow for the modelled clock: the median time exceeds the prediction by more than 3%,
@@ -22,7 +22,7 @@ extension CollectiveRow: PlacedBenchRow {
         guard let lateP50Seconds, let predictedSeconds, let p50OverPredicted, p50OverPredicted > 1.03 else {
             return false
         }
-        return lateP50Seconds > 0.25 * (seconds.p50Seconds - predictedSeconds)
+        return lateP50Seconds > 0.25 * (done.p50Seconds - predictedSeconds)
     }
 
     var json: JSONObject {
@@ -33,17 +33,18 @@ extension CollectiveRow: PlacedBenchRow {
             "predictedSeconds": predictedSeconds, "p50OverPredicted": p50OverPredicted,
             "lateP50Seconds": lateP50Seconds, "lateMaximumSeconds": lateSeconds.max(),
             "roundSeconds": roundSeconds.count > 1 ? roundSeconds : nil, "groups": groups,
-            "fastestRank": fastest.rank, "fastestRankSeconds": fastest.seconds, "slowestRank": slowest.rank,
-            "slowestRankSeconds": slowest.seconds, "codec": algorithm.codec?.description, "ratio": compressionRatio,
+            "fastestRank": fastest?.rank, "fastestRankSeconds": fastest?.seconds, "slowestRank": slowest?.rank,
+            "slowestRankSeconds": slowest?.seconds, "codec": algorithm.codec?.description, "ratio": compressionRatio,
             "resultRelativeSquaredError": relativeSquaredError, "distance": distance, "cpus": compared?.cpuList,
-            "rho": mixing?.rho, "secondsToTenth": secondsToTenth, "sentBytes": sentBytes,
+            "rho": mixing?.rho, "secondsToTenth": secondsToTenth, "sentBytes": sentBytes, "doneSeconds": done,
+            "bitsPerSecond": bitsPerSecond, "isWithinErrorLimit": isWithinErrorLimit,
         ]
     }
 
     /// This row as an entry of the table of distances; nil unless distances are compared.
     func entry(namingWorkers: Bool) -> DistanceOutline.Entry? {
         let name = algorithm.label + (namingWorkers ? ", N = \(workers)" : "")
-        return distance.map { .init(name: name, bytes: bytes, distance: $0, seconds: seconds.p50Seconds) }
+        return distance.map { .init(name: name, bytes: bytes, distance: $0, seconds: done.p50Seconds) }
     }
 
     // MARK: Tables
@@ -53,6 +54,10 @@ extension CollectiveRow: PlacedBenchRow {
     }
 
     static var workersField: TableField<Self> { .number("N", width: 3) { "\($0.workers)" } }
+
+    static var bandwidthField: TableField<Self> {
+        .number("bandwidth") { $0.bitsPerSecond.map(Quantity.bitRate) ?? "-" }
+    }
 
     /// The columns for codecs: the compression ratio, and the error of the result.
     static var codecFields: [TableField<Self>] {
@@ -80,11 +85,11 @@ extension CollectiveRow: PlacedBenchRow {
         var fields: [TableField<Self>] = [
             .text("algorithm", width: algorithms.map(\.label.count).max() ?? 0) { $0.algorithm.label },
             .number("size", unit: "B") { "\($0.bytes)" }, .number("count", width: 8) { "\($0.bytes / 4)" },
-            time("mean", unit: "us") { $0.seconds.meanSeconds },
+            time("mean", unit: "us") { $0.done.meanSeconds },
             .number("algbw", unit: "GB/s") { gigabytes($0.bytesPerSecond) },
             .number("busbw", unit: "GB/s") { gigabytes($0.busBytesPerSecond) }, wrongField,
-            time("min") { $0.seconds.minimumSeconds }, time("p50") { $0.seconds.p50Seconds },
-            time("p99") { $0.seconds.supportedP99Seconds },
+            time("min") { $0.done.minimumSeconds }, time("p50") { $0.done.p50Seconds },
+            time("p99") { $0.done.supportedP99Seconds },
         ]
         if namesWorkers { fields.insert(workersField, at: 1) }
         fields +=
@@ -95,9 +100,9 @@ extension CollectiveRow: PlacedBenchRow {
                 time("late", unit: "us") { $0.lateP50Seconds },
             ] : [.number("memcpy", unit: "GB/s") { gigabytes($0.copyBytesPerSecond) }]
         fields += [
-            time("p99.9") { $0.seconds.supportedP999Seconds }, time("max") { $0.seconds.maximumSeconds },
-            time("fastest") { $0.fastest.seconds }, .number("rank") { "\($0.fastest.rank)" },
-            time("slowest") { $0.slowest.seconds }, .number("rank") { "\($0.slowest.rank)" },
+            time("p99.9") { $0.done.supportedP999Seconds }, time("max") { $0.done.maximumSeconds },
+            time("fastest") { $0.fastest?.seconds }, .number("rank") { $0.fastest.map { "\($0.rank)" } ?? "-" },
+            time("slowest") { $0.slowest?.seconds }, .number("rank") { $0.slowest.map { "\($0.rank)" } ?? "-" },
         ]
         return fields + (algorithms.contains { $0.codec != nil } ? codecFields : [])
     }
@@ -108,7 +113,7 @@ extension CollectiveRow: PlacedBenchRow {
         let library = rows.filter { $0.algorithm == .library }
         return AllReduceAlgorithm.allCases.map { algorithm in
             let pairs = zip(rows.filter { $0.algorithm == .allReduce(algorithm) }, library)
-            let ratios = pairs.map { (bytes: $0.bytes, time: $0.seconds.p50Seconds / $1.seconds.p50Seconds) }
+            let ratios = pairs.map { (bytes: $0.bytes, time: $0.done.p50Seconds / $1.done.p50Seconds) }
             guard let first = ratios.first else { return "" }
             let rates = ratios.filter { $0.bytes >= 1 << 20 }.map {
                 "\(Quantity.number(1 / $0.time, digits: 2)) at \(Quantity.bytes($0.bytes))"
@@ -144,7 +149,7 @@ struct CollectiveFit: Encodable {
         let ends = rows.filter { $0.bytes <= max(256, rows[0].bytes) || 16 * $0.bytes >= rows[rows.count - 1].bytes }
         let rows = isOverMPI ? ends : rows
         let samples = (algorithm.hasClosedForm ? rows : []).compactMap { row -> NetworkFit.Sample? in
-            let seconds = row.seconds.p50Seconds
+            let seconds = row.done.p50Seconds
             let megabytes = Double(row.bytes) / 1e6
             if let groups = row.groups {
                 // The rings within and between the groups together move as many bytes as a single ring.

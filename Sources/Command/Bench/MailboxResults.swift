@@ -51,13 +51,10 @@ struct MailboxRow: PlacedBenchRow {
         return wrong > 0 ? ["\(Quantity.grouped(wrong)) messages arrived damaged"] : []
     }
 
-    /// The lines that name the fastest round trip. The other rows time different things, and do not compete.
-    static func answer(_ rows: [Self]) -> [String] {
-        let entries = rows.filter { $0.mailbox.isRoundTrip && $0.compared == nil }.map {
-            Contest.Entry(
-                name: $0.mailbox.name, bytes: $0.bytes, roundSeconds: $0.roundSeconds, seconds: $0.seconds.p50Seconds)
-        }
-        return Contest(entries).lines()
+    /// The row as a contestant. Only round trips compete, because the other rows time different things.
+    var contestant: Contest.Entry? {
+        guard mailbox.isRoundTrip, compared == nil else { return nil }
+        return Contest.Entry(name: mailbox.name, bytes: bytes, roundSeconds: roundSeconds, seconds: seconds.p50Seconds)
     }
 
     /// The table of `--details`.

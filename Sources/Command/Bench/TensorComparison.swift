@@ -51,7 +51,8 @@ struct TensorComparison {
         let (byCodec, unusable) = try measure(on: WorkerTeam(placement: placement), &harness)
         if byCodec[0].isEmpty {
             return try output.finish(
-                [CodecRow](), ["input": path], console.environment(seed: plan.seed), output.running(), harness)
+                [CodecRow](), ["input": path], console.environment(seed: plan.seed), output.running(),
+                answer: [], harness)
         }
         if !unusable.isEmpty {
             output.note(
@@ -60,7 +61,7 @@ struct TensorComparison {
         }
         let measured = byCodec[0].compactMap(\.tensor)
         var totals = byCodec.map(CodecTotal.init)
-        try addTrainingErrors(to: &totals, of: measured, stop: harness.stop)
+        try addTrainingErrors(to: &totals, of: measured, in: harness)
         let rows = measured.indices.flatMap { tensor in byCodec.map { $0[tensor] } }
         let choices = CodecChoices(totals, largestError: plan.given.maxError)
         let running = output.running()
@@ -68,7 +69,9 @@ struct TensorComparison {
         let showsWorst = plan.given.maxError != nil && measured.count > 1
         let showsRatio = totals.allSatisfy { $0.configuration.description.count <= 30 }
         let fields = showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.tensorFields(showsRatio: showsRatio)
-        if !harness.stop.isRequested { running?.show(lines: Self.contest(byCodec).lines(" to encode and decode")) }
+        let contest = contest(byCodec)
+        let answer = harness.stop.isRequested ? [] : contest.lines
+        running?.show(lines: answer)
         running?.show(
             heading(totals[0], of: measured, showsWorst: showsWorst, showsRatio: showsRatio)
                 + TextTable(totals, fields).rendered(width: nil)
@@ -77,38 +80,30 @@ struct TensorComparison {
         try output.finish(
             rows,
             [
-                "input": path, "placement": placement, "workers": plan.workers, "totals": totals,
+                "input": path, "placement": placement, "workers": plan.workers, "totals": contest.judging(totals),
                 "skipped": skipped + unusable, "choices": choices.all,
                 "smallestCodec": choices.smallest?.configuration.description,
-            ], console.environment(seed: plan.seed), running, harness)
+            ], console.environment(seed: plan.seed), running, answer: answer, harness)
     }
 
     /// The codecs' times for all tensors together, round by round.
-    private static func contest(_ byCodec: [[CodecRow]]) -> Contest {
-        let rounds = byCodec.joined().map(\.outcome.roundSeconds.count).min() ?? 0
-        return Contest(
-            byCodec.map { rows in
-                let times = (0..<rounds).map { round in
-                    rows.map(\.outcome.roundSeconds[round]).reduce(0) { $0 + $1.encode + $1.decode }
-                }
-                return Contest.Entry(
-                    name: rows[0].outcome.configuration.description, bytes: rows.reduce(0) { $0 + $1.storedBytes },
-                    roundSeconds: times,
-                    seconds: rows.map(\.outcome.speed).reduce(0) { $0 + $1.encode.p50Seconds + $1.decode.p50Seconds })
-            })
+    private func contest(_ byCodec: [[CodecRow]]) -> Contest {
+        Contest(ofCodecs: byCodec.map { $0.map(\.outcome) }, limit: plan.errorLimit)
     }
 
-    /// Measures each codec's error in a training step. The error stays nil if a chunk does not fit into memory, or if
-    /// the codec refuses it.
-    private func addTrainingErrors(to totals: inout [CodecTotal], of tensors: [StoredTensor], stop: StopRequest) throws
+    /// Measures each codec's error in a training step. The error stays nil if a chunk does not fit into memory, if
+    /// the codec refuses it, or if `--max-seconds` have passed.
+    private func addTrainingErrors(to totals: inout [CodecTotal], of tensors: [StoredTensor], in harness: BenchHarness)
+        throws
     {
+        let stop = harness.stop
         let longest = TrainingError.longestPart(of: tensors, workers: WorkerCount.usual)
         guard !stop.isRequested,
             longest.multiplied(by: 4 * CodecBench.vectorsPerWorker) <= availableMemoryBytes() ?? .max
         else { return }
         let step = try TrainingError(tensors, of: file, workers: WorkerCount.usual, seed: plan.seed)
         var line = ProgressLine(isQuiet: plan.given.quiet != nil)
-        for index in totals.indices where !stop.isRequested {
+        for index in totals.indices where !stop.isRequested && !(harness.isOverdue && plan.given.maxSeconds != nil) {
             line.update(ProgressLine.State(label: "errors in training", fraction: Double(index) / Double(totals.count)))
             totals[index].trainingError = try? step.relativeError(of: totals[index].configuration)
         }
@@ -136,6 +131,10 @@ struct TensorComparison {
         let counts = tensors.map(\.count)
         let efforts = file.vector != nil ? [CodecEffort(vectorOf: largest)] : CodecEffort.ofTensors(counts)
         let work = Double(counts.reduce(0, +))
+        func sweep(_ codec: CodecConfiguration, tensor index: Int) -> CodecSweep {
+            plan.sweep(codec, shape: tensors[index].shape, usual: efforts[index], share: Double(counts[index]) / work)
+        }
+        var measured: [Int] = []
         var done = 0
         var line = ProgressLine(isQuiet: plan.given.quiet != nil)
         var rows = [[CodecRow]](repeating: [], count: plan.configurations.count)
@@ -148,19 +147,29 @@ struct TensorComparison {
                 faults.append((tensor.name, fault))
                 continue
             }
-            let sweeps = plan.configurations.map {
-                plan.sweep($0, shape: tensor.shape, usual: efforts[index], share: Double(tensor.count) / work)
-            }
+            let sweeps = plan.configurations.map { sweep($0, tensor: index) }
             do {
                 let outcomes = try bench.run(sweeps, in: &harness) { configuration, body in
                     try configuration.explainingRefusal(at: source.place(of: tensor.name), body)
                 }.compactMap(\.self)
                 guard outcomes.count == sweeps.count else { break }
                 for (k, outcome) in outcomes.enumerated() { rows[k].append(CodecRow(outcome: outcome, tensor: tensor)) }
+                measured.append(index)
             } catch let refusal as CodecConfiguration.Refusal { faults.append((tensor.name, refusal.error)) }
         }
         line.clear()
         if faults.count == tensors.count { throw faults[0].error }
+        func undecided() -> [Int] { contest(rows).undecided }
+        try harness.measureFurther(undecided) { codecs, _ in
+            for (place, index) in measured.enumerated() {
+                _ = try bench.load(tensors[index], from: file.file(of: tensors[index]))
+                for codec in codecs {
+                    try bench.addRound(
+                        of: sweep(plan.configurations[codec], tensor: index), to: &rows[codec][place].outcome,
+                        in: harness)
+                }
+            }
+        }
         return (rows, faults.map(\.tensor))
     }
 }

@@ -13,6 +13,7 @@ struct VectorComparison {
     private let input: CodecInput
     /// The sizes of the vectors in bytes, increasing.
     private let sizes: [Int]
+    private let leavesOutSizes: Bool
 
     private var largest: Int { sizes[sizes.count - 1] }
 
@@ -22,7 +23,9 @@ struct VectorComparison {
         // By default, measure only one size. That is enough to choose a codec, and takes a tenth of the time.
         let isSweep = plan.hasSizes || given.details != nil || given.json != nil || given.csv != nil
         let usual = isSweep ? ("1K", "64M") : ("4M", "4M")
-        let sizes = try given.sizes(unit: 4, smallest: recorded ?? usual.0, largest: recorded ?? usual.1)
+        let asked = try given.sizes(unit: 4, smallest: recorded ?? usual.0, largest: recorded ?? usual.1)
+        let sizes = given.sizesInTime(asked, contestants: plan.configurations.count)
+        leavesOutSizes = sizes.count < asked.count
         let largest = sizes.last ?? 0
         guard largest / 4 <= UInt32.max else {
             throw InputError(
@@ -44,6 +47,7 @@ struct VectorComparison {
     func run() throws {
         let output = try OutputPlan(plan.given, inputs: [plan.given.input])
         let placement = try output.placement(workers: plan.workers)
+        if leavesOutSizes { output.note(GivenOptions.note(onEndOf: sizes)) }
         var harness = try plan.given.harness()
         let rows = try harness.showingProgress(isQuiet: output.isQuiet) {
             try measure(on: WorkerTeam(placement: placement), &$0)
@@ -55,7 +59,8 @@ struct VectorComparison {
         // Give no answer and no advice after an interruption, because some codecs were not measured.
         let isWhole = !harness.stop.isRequested
         let shown = output.isDetailed ? rows : ofLargest
-        if isWhole { running?.show(lines: Contest(shown.map(\.outcome.entry)).lines(" to encode and decode")) }
+        let answer = isWhole ? contest(shown.map(\.outcome)).lines : []
+        running?.show(lines: answer)
         if let bytes = ofLargest.first?.bytes {
             running?.show(
                 heading(placement, bytes: bytes, isDetailed: output.isDetailed)
@@ -64,12 +69,29 @@ struct VectorComparison {
         }
         if isWhole, let choices { running?.show(choices.text(of: "a vector of \(Quantity.bytes(largest))")) }
         try output.finish(
-            rows,
+            contest(rows.map(\.outcome)).judging(rows),
             [
                 "input": input.name, "placement": placement, "workers": plan.workers, "choices": choices?.all ?? [],
                 "smallestCodec": choices?.smallest?.configuration.description,
             ],
-            console.environment(seed: plan.seed), running, harness)
+            console.environment(seed: plan.seed), running, answer: answer, warnings: inputWarnings, harness)
+    }
+
+    private func contest(_ outcomes: [CodecSweep.Outcome]) -> Contest {
+        Contest(ofCodecs: outcomes.map { [$0] }, limit: plan.errorLimit)
+    }
+
+    /// Says how vectors of other sizes were made from the input file.
+    private var inputWarnings: [String] {
+        guard let bytes = input.recordedCount.map({ 4 * $0 }) else { return [] }
+        let parts = [
+            sizes[0] < bytes ? "shorter vectors are its beginning" : nil,
+            largest > bytes ? "longer vectors are shifted copies of it" : nil,
+        ].compactMap(\.self)
+        if parts.isEmpty { return [] }
+        return [
+            "\(input.name) has \(Quantity.bytes(bytes)): \(parts.listed("and")), so their errors are not the file's"
+        ]
     }
 
     private func tables(_ rows: [CodecRow], isDetailed: Bool) -> String {
@@ -98,8 +120,21 @@ struct VectorComparison {
                     $0, shape: [bytes / 4], usual: CodecEffort(vectorOf: bytes / 4), share: 1 / Double(sizes.count))
             }
         }
-        let outcomes = try bench.run(sweeps, of: input, in: &harness) { configuration, body in
+        var outcomes = try bench.run(sweeps, of: input, in: &harness) { configuration, body in
             if let fault = try configuration.refusal(at: input.name, body) { throw fault }
+        }
+        // Without --details, the answer is only about the largest size.
+        func undecided() -> [Int] {
+            contest(outcomes.compactMap(\.self)).undecided.filter {
+                plan.given.details != nil || outcomes[$0]?.count == largest / 4
+            }
+        }
+        try harness.measureFurther(undecided) { cases, _ in
+            for index in cases {
+                guard var outcome = outcomes[index] else { continue }
+                try bench.addRound(of: sweeps[index], to: &outcome, in: harness)
+                outcomes[index] = outcome
+            }
         }
         let count = plan.configurations.count
         return (0..<count).flatMap { codec in sizes.indices.compactMap { outcomes[$0 * count + codec] } }

@@ -47,7 +47,9 @@ extension Host {
     }
 
     func checkVerb(_ word: String?) throws(InputError) {
-        let names = (problem == nil ? Self.verbs : Self.verbs.filter(OptionGrid.verbs.contains)).map(\.rawValue)
+        let names =
+            (problem == nil ? Self.verbs : Self.verbs.filter(OptionGrid.verbs.contains)).map(\.rawValue)
+            + (problem == nil ? ["bench"] : [])
         guard names.contains(word ?? "") else { throw InputError(at: "the verb", unknown: word ?? "", expected: names) }
     }
 
@@ -62,6 +64,8 @@ extension Host {
             if report.given.figure != nil && report.given.out == nil {
                 throw InputError(at: "\(Options.tools.figure)", "needs \(Options.output.out)")
             }
+        case let bench as BenchCodecsCommand: try check(bench.given)
+        case let bench as BenchCollectivesCommand: try check(bench.given)
         default: break
         }
     }

@@ -2,6 +2,7 @@
 
 import Collectives
 import CommandOptions
+import Glibc
 import Messaging
 import Planning
 import Platform
@@ -14,10 +15,15 @@ extension GivenOptions {
 
     /// The clock for the fabric that connects N `workers` and their servers.
     func fabricClock(workers: Int) throws(InputError) -> FabricClock {
+        clockKind.isModel ? fabricClock(workers: workers, over: try networkCost()) : .native
+    }
+
+    /// The same on one of several networks.
+    func fabricClock(workers: Int, over cost: NetworkCost) -> FabricClock {
         switch clockKind {
         case .native, .mpi: .native
-        case .wall: .wall(try networkCost().placingServers(after: workers))
-        case .virtual: .virtual(try networkCost().placingServers(after: workers))
+        case .wall: .wall(cost.placingServers(after: workers))
+        case .virtual: .virtual(cost.placingServers(after: workers))
         }
     }
 
@@ -33,14 +39,30 @@ extension GivenOptions {
         return try networkCost(secondsPerMegabyte: secondsPerMegabyte(self.bandwidth))
     }
 
-    /// The modelled network. For a range of bandwidths such as 100Mbps-100Gbps, the networks at both ends.
-    func networkCosts() throws(InputError) -> (first: NetworkCost, last: NetworkCost?) {
-        let rates = (self.bandwidth ?? "").split(separator: "-", maxSplits: 1).map(String.init)
-        guard rates.count == 2 else { return (try networkCost(), nil) }
-        return (
-            try networkCost(secondsPerMegabyte: secondsPerMegabyte(rates[0])),
-            try networkCost(secondsPerMegabyte: secondsPerMegabyte(rates[1]))
-        )
+    /// The modelled networks, from the slowest to the fastest. `--bandwidth` may be a list, or a range `FIRST-LAST`.
+    func networkCosts() throws(InputError) -> [NetworkCost] {
+        guard hasSeveralBandwidths else { return [try networkCost()] }
+        try checkNetwork()
+        return try transferTimes().map { seconds throws(InputError) in try networkCost(secondsPerMegabyte: seconds) }
+    }
+
+    var hasSeveralBandwidths: Bool { (self.bandwidth ?? "").dropFirst().contains { ",-".contains($0) } }
+
+    /// The seconds per megabyte of each bandwidth, the longest first. A range has at least three for each factor of 10.
+    private func transferTimes() throws(InputError) -> [Double] {
+        guard hasSeveralBandwidths, let text = self.bandwidth else { return [try secondsPerMegabyte(self.bandwidth)] }
+        let isRange = !text.contains(",")
+        let rates = text.split(
+            separator: isRange ? "-" : ",", maxSplits: isRange ? 1 : .max, omittingEmptySubsequences: false)
+        let times = try rates.map { rate throws(InputError) in try secondsPerMegabyte(String(rate.drop { $0 == " " })) }
+        guard isRange else { return Set(times).sorted(by: >) }
+        guard times[1] < times[0] else {
+            throw InputError(
+                at: "\(Options.clock.bandwidth)", found: text, expected: "the smaller rate first, as in 100Mbps-100Gbps"
+            )
+        }
+        let steps = max(1, (3 * (log10(times[0]) - log10(times[1])) - 1e-9).rounded(.up))
+        return (0...Int(steps)).map { times[0] * pow(times[1] / times[0], Double($0) / steps) }
     }
 
     private func networkCost(secondsPerMegabyte: Double) throws(InputError) -> NetworkCost {
@@ -59,7 +81,9 @@ extension GivenOptions {
     }
 
     /// The highest rank that --network names, plus 1. It is 0 if no rank is named.
-    func ranksOfNetwork() throws(InputError) -> Int { try networkCost().links?.namedRanks.max().map { $0 + 1 } ?? 0 }
+    func ranksOfNetwork() throws(InputError) -> Int {
+        try networkCosts()[0].links?.namedRanks.max().map { $0 + 1 } ?? 0
+    }
 
     /// The sizes of --gradient-megabytes and --model-megabytes; nil without them.
     var vectorSizes: Implementation.Sizes? {
@@ -77,10 +101,8 @@ extension GivenOptions {
     /// `scale` is the largest factor by which a run will multiply the transfer time.
     func checkNetwork(scale: Double = 1) throws(InputError) {
         let most = ClockOptions.longestSeconds / scale
-        // A range begins with the slowest bandwidth.
-        let rate = self.bandwidth.map { String($0.prefix { $0 != "-" }) }
         let links = try links().map { NetworkCost($0) }
-        let uniform = try secondsPerMegabyte(rate)
+        let uniform = try transferTimes().max() ?? 0
         guard links?.slowest.secondsPerMegabyte ?? uniform > most else { return }
         let size = scale == 1 ? "" : " for a model of this size"
         // The error message rounds the limit. The factors 0.99 and 1.01 make sure that the printed value is accepted if

@@ -79,11 +79,13 @@ struct Survey {
         let start = monotonicNanoseconds()
         func elapsed() -> Double { Double(monotonicNanoseconds() - start) / 1e9 }
         var shown: Set<Note> = []
-        var loads: [Double] = []
+        var probes: [[Double]] = []
         func completed(_ soFar: SurveyRecord, warnings: [String] = []) -> SurveyRecord {
             var whole = soFar
             whole.facts.seconds = elapsed()
-            whole.facts.loadOfOthers = loads.reduce(0, +) / Double(max(1, loads.count))
+            let load = MachineLoad(probes: probes)
+            whole.facts.loadOfOthers = load.mean
+            whole.facts.loadOfBusiestCore = load.worst
             whole.warnings += warnings
             return whole
         }
@@ -92,7 +94,7 @@ struct Survey {
                 record.warnings.append("the part \(part.name) is missing: the survey was interrupted")
                 continue
             }
-            loads.append(CoreLoad.ofOthers(on: team, seconds: min(0.2, budget / 200)))
+            probes.append(team.lostShares(seconds: min(0.2, budget / 200)))
             let later = parts[index...].map(\.share).reduce(0, +)
             let begin = elapsed()
             let seconds = max(0, budget * (1 - Self.reserve) - elapsed()) * part.share / later

@@ -3,8 +3,8 @@
 /// The cost of `monotonicNanoseconds`. It is about 25 ns if the kernel's clock source is the time-stamp counter, and
 /// over a microsecond with `hpet` or `acpi_pm`.
 package enum ClockCost {
-    /// From this cost on, the clock takes longer than the shortest operations that are timed.
-    private static let slowNanoseconds: UInt64 = 700
+    /// From this cost on, the clock takes about as long as the shortest operations that are timed.
+    private static let slowNanoseconds: UInt64 = 200
 
     /// A warning if this machine's clock is slow; otherwise nil.
     package static let warning = warning(reading: monotonicNanoseconds)

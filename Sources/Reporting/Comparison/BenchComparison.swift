@@ -1,6 +1,7 @@
 // Compares the times of two runs of a benchmark, row by row.
 
 import Glibc
+import Measurement
 package import Platform
 
 /// The result of `relaxed bench compare`.
@@ -8,7 +9,7 @@ package struct BenchComparison: Sendable {
     package enum Verdict: String, Codable, Sendable {
         /// The change exceeds both the threshold and the noise.
         case slower, faster
-        /// The change exceeds the threshold, but not the noise.
+        /// Because of the noise, the change may or may not exceed the threshold.
         case unclear
         case same
     }
@@ -46,6 +47,7 @@ package struct BenchComparison: Sendable {
                 "distance": subject.distance, "bytes": subject.bytes, "oldSeconds": oldSeconds,
                 "newSeconds": newSeconds, "timeRatio": timeRatio,
                 "timeRatioStandardError": standardError, "noiseRatio": noiseRatio, "verdict": verdict,
+                "bitsPerSecond": subject.bitsPerSecond,
             ]
         }
     }
@@ -77,6 +79,8 @@ package struct BenchComparison: Sendable {
     /// The accepted probabilities of a false alarm: `rows` for any single row, and `shift` for the median over all
     /// rows.
     private static let falseAlarms = (rows: 0.01, shift: 0.005)
+    /// The accepted probability that a row at the threshold is called the same.
+    private static let falseEquality = 0.05
 
     package var medianNoiseRatio: Double { BenchNoise.median(rows.map(\.noiseRatio)) ?? 1 }
 
@@ -114,12 +118,15 @@ package struct BenchComparison: Sendable {
         }
         self.threshold = threshold
         let noise = BenchNoise(pairs, old: old, new: new)
-        func verdict(_ ratio: Double, noise: Double) -> Verdict {
-            let change = max(ratio, 1 / ratio)
-            if change <= 1 + threshold + 1e-9 { return .same }
-            if change <= noise { return .unclear }
-            if ratio > 1 { return .slower }
-            return .faster
+        // `noise` allows for the number of rows, each of which could raise an alarm. Equality needs no such allowance.
+        func verdict(_ ratio: Double, noise: Double, _ error: RatioError) -> Verdict {
+            switch TimeRatio(ratio, noise: noise).verdict(tolerance: threshold) {
+            case .slower: return .slower
+            case .faster: return .faster
+            case .equal, .undecided:
+                let single = TimeRatio(ratio, noise: error.limit(probability: Self.falseEquality).ratio)
+                return single.verdict(tolerance: threshold) == .equal ? .same : .unclear
+            }
         }
         // Virtual time is exact, except that it includes the real time of codecs.
         let areExact = pairs.map { old.clock == "virtual" && $0.new.subject.codec == nil }
@@ -129,18 +136,20 @@ package struct BenchComparison: Sendable {
             return Row(
                 subject: pair.new.subject, oldSeconds: pair.old.seconds, newSeconds: pair.new.seconds,
                 relativeError: error.standardError, noiseRatio: limit.ratio, noiseSource: limit.source,
-                verdict: verdict(pair.new.seconds / pair.old.seconds, noise: limit.ratio))
+                verdict: verdict(pair.new.seconds / pair.old.seconds, noise: limit.ratio, error))
         }
-        let limit = (areExact.contains(false) ? noise.errorOfShift : RatioError())
-            .limit(probability: Self.falseAlarms.shift)
-        let shift = verdict(exp(noise.shift), noise: limit.ratio)
+        let error = areExact.contains(false) ? noise.errorOfShift : RatioError()
+        let limit = error.limit(probability: Self.falseAlarms.shift)
+        let shift = verdict(exp(noise.shift), noise: limit.ratio, error)
         self.rows = rows
         medianTimeRatio = exp(noise.shift)
         shiftNoiseRatio = limit.ratio
         self.shift = shift
 
         let verdicts = rows.map(\.verdict) + [shift]
-        let doubtful = rows.filter { $0.verdict == .unclear && $0.timeRatio > 1 }.max { $0.timeRatio < $1.timeRatio }
+        let doubtful = rows.filter { $0.verdict == .unclear && $0.timeRatio > 1 + threshold }.max {
+            $0.timeRatio < $1.timeRatio
+        }
         let isBlind = limit.ratio > 1 + threshold + 1e-9 && shift != .faster
         if verdicts.contains(.slower) {
             conclusion = .slower

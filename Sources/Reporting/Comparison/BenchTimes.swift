@@ -30,6 +30,7 @@ struct BenchTimes: Decodable, Sendable {
         struct Cost: Decodable {
             let latencySeconds, secondsPerMegabyte: Double?
             let ports: String?
+            let links: [String]?
         }
         let rows: [Row]
         let machine: RunEnvironment.Machine?
@@ -45,6 +46,7 @@ struct BenchTimes: Decodable, Sendable {
         struct Times: Decodable { let p50Seconds, minimumSeconds: Double? }
         let algorithm, codec, mailbox, tensor, distance: String?
         let workers: Int?
+        let bitsPerSecond: Double?
         let bytes: Int
         let seconds, encodeSeconds, decodeSeconds: Times?
         let roundSeconds, encodeRoundSeconds, decodeRoundSeconds: [Double]?
@@ -58,7 +60,8 @@ struct BenchTimes: Decodable, Sendable {
             // Older records have no worker count for codecs, which then ran on one worker.
             let subject = BenchSubject(
                 algorithm: algorithm, mailbox: mailbox, codec: codec, operation: operation, tensor: tensor,
-                workers: operation != nil && workers == 1 ? nil : workers, distance: distance, bytes: bytes)
+                workers: operation != nil && workers == 1 ? nil : workers, distance: distance,
+                bitsPerSecond: bitsPerSecond, bytes: bytes)
             return Timing(
                 subject: subject, seconds: seconds, minimumSeconds: Self.usable(times?.minimumSeconds),
                 roundSeconds: (rounds ?? []).filter(Self.isUsable),
@@ -94,7 +97,7 @@ struct BenchTimes: Decodable, Sendable {
             ("latency", record.cost?.latencySeconds.map(Quantity.seconds)),
             ("time per megabyte", record.cost?.secondsPerMegabyte.map(Quantity.seconds)),
             ("ports", record.cost?.ports), ("computation", record.computeSeconds.map(Quantity.seconds)),
-            ("straggler", record.straggler),
+            ("straggler", record.straggler), ("links", record.cost?.links?.joined(separator: "; ")),
         ]
     }
 
@@ -119,6 +122,16 @@ struct BenchTimes: Decodable, Sendable {
             + names.sorted().map { "\(Self.spelledOut[$0] ?? $0): \(text(old[$0])), then \(text(new[$0]))" }
     }
 
+    /// The settings and options that the rows do not show, such as `latency 50 us`, apart from those of the machine.
+    var circumstances: [String] {
+        let usual = ["build": "release", "ports": "occupied", "computation": Quantity.seconds(0)]
+        let own = ([settings[1]] + settings.dropFirst(5)).compactMap { name, value in
+            value.flatMap { usual[name] == $0 || name == "placement" && clock == "virtual" ? nil : "\(name) \($0)" }
+        }
+        let others = (options ?? [:]).filter { !Self.shownOptions.contains($0.key) }.sorted { $0.key < $1.key }
+        return own + others.map { [Self.spelledOut[$0] ?? $0, $1].filter { !$0.isEmpty }.joined(separator: " ") }
+    }
+
     func usesSameCPUs(as other: BenchTimes) -> Bool {
         zip(settings, other.settings).prefix(5).allSatisfy { $0.value == $1.value }
     }
@@ -134,6 +147,7 @@ package struct BenchSubject: Codable, Hashable, Sendable {
     let tensor: String?
     let workers: Int?
     let distance: String?
+    let bitsPerSecond: Double?
     package let bytes: Int
 
     /// The subject as text, without the size. Example: `ring-allreduce, N = 4`.
@@ -143,5 +157,6 @@ package struct BenchSubject: Codable, Hashable, Sendable {
     var series: String {
         [operation, algorithm, mailbox, codec].compactMap(\.self).joined(separator: " ")
             + (workers.map { ", N = \($0)" } ?? "") + (distance.map { ", " + $0 } ?? "")
+            + (bitsPerSecond.map { ", " + Quantity.bitRate($0) } ?? "")
     }
 }

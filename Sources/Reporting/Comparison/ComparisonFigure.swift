@@ -36,9 +36,13 @@ extension ReportFigures {
         return try? BenchComparison(old: runs[0], new: runs[1], threshold: BenchComparison.usualThreshold)
     }
 
-    /// The conclusion of `bench compare` for an HTML page; empty without a comparison.
+    /// The conclusion of `bench compare`, or the answer of a single benchmark, for an HTML page.
     var verdict: String {
-        guard let comparison else { return "" }
+        guard let comparison else {
+            let answer = records.count == 1 ? records[0].content.answer ?? [] : []
+            return answer.isEmpty
+                ? "" : "<p class=\"verdict\">" + answer.map(HTML.escaped).joined(separator: "<br>") + "</p>\n"
+        }
         let files = StoredRecord.shortNames(of: timedRecords)
         let lines =
             ["\(files[1]) against \(files[0]), \(comparison.answer.replacing("\n", with: ". "))."]
@@ -78,7 +82,7 @@ extension ReportFigures {
             Figure(
                 "bench-ratio", title: "One run against the other",
                 caption: "The ratio of the median times, ± one standard error. Above 1, \(files[1]) is slower.",
-                x: .init("bytes", .logarithmic), y: y, .curves(curves))
+                x: .ofSizes(sizes), y: y, .curves(curves))
         ]
     }
 }

@@ -83,18 +83,22 @@ extension Figure.Axis {
     /// The gnuplot command that keeps the labels of a horizontal axis from overlapping; empty if they have enough room.
     fileprivate func shortTics(for values: [Double], isNarrow: Bool) -> String {
         guard let first = values.min(), let last = values.max(), (1e-12...1e18).contains(last) else { return "" }
-        if scale == .logarithmic, first >= 1, last >= 1e4 { return "set format x '%.0s%c'\n" }
+        if scale == .logarithmic { return horizontalLogarithmicTics(from: first, to: last, marks: isNarrow ? 4 : 7) }
         return scale == .linear && least == 0 && isNarrow ? "set xtics \(Self.step(to: last))\n" : ""
     }
 
     /// The command that puts a label at every `step`.
     fileprivate func verticalTics(unit: Double) -> String {
         guard let step else { return "" }
-        guard scale == .logarithmic, step > 10, let least, let most else { return "set ytics \(step / unit)\n" }
-        // With a factor of 10^8 between labels, gnuplot would loop over 10^8 small marks, even if they are turned off.
+        guard scale == .logarithmic, let least, let most else { return "set ytics \(step / unit)\n" }
+        // List the labels. Given a factor, gnuplot 6 draws none within one decade, and gnuplot 5 loops over all small
+        // marks, even if they are turned off.
         let powers = [least, most, step].map { Int(log10($0).rounded()) }
-        let labels = stride(from: powers[0], through: powers[1], by: powers[2]).map { "1e\($0)" }
-        return "set ytics (\(labels.joined(separator: ", ")))\n"
+        let factors: [Double] = powers[1] - powers[0] > 2 ? [1] : [1, 2, 5]
+        let values = stride(from: powers[0], through: powers[1], by: powers[2]).flatMap { power in
+            factors.map { $0 * pow(10, Double(power)) }
+        }
+        return "set ytics (\(list(of: values)))\n"
     }
 
     /// The axis labels in gnuplot's list syntax.
@@ -109,6 +113,13 @@ extension Figure.Axis {
     /// A unit such as thousands that keeps the numbers on a linear axis short, and the axis label with that unit.
     fileprivate func unit(for values: [Double]) -> (size: Double, label: String) {
         let most = values.filter(\.isFinite).map(abs).max() ?? 0
+        if isTime, tics.isEmpty {
+            if scale == .logarithmic { return (1, label.replacing("seconds", with: "time")) }
+            let units = [(1e-6, "microseconds"), (1e-3, "milliseconds")]
+            if scale == .linear, most > 0, let (size, name) = units.first(where: { most < 100 * $0.0 }) {
+                return (size, label.replacing("seconds", with: name))
+            }
+        }
         guard scale == .linear, tics.isEmpty, most >= 1e5 else { return (1, label) }
         let (size, name) =
             if most >= 1e9 { (1e9, "billions") } else if most >= 1e6 { (1e6, "millions") } else { (1e3, "thousands") }

@@ -9,6 +9,8 @@ extension Figure {
     var framed: Figure {
         guard case .curves(var curves, let marks) = content, panels.isEmpty else { return self }
         var figure = self
+        // An axis needs two numbers.
+        if x.scale == .logarithmic && x.tics.count == 1 { figure.x = Axis(x.label, .logarithmic) }
         let places = curves.flatMap { $0.points.filter(isDrawn).map(\.x) + $0.reachedAt }
         if let target, let first = places.min(), let last = places.max() {
             let line = [Point(first, target), Point(last, target)]
@@ -62,6 +64,9 @@ extension Figure.Axis {
     /// Extends both ends of the axis to the next labels. An end that is not set yet starts from the minimum or maximum
     /// of `values`.
     fileprivate mutating func cover(_ values: [Double]) {
+        // A single value would leave a logarithmic axis without labels.
+        let isFlat = scale == .logarithmic && tics.isEmpty && values.allSatisfy { abs($0 / values[0] - 1) < 1e-4 }
+        let values = isFlat ? values.flatMap { [$0 / 1.01, $0 * 1.01] } : values
         guard let low = least ?? values.min(), let high = most ?? values.max(), max(-low, high) < 1e100,
             high - low > max(1e-100, 1e-5 * abs(high))
         else { return }

@@ -46,11 +46,51 @@ extension Figure {
         }
     }
 
+    /// The figure with a short legend, for a file. Minor curves are grey and share one entry, and so do predictions.
+    var withShortKey: Figure {
+        var colors = (0...).lazy.map(Curve.color(ofSeries:)).makeIterator()
+        let hasMinor = curves.count { $0.isMinor && !$0.isRenamed } > 1
+        let hasPredictions = curves.count(where: \.isPrediction) > 1
+        let short = withCurves { curve in
+            if curve.isPrediction && hasPredictions && !curve.isRenamed { curve.label = "predicted" }
+            guard hasMinor, !curve.isDashed else { return }
+            let isGrey = curve.isMinor && !curve.isRenamed
+            curve.color = isGrey ? 7 : colors.next() ?? 0
+            guard isGrey else { return }
+            curve.label = "others"
+            curve.dash = 0
+            curve.shade = 2
+            curve.pointNames = []
+        }
+        guard case .curves(let all, let marks) = short.content else { return short }
+        // Grey curves come first, so that the others are drawn over them.
+        var sorted = short
+        sorted.content = .curves(
+            all.filter { $0.label == "others" } + all.filter { $0.label != "others" }, marks: marks)
+        return sorted
+    }
+
     private func withCurves(_ change: (inout Curve) -> Void) -> Figure {
         guard case .curves(var curves, let marks) = content else { return self }
         for index in curves.indices { change(&curves[index]) }
         var changed = self
         changed.content = .curves(curves, marks: marks)
         return changed
+    }
+}
+
+extension Figure.Curve {
+    /// With more curves, only the best are named.
+    static let mostInKey = 8
+
+    /// If there are many curves, marks those as minor that are not among the lowest at any x.
+    static func emphasisingLowest(_ curves: [Self]) -> [Self] {
+        guard curves.count > mostInKey else { return curves }
+        let lowest = curves.flatMap(\.points).grouped(by: \.x).flatMap { $0.sorted { $0.y < $1.y }.prefix(2) }
+        return curves.map { curve in
+            var curve = curve
+            curve.isMinor = !curve.points.contains(where: lowest.contains)
+            return curve
+        }
     }
 }

@@ -56,10 +56,12 @@ extension Figure {
             let ink = "textcolor rgb '\(colors.ink)'"
             for (index, mark) in marks.enumerated() {
                 let x = mark.x / units.x.size
+                let last = curves.flatMap(\.points).map(\.x).max() ?? mark.x
+                let side = mark.x > 0.7 * last ? "right offset -0.6,0" : "offset 0.6,0"
                 script += """
                     set arrow from first \(x), graph 0 to first \(x), graph 1 nohead linecolor rgb '\(colors.ink)' dashtype 3
                     set label \(Gnuplot.text(mark.label)) at first \(x), graph \(0.06 + 0.07 * Double(index % 4)) \
-                    offset 0.6,0 noenhanced \(ink)
+                    \(side) noenhanced \(ink)
 
                     """
             }
@@ -124,6 +126,7 @@ extension Figure {
     ) -> String {
         var script = ""
         var plots: [String] = []
+        var named = named
         let edge = Curve.rightEdge(of: curves)
         for (index, curve) in curves.enumerated() {
             let points = drawnPoints(of: curve)
@@ -182,6 +185,7 @@ extension Figure {
             // A dashed line of one point is not visible.
             let isHidden = curve.isDashed && curve.style == .line && points.count == 1
             let name = isHidden || named.contains(curve.label) ? "notitle" : "title \(Gnuplot.text(curve.label))"
+            if !isHidden { named.insert(curve.label) }
             plots.append("$d\(index) using 1:2\(curve.barWidths.isEmpty ? "" : ":3") with \(style) \(color) \(name)")
         }
         return script + "plot " + (plots.isEmpty ? "NaN notitle" : plots.joined(separator: ", ")) + "\n"

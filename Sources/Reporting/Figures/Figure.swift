@@ -77,7 +77,7 @@ public struct Figure: Sendable {
         public let points: [Point]
         public let style: Style
         /// The index of the curve's colour. Related curves have the same colour.
-        public let color: Int
+        public internal(set) var color: Int
         /// Whether the curve is a reference for others, such as a limit or a prediction.
         public let isDashed: Bool
         /// Whether the curve is the prediction for the curve before it.
@@ -86,6 +86,8 @@ public struct Figure: Sendable {
         var dash = 0
         /// How pale the curve is drawn: 0, 1 or 2. This distinguishes curves of the same colour.
         var shade = 0
+        /// Whether a file shows the curve in grey and without its name, so that the best curves stand out.
+        var isMinor = false
         /// Whether a user has chosen the label.
         var isRenamed = false
         /// The label for a legend that serves all panels; nil to use `label`.
@@ -145,7 +147,7 @@ public struct Figure: Sendable {
     public internal(set) var title: String
     /// One sentence on how to read the figure.
     public let caption: String
-    public let x: Axis
+    public internal(set) var x: Axis
     public internal(set) var y: Axis
     public internal(set) var content: Content
     /// The figure's numbers as CSV; nil for the standard columns of `csv`.

@@ -25,6 +25,7 @@ public enum Gnuplot {
     /// Throws `InputError` if gnuplot is not installed, and `FileWriteError` if it fails, for example because the disk
     /// is full.
     public static func draw(_ whole: Figure, as format: Format, theme: FigureTheme) throws -> [UInt8] {
+        if DotChart(whole, width: 600) != nil { return try draw(whole, as: format, theme: theme, size: .usual) }
         let figure = whole.withoutCaption
         let palette = FigurePalette.of(theme)
         let (width, height) = figure.size
@@ -45,7 +46,10 @@ public enum Gnuplot {
     package static func draw(_ whole: Figure, as format: Format, theme: FigureTheme, size: FigureSize) throws -> [UInt8]
     {
         let figure = whole.withoutCaption
-        let layout: any SheetLayout = try DotChart(figure, size: size) ?? PaperLayout(figure, size: size)
+        let dots = DotChart(
+            figure, width: (size.width * Sheet.pixelsPerInch).rounded(),
+            height: size.height.map { $0 * Sheet.pixelsPerInch })
+        let layout: any SheetLayout = try dots ?? PaperLayout(figure, size: size)
         let palette = FigurePalette.of(theme)
         let width = size.width
         let height = size.height ?? layout.height / Sheet.pixelsPerInch
@@ -89,6 +93,14 @@ public enum Gnuplot {
                 String(decoding: drawn, as: UTF8.self), title: panel.map { "\(figure.title), \($0)" } ?? figure.title,
                 screens: screens, plots: figure.keyPlaces(in: panel))
         }
+        if figure.hasOneSize, let wide = DotChart(figure, width: 592), let narrow = DotChart(figure, width: 384) {
+            return try [(wide, "large"), (narrow, "small")].map { chart, screens in
+                let terminal = "set terminal svg size \(chart.width),\(chart.height) font 'inherit,12'\n"
+                let drawn = try run(terminal + chart.script(.placeholder), as: .svg)
+                return PageDrawing.element(
+                    String(decoding: drawn, as: UTF8.self), title: figure.title, screens: screens)
+            }.joined()
+        }
         let key = figure.hasSeparatePanels ? "" : figure.key
         if figure.panels.count < 2 {
             return try drawing(figure.panels.first, width: 592, height: 380, screens: "large")
@@ -110,10 +122,10 @@ public enum Gnuplot {
 extension Figure {
     /// The figure as it is saved to a file, which has no caption. The text that all curve labels share moves into the
     /// heading.
-    fileprivate var withoutCaption: Figure {
+    var withoutCaption: Figure {
         var (figure, shared) = framed.withShortLabels
         if let shared { figure.heading = figure.heading.map { "\($0) (\(shared))" } ?? shared }
-        return figure
+        return figure.withShortKey
     }
 
     /// The size in pixels. An inch has 96 pixels.
@@ -124,7 +136,7 @@ extension Figure {
         if heatMap != nil { return (680, 440) }
         guard hasLongKey else { return (680, 400) }
         let longest = curves.reduce(0) { max($0, $1.label.count) }
-        return (640 + 7 * Double(longest), max(400, 100 + 24 * Double(curves.count)))
+        return (640 + 7 * Double(longest), max(400, 100 + 24 * Double(keyCurves.count)))
     }
 
     /// The number of rows and columns of panels; (0, 0) if the figure is not divided into panels.
@@ -148,7 +160,8 @@ extension Figure {
 
     /// Whether the legend goes next to the plot instead of above it, because it has many or long lines.
     var hasLongKey: Bool {
-        panels.isEmpty && (curves.count > 8 || curves.contains { $0.label.count > (curves.count > 4 ? 32 : 72) })
+        let key = curves.map(\.label).distinct
+        return panels.isEmpty && (key.count > 8 || key.contains { $0.count > (key.count > 4 ? 32 : 72) })
     }
 
     /// The curves that have an entry in the legend. Curves with the same name in several panels share an entry.

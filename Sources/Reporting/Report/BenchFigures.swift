@@ -5,7 +5,11 @@ import Platform
 extension ReportFigures {
     /// The non-empty figures for `bench collectives`, `bench codecs` and `bench mailboxes`.
     var benches: [Figure] {
-        let sweeps = BenchSweep.all(records)
+        let all = BenchSweep.all(records)
+        // One figure has all bandwidths. The others show only the highest.
+        let highest = all.compactMap(\.rows[0].bitsPerSecond).max()
+        let hasSeveral = all.grouped(by: \.file).contains { Set($0.map(\.rows[0].bitsPerSecond)).count > 1 }
+        let sweeps = all.filter { !hasSeveral || $0.rows[0].bitsPerSecond ?? highest == highest }
         func rate(
             _ name: String, _ title: String, _ caption: String, ofCodecs: Bool,
             _ bytesPerSecond: (StoredRecord.BenchRow) -> Double?
@@ -16,11 +20,11 @@ extension ReportFigures {
                 { bytesPerSecond($0).map { $0 / 1e9 } }, limit: { $0.copyBytesPerSecond.map { $0 / 1e9 } })
         }
         return [
-            codecError, breakEven,
+            Self.byBandwidth(all), codecError, breakEven, Self.toTenth(sweeps),
             Self.figure(
                 "bench-time", title: "Time against size",
                 caption: "The median time of one operation.",
-                y: "seconds", sweeps, { $0.seconds?.p50Seconds }, limit: \.predictedSeconds, isPrediction: true),
+                y: "seconds", sweeps, \.time, limit: \.predictedSeconds, isPrediction: true),
             Self.byWorkers(sweeps),
             rate(
                 "bench-bandwidth", "Bandwidth against size",
@@ -37,23 +41,74 @@ extension ReportFigures {
         ].filter { !$0.isEmpty }
     }
 
+    /// The time in which gossip, and any AllReduce next to it, shrinks the workers' disagreement tenfold.
+    private static func toTenth(_ sweeps: [BenchSweep]) -> Figure {
+        figure(
+            "bench-tenfold", title: "Time to mix",
+            caption: "The time to reduce the workers' disagreement tenfold.",
+            y: "seconds to a tenth of the disagreement",
+            sweeps.contains { $0.rows[0].rho != nil } ? sweeps : [], \.secondsToTenth, limit: { _ in nil })
+    }
+
+    /// The time of an exchange against the bandwidth, at the largest size and N. The contestants that win somewhere,
+    /// and those that they are compared with, stand out.
+    private static func byBandwidth(_ sweeps: [BenchSweep]) -> Figure {
+        let all = sweeps.filter { $0.rows[0].bitsPerSecond != nil }
+        let workers = all.compactMap(\.rows[0].workers).max()
+        let bytes = all.compactMap(\.rows.last?.bytes).max()
+        let rows = all.flatMap { sweep in sweep.rows.map { (file: sweep.file, row: $0) } }
+            .filter { $0.row.workers == workers && $0.row.bytes == bytes }
+        let hasFiles = rows.grouped { "\($0.row.contestant) \($0.row.bitsPerSecond ?? 0)" }.contains { $0.count > 1 }
+        let namesCollectives = Set(rows.map(\.row.contestant)).count > Set(rows.map(\.row.codec)).count
+        let contestants = rows.grouped { own in
+            (namesCollectives ? own.row.contestant : own.row.codec ?? "no codec") + (hasFiles ? " (\(own.file))" : "")
+        }
+        let curves = contestants.enumerated().compactMap { index, own -> Figure.Curve? in
+            let points = own.compactMap { _, row in
+                row.time.map { Figure.Point((row.bitsPerSecond ?? 0) / 1e9, $0) }
+            }
+            guard points.count > 1 else { return nil }
+            let first = own[0].row
+            let name = namesCollectives ? first.contestant : first.codec ?? "no codec"
+            var curve = Figure.Curve(
+                name + (hasFiles ? " (\(own[0].file))" : "")
+                    + (first.isWithinErrorLimit == false ? " (error too large)" : ""),
+                points.sorted { $0.x < $1.x }, color: Figure.Curve.color(ofSeries: index))
+            let isBaseline = first.codec.map { $0.hasPrefix("bf16") || $0.hasPrefix("fp16") } ?? !namesCollectives
+            curve.isMinor = !isBaseline && !own.contains { $0.row.relativeTime == 1 }
+            return curve
+        }
+        let size = bytes.flatMap(Int.init(exactly:)).map { Quantity.bytes($0) } ?? ""
+        var figure = Figure(
+            "bench-network", title: "Time of an exchange against the bandwidth",
+            caption: "The median time of one exchange of \(size) among \(workers ?? 0) workers, with its codec.",
+            x: .init("bandwidth (Gbit/s)", .logarithmic), y: .init("seconds of an exchange", .logarithmic),
+            .curves(curves))
+        figure.heading = "\(size), \(Quantity.plural(workers ?? 0, "worker"))"
+        return figure
+    }
+
     /// The time against N, at the largest size that all sweeps have. Empty unless an operation has several N.
     private static func byWorkers(_ sweeps: [BenchSweep]) -> Figure {
         let timed = sweeps.filter { $0.rows[0].seconds != nil && $0.rows[0].workers != nil }
         let bytes = timed.compactMap(\.rows.last?.bytes).filter { $0 > 0 }.min() ?? 0
-        let hasFiles = Set(timed.map(\.file)).count > 1
+        // Records that differ only in N make one curve. Only the same contestant at the same N needs the file's name.
+        let hasFiles = timed.grouped(by: \.name).contains { Set($0.map(\.file)).count > 1 }
         func name(_ sweep: BenchSweep) -> String {
             let row = sweep.rows[0]
-            return [row.algorithm, row.codec, row.distance, hasFiles ? "(\(sweep.file))" : nil].compactMap(\.self)
-                .joined(separator: " ")
+            return [
+                row.algorithm, row.codec, row.distance, row.bitsPerSecond.map(Quantity.bitRate),
+                hasFiles ? "(\(sweep.file))" : nil,
+            ].compactMap(\.self).joined(separator: " ")
         }
         let curves = timed.grouped(by: name).enumerated().compactMap { index, own -> Figure.Curve? in
             let points = own.compactMap { sweep in
                 sweep.rows.last { $0.bytes == bytes || $0.bytes == 0 }
-                    .flatMap { row in row.seconds.map { Figure.Point(Double(row.workers ?? 1), $0.p50Seconds) } }
+                    .flatMap { row in row.time.map { Figure.Point(Double(row.workers ?? 1), $0) } }
             }
             guard Set(points.map(\.x)).count > 1 else { return nil }
-            return CurveLook(color: Figure.Curve.color(ofSeries: index), dash: 0).curve(name(own[0]), points)
+            return CurveLook(color: Figure.Curve.color(ofSeries: index), dash: 0)
+                .curve(name(own[0]), points.sorted { $0.x < $1.x })
         }
         var x = Figure.Axis("workers N", .logarithmic)
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
@@ -64,7 +119,7 @@ extension ReportFigures {
             "bench-workers", title: "Time against the number of workers",
             caption: "The median time of one operation on \(size).", x: x,
             y: .init("seconds for \(size)", .logarithmic),
-            .curves(curves))
+            .curves(Figure.Curve.emphasisingLowest(curves)))
     }
 
     /// Makes a figure with a curve of `value` for each sweep, and dashed reference curves of `limit`. With
@@ -108,7 +163,7 @@ extension ReportFigures {
         let dashed = isPrediction ? " Dashed: the switch model's prediction." : " Dashed: memcpy, for comparison."
         var figure = Figure(
             name, title: title, caption: caption + (curves.contains(where: \.isDashed) ? dashed : ""),
-            x: .init("bytes", .logarithmic), y: .init(y, .logarithmic),
+            x: .ofSizes(curves.flatMap(\.points).map(\.x)), y: .init(y, .logarithmic),
             .curves(curves))
         figure.showsContestants = true
         return figure
@@ -146,12 +201,14 @@ private struct BenchSweep {
 }
 
 extension StoredRecord.BenchRow {
+    /// The collective, mailbox or codec. A codec's full name may change with the size, so this has the given one.
+    var contestant: String { [algorithm, mailbox, givenCodec ?? codec].compactMap(\.self).joined(separator: " ") }
+
     /// The name without the distance.
     fileprivate var operation: String {
         let count = algorithm == nil && workers == 1 ? nil : workers
-        // A codec's full name may change with the size, which would cut its curve into points.
-        return [algorithm, mailbox, givenCodec ?? codec].compactMap(\.self).joined(separator: " ")
-            + (count.map { ", N = \($0)" } ?? "")
+        return contestant + (count.map { ", N = \($0)" } ?? "")
+            + (bitsPerSecond.map { ", " + Quantity.bitRate($0) } ?? "")
     }
 
     fileprivate var name: String { operation + (distance.map { ", " + $0 } ?? "") }
@@ -160,7 +217,7 @@ extension StoredRecord.BenchRow {
     /// time.
     fileprivate var medianBusBytesPerSecond: Double? {
         guard let bus = busBytesPerSecond, let plain = algorithmBytesPerSecond, plain > 0,
-            let time = seconds?.p50Seconds, time > 0
+            let time, time > 0
         else { return nil }
         return bus / plain * bytes / time
     }

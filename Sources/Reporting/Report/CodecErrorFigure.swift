@@ -19,9 +19,16 @@ extension ReportFigures {
                 curves.append(curve)
             }
         }
+        // A family matters if no other codec has both fewer bits and a smaller error than one of its points.
+        let points = curves.flatMap(\.points)
+        for index in curves.indices where curves.count > Figure.Curve.mostInKey {
+            curves[index].isMinor = curves[index].points.allSatisfy { own in
+                points.contains { $0.x <= 1.02 * own.x && $0.y < 0.98 * own.y } || own.y > 1
+            }
+        }
         Figure.dropCrowdedNames(of: &curves)
         let bits = curves.flatMap(\.points).map(\.x)
-        var x = Figure.Axis("bits per value", .logarithmic)
+        let x = Figure.Axis("bits per value", .logarithmic)
         if let least = bits.min(), let most = bits.max(), let lowest = curves.flatMap(\.points).map(\.y).min() {
             // Draw the reference curve 2^(-2 bits) a little past the points on both sides. End it early if it would
             // fall far below the lowest error.
@@ -31,8 +38,6 @@ extension ReportFigures {
             curves.append(
                 Figure.Curve(
                     "limit 2^(-2 bits)", limit.map { Figure.Point($0, exp2(-2 * $0)) }, color: 7, isDashed: true))
-            x.tics = (-20...20).map { exp2(Double($0)) }.filter { (least / 1.99...1.99 * most).contains($0) }
-            x.ticNames = x.tics.map { Quantity.shortest($0, digits: 3) }
         }
         return Figure(
             "codec-error", title: "Error against bits per value",

@@ -56,24 +56,28 @@ extension ReportFigures {
     }
 
     /// The benchmark's row for each codec at the largest vector size, with the highest break-even bandwidth first.
-    var breakEvenRows: [(codec: String, ratio: Double, gigabits: Double)] {
+    var breakEvenRows: [(codec: String, ratio: Double, gigabits: Double, error: Double)] {
         let found = records.map { $0.content.totals ?? $0.content.rows ?? [] }
             .map { $0.filter { $0.breakEvenBytesPerSecond ?? 0 > 0 } }.filter { !$0.isEmpty }
         guard found.count == 1, let largest = found[0].map(\.bytes).max() else { return [] }
         return found[0].filter { $0.bytes == largest }.map { row in
             (
                 row.givenCodec ?? row.codec ?? "", row.ratio ?? row.bytes / (row.encodedBytes ?? row.bytes),
-                8 * (row.breakEvenBytesPerSecond ?? 0) / 1e9
+                8 * (row.breakEvenBytesPerSecond ?? 0) / 1e9, row.relativeSquaredError ?? 0
             )
         }.sorted { $0.2 > $1.2 }
     }
 
     var breakEven: Figure {
-        let curves = breakEvenRows.enumerated().map { index, row in
+        let rows = breakEvenRows
+        // The best codecs pay on the fastest links, among those whose error is smaller than the vector.
+        let best = rows.filter { $0.error < 1 }.prefix(4).map(\.codec)
+        let curves = rows.enumerated().map { index, row in
             var curve = Figure.Curve(
                 row.codec, [Figure.Point(row.ratio, row.gigabits)], color: Figure.Curve.color(ofSeries: index))
             curve.hasMarkers = true
             curve.dash = index % 5
+            curve.isMinor = rows.count > Figure.Curve.mostInKey && !best.contains(row.codec)
             return curve
         }
         return Figure(

@@ -56,7 +56,13 @@ extension ReportFigures {
     func runsPaperTable(_ targetLoss: Double?) -> PaperTable? {
         if groups.isEmpty { return nil }
         let (head, rows, note) = runsCells(targetLoss)
-        return PaperTable(head: head, rows: rows, caption: note)
+        return PaperTable(head: head, rows: rows, caption: note + " From \(sources).", keyColumns: 2)
+    }
+
+    /// The names of the records with runs, for a caption.
+    var sources: String {
+        let names = zip(records, StoredRecord.shortNames(of: records)).filter { !$0.0.runs.isEmpty }.map(\.1)
+        return (names.count > 4 ? names.prefix(3) + ["\(names.count - 3) more"] : names).listed("and")
     }
 
     /// The table of runs as CSV, with the mean and the standard error of each column. Nil if there are no runs.

@@ -35,6 +35,15 @@ public struct StoredRecord: Decodable, Sendable {
         let ratio: Double?
         let rho: Double?
         let secondsToTenth: Double?
+        let doneSeconds: Times?
+        let bitsPerSecond: Double?
+        let isWithinErrorLimit: Bool?
+        /// How the row compares with the fastest rival; nil if it has none.
+        let standing: String?
+        let relativeTime, relativeTimeLow, relativeTimeHigh: Double?
+
+        /// The median time. A collective is done when its slowest rank is; older records have only the ranks' mean.
+        var time: Double? { (doneSeconds ?? seconds)?.p50Seconds }
     }
 
     /// One message of a simulation, in seconds.
@@ -75,6 +84,8 @@ public struct StoredRecord: Decodable, Sendable {
         /// From `survey`.
         let survey: SurveyFacts?
         let warnings: [String]?
+        /// The first lines of a benchmark's output.
+        let answer: [String]?
     }
 
     /// The path of the file.

@@ -131,7 +131,7 @@ extension ReportFigures {
         return Figure(
             "predictions", title: "Seconds per iteration, predicted and measured",
             caption: "Time of an iteration: the switch model's prediction and the measurement. On the line both agree.",
-            x: .init("predicted (s)", .logarithmic), y: .init("measured (s)", .logarithmic), .curves(curves))
+            x: .init("predicted seconds", .logarithmic), y: .init("measured seconds", .logarithmic), .curves(curves))
     }
 }
 

@@ -48,7 +48,7 @@ struct StudiedSeries {
     var lossName: String { runs[0].test == nil ? "training loss" : "test loss" }
 
     /// Whether workers often had to wait for a core, so that they overlapped less than on N free cores.
-    var lackedCores: Bool { runs.contains(where: \.workersTookTurns) || RunWarnings.wasBusy(during: runs) }
+    var lackedCores: Bool { runs.contains(where: \.workersTookTurns) || MachineLoad(during: runs).isBusy }
 
     // MARK: The loss
 

@@ -121,7 +121,7 @@ struct StudyTable {
         let doubt = series.contains(where: \.lackedCores) ? " In some runs, workers lacked cores." : ""
         return PaperTable(
             head: ["algorithm"] + columns.map(\.header), rows: rows,
-            caption: legend(of: columns).asTitle + "." + simulated + doubt)
+            caption: legend(of: columns).asTitle + "." + simulated + doubt, keyColumns: 2)
     }
 
     // MARK: The legend

@@ -93,8 +93,13 @@ extension ReportFigures {
         let rows = benchRows.filter { $0.algorithm != nil && $0.seconds != nil }
         guard let small = rows.map(\.bytes).min(), let large = rows.map(\.bytes).max() else { return nil }
         let parts = [small, large].distinct.compactMap { bytes -> String? in
-            let times = rows.filter { $0.bytes == bytes }.map { ($0.seconds?.p50Seconds ?? 0, $0.algorithm ?? "") }
-            return times.min { $0 < $1 }.map { "\($1) for \(rows[0].size(bytes)) (\(Quantity.seconds($0)))" }
+            let ranked = rows.filter { $0.bytes == bytes }.sorted { $0.time ?? 0 < $1.time ?? 0 }
+            guard let best = ranked.first else { return nil }
+            let rivals = ranked.dropFirst().filter { $0.standing ?? "slower" != "slower" }.map(\.contestant).listed(
+                "and")
+            let doubt = best.standing == "equal" ? "; equal within 5 percent to " : "; undecided against "
+            return "\(best.contestant) for \(best.size(bytes)) (\(Quantity.seconds(best.time ?? 0))"
+                + (rivals.isEmpty ? ")" : doubt + rivals + ")")
         }
         var figure = benches.first { $0.name == "bench-time" }
         figure?.title = "Time of an AllReduce against size"

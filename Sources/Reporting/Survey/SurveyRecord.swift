@@ -24,9 +24,6 @@ package struct SurveyFacts: Codable, Sendable {
     package static let algorithms = [hogwild, asgd]
     static let hogwild = "hogwild"
     static let asgd = "asgd"
-    /// If other programs take at least this share of the cores' time, they distort the results beyond the usual noise.
-    package static let largeLoad = 0.1
-
     /// The largest number of workers.
     let workers: Int
     let nodes: Int
@@ -34,6 +31,8 @@ package struct SurveyFacts: Codable, Sendable {
     package var seconds = 0.0
     /// The share of the cores' time that other programs took, sampled before each part.
     package var loadOfOthers = 0.0
+    /// The same for the most disturbed core; nil in older records.
+    package var loadOfBusiestCore: Double?
     var parts: [Part] = []
 
     package init(_ machine: Topology, workers: Int, budgetSeconds: Double) {
@@ -44,10 +43,9 @@ package struct SurveyFacts: Codable, Sendable {
 
     /// The warning that other programs were using the cores; nil if the machine was idle.
     var loadWarning: String? {
-        loadOfOthers < Self.largeLoad
-            ? nil
-            : "these figures cannot be trusted: other programs took \(Quantity.percent(loadOfOthers)) of the cores' time. "
-                + "Repeat the survey when the machine is idle"
+        MachineLoad(mean: loadOfOthers, worst: loadOfBusiestCore ?? 0).finding.map {
+            "these figures cannot be trusted: \($0). Repeat the survey when the machine is idle"
+        }
     }
 }
 

@@ -76,6 +76,11 @@ public enum Quantity {
         return "\(hours / 24) d \(twoDigits(hours % 24)) h"
     }
 
+    /// A bandwidth, such as `10.0 Gbps`.
+    package static func bitRate(_ bitsPerSecond: Double) -> String {
+        bitsPerSecond.isFinite ? count(bitsPerSecond) + "bps" : "unlimited bandwidth"
+    }
+
     /// A fraction in percent, such as `12.5%`. A share above 0 is never shown as `0.0%`, and a share below 1 never as
     /// `100.0%`.
     public static func percent(_ share: Double) -> String {

@@ -5,12 +5,6 @@ import Platform
 
 /// The warnings that the terminal, the record's summary and the page all show.
 enum RunWarnings {
-    /// If interruptions cause at least this share of the mean tau, then tau reflects the machine's load more than the
-    /// algorithm.
-    private static let largeInterruptedShare = 0.25
-    /// In a shorter run, just waking the workers can look like a large share of interruptions. Such a run counts only
-    /// if its workers were interrupted several times in each epoch.
-    private static let shortestBusySeconds = 0.01
     static let busyMachine = "over a quarter of tau comes from interruptions: the machine was busy"
 
     /// The warnings on runs that differ only in their seeds.
@@ -24,27 +18,15 @@ enum RunWarnings {
             takesTurns ? "more workers than cores took turns: this is not the tau or loss of N cores" : nil,
             !takesTurns && runs.contains { $0.exchange?.figures["workersPerCPU"] ?? 0.0 > 1 }
                 ? "more workers than cores took turns: this is not the time of N cores" : nil,
-            wasBusy(during: runs) ? busyMachine : nil,
+            MachineLoad(during: runs).isBusy ? busyMachine : nil,
             runs.contains { $0.status != .diverged && $0.isSampled($0.kept) }
                 ? "the loss is that of a sample of the rows" : nil,
         ]
         return all.compactMap(\.self) + doubts(on: runs)
     }
 
-    /// Whether interruptions caused much of the tau of these seeds, although each worker had a core.
-    static func wasBusy(during runs: [RunRecord]) -> Bool {
-        if runs.contains(where: \.workersTookTurns) { return false }
-        let telling = runs.filter { run in
-            let wakeUps = Double(run.settings.workers) * Double(max(1, run.settings.epochs))
-            return run.seconds >= shortestBusySeconds
-                || Double(run.staleness.parts?.interruptedUpdates ?? 0) > 3 * wakeUps
-        }
-        let shares = telling.compactMap(\.staleness.interruptedShare)
-        return Estimate(any: shares)?.mean ?? 0 >= largeInterruptedShare
-    }
-
     /// Whether any single run saw a busy machine.
-    static func wasBusy(duringAnyOf runs: [RunRecord]) -> Bool { runs.contains { wasBusy(during: [$0]) } }
+    static func wasBusy(duringAnyOf runs: [RunRecord]) -> Bool { runs.contains { MachineLoad(during: [$0]).isBusy } }
 
     /// The reasons why these runs may not represent their method, such as too few iterations.
     static func doubts(on runs: [RunRecord]) -> [String] {

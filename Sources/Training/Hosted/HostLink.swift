@@ -39,12 +39,24 @@ final class HostLink: Sendable {
     private let queue: RequestQueue
     private let problem: HostedProblem?
     private let instances = Locked((live: Set<UInt64>(), oldest: UInt64(0), next: UInt64(0)))
+    private let seconds = Locked((all: 0.0, own: 0.0))
 
     init(part: Int, queue: RequestQueue, problem: HostedProblem?) {
         self.part = part
         self.queue = queue
         self.problem = problem
     }
+
+    /// Counts a call that took `seconds`, of which the host's function took `own`.
+    func count(seconds all: Double, own: Double) {
+        seconds.withLock {
+            $0.all += all
+            $0.own += own
+        }
+    }
+
+    /// The share of the counted time that was spent outside the host's functions; nil if the host does not say.
+    var shareOfCalls: Double? { seconds.withLock { $0.own > 0 ? max(0, 1 - $0.own / $0.all) : nil } }
 
     func makeInstance() -> Instance {
         let number = instances.withLock { all in

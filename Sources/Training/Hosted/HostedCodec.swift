@@ -2,15 +2,17 @@
 
 internal import Compression
 internal import Kernels
+internal import Platform
 
 /// A codec whose messages are exactly the host's bytes, without a header.
-final class HostedCodec: LayeredCodec {
+final class HostedCodec: LayeredCodec, DelegatingCodec {
     let name: String
     let count: Int
     let isUnbiased: Bool
     let hasMemory: Bool
     /// The largest absolute error of an element, if all elements are between -1 and 1.
     private let unitError: Double?
+    private let link: HostLink
     private let host: HostLink.Instance
     /// The shapes of the vector's tensors; nil after they were sent to the host, or if the host does not want them.
     private var shapes: [[Int]]?
@@ -27,6 +29,7 @@ final class HostedCodec: LayeredCodec {
         shapes = takesShapes ? [[count]] : nil
         self.name = name
         self.count = count
+        self.link = link
         host = link.makeInstance()
         self.isUnbiased = isUnbiased
         self.hasMemory = hasMemory
@@ -49,7 +52,10 @@ final class HostedCodec: LayeredCodec {
 
     private func ask(_ call: HostCall) -> HostAnswer? {
         if let shapes = shapes.take() { _ = host.ask(.shapes(shapes)) }
-        return host.ask(call)
+        let start = monotonicNanoseconds()
+        let answer = host.ask(call)
+        link.count(seconds: Double(monotonicNanoseconds() - start) / 1e9, own: answer?.ownSeconds ?? 0)
+        return answer
     }
 
     func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError) -> Int {

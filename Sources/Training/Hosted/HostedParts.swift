@@ -40,6 +40,7 @@ package struct HostedParts: Sendable {
     package private(set) var stepSizes: [String: StepSize] = [:]
 
     private var fingerprints: [String: String] = [:]
+    private var links: [String: HostLink] = [:]
 
     package init() {}
 
@@ -48,6 +49,7 @@ package struct HostedParts: Sendable {
             let name = part.name
             let link = HostLink(part: index, queue: queue, problem: problem)
             fingerprints[name] = part.fingerprint
+            links[name] = link
             switch part.kind {
             case .optimizer(let stepSize, let isAdaptive, let stateBytes):
                 let bytes = Double(stateBytes) / Double(problem?.parameterCount ?? .max)
@@ -82,6 +84,9 @@ package struct HostedParts: Sendable {
             \.self)
         return all.isEmpty ? nil : all.joined(separator: "+")
     }
+
+    /// For each codec, the share of its time so far that went into calling the host and copying vectors.
+    package var sharesOfCalls: [String: Double] { links.compactMapValues(\.shareOfCalls) }
 
     package var isEmpty: Bool { optimizers.isEmpty && algorithms.isEmpty && codecs.isEmpty && stepSizes.isEmpty }
 }

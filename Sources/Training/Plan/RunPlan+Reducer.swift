@@ -12,7 +12,6 @@ extension RunPlan {
     /// With `needsServers`, the collective is a single or sharded parameter server, so that `reduceToServers` can be
     /// used.
     func reducer(needsServers: Bool = false) throws(InputError) -> any Reducer {
-        let facts = options.algorithm.facts
         let exchange = options.exchange
         let asked = reducerSettings
         if asked.count > 1 { throw InputError(at: asked[0], "cannot be combined with \(asked[1])") }
@@ -39,9 +38,7 @@ extension RunPlan {
                 ? PlainSum(
                     .flat(try collective(of: [.multiServer, .parameterServer], default: .multiServer)), for: self)
                 : try plainSum()
-            guard facts.options.contains(.denseMessages), problem.hasSparseGradients, !exchange.sendsZeros,
-                let collective = CompressedCollective(rawValue: plain.name)
-            else { return plain }
+            guard omitsZeros, let collective = CompressedCollective(rawValue: plain.name) else { return plain }
             // Between threads, encoding takes longer than sending the zeros. The ring gives the same bits either way.
             // Servers would round differently, so that the clock would change the model.
             if collective == .ring && !options.clock.sendsMessages { return plain }
@@ -50,6 +47,12 @@ extension RunPlan {
                 CodecConfiguration(parsing: "nonzeros"), by: CompressedExchange(collective), hasFeedback: false,
                 for: self)
         }
+    }
+
+    /// Whether messages may leave out the zeros of sparse gradients.
+    var omitsZeros: Bool {
+        options.algorithm.facts.options.contains(.denseMessages) && problem.hasSparseGradients
+            && !options.exchange.sendsZeros
     }
 
     /// The mean or robust rule for a round in which `clients` clients each send a vector.
@@ -111,9 +114,7 @@ extension RunPlan {
         var standard = CompressedExchange(collectives[0])
         if collectives.contains(.natural) {
             ways.append(.allGather)
-            if let own = try layered(codec)?.makeCodec(count: problem.parameterCount) {
-                standard = own is any SummedCodec ? CompressedExchange(.natural) : .allGather
-            }
+            standard = .usual(forLayered: try layered(codec)?.makeCodec(count: problem.parameterCount)) ?? standard
         }
         let name = try collectiveName(among: ways.map(\.name), or: insteadOfOthers)
         return try CompressedMean(

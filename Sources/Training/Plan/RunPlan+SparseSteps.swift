@@ -55,7 +55,8 @@ extension RunPlan {
             let rows = sparseRows(listing: workers.multiplied(by: steps ?? 1))
         else { return dense }
         return ListSum(
-            rows, by: try plainSum(), pricedAs: isModel ? dense : nil, sumsChanges: steps != nil, for: self)
+            rows, by: try plainSum(), pricedAs: isModel ? dense : nil, omitsZeros: omitsZeros,
+            sumsChanges: steps != nil, for: self)
     }
 }
 

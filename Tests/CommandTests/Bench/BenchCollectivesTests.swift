@@ -36,7 +36,8 @@ struct BenchCollectivesTests {
     }
 
     private func plan(_ options: [String: String]) throws -> CollectivePlan {
-        try CollectivePlan([GivenOptions(options, for: .benchCollectives)], rounds: 5, keptEvents: 0)
+        let given = try GivenOptions(options, for: .benchCollectives)
+        return try CollectivePlan([given], gradient: ExchangedGradient(given), keptEvents: 0)
     }
 
     @Test func `hierarchical and pairs take the times of their formulas at each worker count`() throws {
@@ -151,8 +152,18 @@ struct BenchCollectivesTests {
         var sweep = try plan(["workers": "3", "placement": "none", "e": "16", "algorithm": "direct"]).parts[0].sweep
         (sweep.secondsPerSize, sweep.warmupSeconds) = (0, 0)
         let round = try sweep.run(placement: .unpinned(workers: 3), isChecked: true).round
-        let found = round.map { CollectiveRow([$0], of: sweep, bytes: 4, predictedSeconds: nil) }
+        let found = round.map { CollectiveRow([$0], of: CollectivePart(sweep: sweep, placement: nil), predictedSeconds: nil) }
         #expect(found.map(\.iterations) == [1, 1] && found.map(\.wrong) == [0, 0])
+    }
+
+    @Test(arguments: [("100MB", 100_000_000), ("1MiB", 1 << 20), ("1.5M", 3 << 19), ("16k", 16_384), ("4kB", 4_000), ("64B", 64)])
+    func `sizes are read as people write them`(text: String, bytes: Int) throws {
+        #expect(try plan(["workers": "1", "b": text, "e": text, "algorithm": "barrier"]).sizes == [bytes])
+    }
+
+    @Test func `a time limit leaves out the sizes that cannot fit into it`() throws {
+        let short = try plan(["workers": "2", "placement": "none", "max-seconds": "1"])
+        #expect(short.sizes.last == 1 << 20 && short.notes.last?.contains("the sizes end at 1.00 MiB") == true)
     }
 
     @Test func `many worker counts fit on a screen`() throws {
@@ -169,6 +180,8 @@ struct BenchCollectivesTests {
         ("--codec sign --fit", "--fit"), ("--clock virtual --codec-time 1ms", "needs --codec"),
         ("--clock virtual --algorithm barrier", "sends no messages"), ("--clock virtual --rounds 2", "--rounds"),
         ("--workers 4,6 --algorithm hierarchical:groups=4", "4 groups of 6 workers"),
+        ("-b 1.5", "1.5"), ("--clock virtual --bandwidth 1Gbps,", "--bandwidth"),
+        ("--algorithm direct --max-error 1", "needs --codec"),
         ("--algorithm hierarchical:size=2", "size"), ("--workers 2,x", "\"2,x\""),
         ("--clock virtual --workers 2,3 --algorithm pairs --svg a.svg", "one worker count"),
     ]) func `bad options are refused in one line`(options: String, fragment: String) throws {

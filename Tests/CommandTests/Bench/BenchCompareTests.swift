@@ -58,7 +58,7 @@ struct BenchCompareTests {
         try write("old", [row(4e-3, bytes: 8), row(2e-6, bytes: 2048), row(1e-3, bytes: 4), row(1, bytes: 12)])
         try write(
             "new",
-            [row(1.05e-3, bytes: 4), row(2e-3, bytes: 8), row(3e-6, bytes: 2048), row(1, bytes: 16), row(1, bytes: 20)])
+            [row(1.04e-3, bytes: 4), row(2e-3, bytes: 8), row(3e-6, bytes: 2048), row(1, bytes: 16), row(1, bytes: 20)])
         let found = try compare()
         #expect(found.rows.map(\.verdict) == ["same", "faster", "slower"] && found.onlyOld == 1 && found.onlyNew == 2)
         #expect(found.old == "old" && found.new == "new" && found.threshold == 0.1)
@@ -67,12 +67,12 @@ struct BenchCompareTests {
         #expect(last.oldSeconds == 2e-6 && last.newSeconds == 3e-6 && abs(last.timeRatio - 1.5) < 1e-12)
         // With three rows, 2.72 standard errors of 3 percent are noise.
         #expect(abs(last.timeRatioStandardError - 0.045) < 1e-9 && abs(last.noiseRatio - exp(0.0816)) < 1e-3)
-        #expect(abs(found.medianTimeRatio - 1.05) < 1e-12 && abs(found.medianNoiseRatio - last.noiseRatio) < 1e-9)
+        #expect(abs(found.medianTimeRatio - 1.04) < 1e-12 && abs(found.medianNoiseRatio - last.noiseRatio) < 1e-9)
         let lines = try workspace.relaxed("bench compare old new").output.split(separator: "\n")
         #expect(lines[0] == "slower: 1 of 3 rows slower and 1 faster, by more than 10% and beyond their noise")
         #expect(lines[5].split(separator: " ").joined(separator: " ").hasPrefix("direct, N = 4 2.00 KiB 2"))
         #expect(lines[5].contains(/2(\.00)? us +3(\.00)? us +1\.50 +1\.08  slower/), "\(lines[5])")
-        #expect(lines[6].hasPrefix("median of all rows: new / old 1.05; noise explains up to "))
+        #expect(lines[6].hasPrefix("median of all rows: new / old 1.04; noise explains up to "))
         #expect(lines[7] == "not compared: 1 row only in the old record, 2 only in the new one")
         #expect(try compare("--threshold 0.6").rows.map(\.verdict) == ["same", "faster", "same"])
     }
@@ -152,6 +152,12 @@ struct BenchCompareTests {
         }
     }
 
+    @Test func `equal medians of noisy rounds are unclear, not the same`() throws {
+        try write("old", [row(1, "\"roundSeconds\": [0.5, 1, 2],")])
+        try write("new", [row(1)])
+        #expect(try compare().rows[0].verdict == "unclear")
+    }
+
     @Test func `a median that grows without its minimum is a disturbance`() throws {
         try write("old", [row(1, least: 0.9)])
         try write("new", [row(3, least: 0.9)])
@@ -197,7 +203,7 @@ struct BenchCompareTests {
         }
         try write("old", times(seed: 1, scatter: 0.2))
         try write("new", times(seed: 2, scatter: 0.2))
-        #expect(try Set(compare().rows.map(\.verdict)) == ["same", "unclear"])
+        #expect(try Set(compare().rows.map(\.verdict)) == ["unclear"])
         let lines = try workspace.relaxed("bench compare old new").output.split(separator: "\n")
         #expect(lines.count <= 40 && lines.allSatisfy { $0.count <= 80 })
         #expect(try workspace.relaxed("bench compare old new --details").output.split(separator: "\n").count > 100)

@@ -1,6 +1,5 @@
 import Compression
 import Foundation
-import Kernels
 import TestSupport
 import Testing
 import Training
@@ -9,53 +8,38 @@ import Training
 @testable import Platform
 @testable import Reporting
 
-/// What all benchmarks share: rounds, percentiles, warnings, the answer and the tables for a paper.
+/// What all benchmarks share: rounds, percentiles, warnings, and the tables for a paper.
 struct HarnessTests {
-    private func entry(_ name: String, _ bytes: Int, _ rounds: Double...) -> Contest.Entry {
-        Contest.Entry(name: name, bytes: bytes, roundSeconds: rounds)
-    }
-
-    @Test func `the answer names the fastest for each range of sizes, or a tie`() {
-        let contest = Contest([
-            entry("a", 4, 1, 1, 1, 1, 1), entry("b", 4, 2, 2, 2, 2, 2),
-            // The machine's speed changes, but the ratio stays.
-            entry("a", 16, 1, 5, 1, 9, 1), entry("b", 16, 3, 15, 3, 27, 3),
-            entry("a", 64, 1, 2, 1, 2, 1), entry("b", 64, 2, 1, 2, 1, 1.5),
-            entry("a", 256, 8, 8, 8, 8, 8), entry("b", 256, 2, 2, 2, 2, 2),
-        ])
-        #expect(
-            contest.lines() == [
-                "fastest for 4 B to 16 B: a, by a factor of 2.0 to 3.0", "tie for 64 B: a and b",
-                "fastest for 256 B: b, by a factor of 4.0",
-            ])
-        #expect(Contest([entry("a", 4, 1)]).lines() == [])
-    }
-
-    @Test func `the factor of the answer is that of the table`() {
-        let slow = Contest.Entry(name: "b", bytes: 4, roundSeconds: [2, 2, 2, 2, 2], seconds: 1.8)
-        #expect(Contest([entry("a", 4, 1, 1, 1, 1, 1), slow]).lines() == ["fastest for 4 B: a, by a factor of 1.8"])
-    }
-
-    @Test func `equal contestants with noisy times rarely have a winner`() {
-        var stream = RandomStream(seed: 1)
-        let wins = (0..<200).count { _ in
-            let entries = ["a", "b"].map { name in
-                Contest.Entry(name: name, bytes: 4, roundSeconds: (0..<5).map { _ in 1 + stream.nextUnitDouble() })
-            }
-            return Contest(entries).lines()[0].hasPrefix("fastest")
-        }
-        #expect(wins <= 5)
-    }
-
     @Test func `a percentile needs enough samples`() {
         let samples = [99, 100, 999, 1_000].map { Samples((1...$0).map(Double.init)) }
         #expect(samples.map(\.supportedP99Seconds) == [nil, 99, 990, 990])
         #expect(samples.map(\.supportedP999Seconds) == [nil, nil, nil, 999])
     }
 
-    @Test func `one disturbed probe is no busy machine, but most are`() {
-        #expect(CoreLoad().warning == nil && CoreLoad(shares: [0.01, 0.9, 0]).warning == nil)
-        #expect(CoreLoad(shares: [0.5, 0.9, 0]).warning?.contains("took 50") == true)
+    @Test func `one disturbed probe is no busy machine, but one occupied core in 64 is`() {
+        func finding(_ probes: [[Double]]) -> String? { MachineLoad(probes: probes).finding }
+        #expect(finding([]) == nil && finding([[0.01], [0.9], [0]]) == nil)
+        #expect(finding([[0.5], [0.9], [0]]) == "other programs took 50.0% of the cores' time")
+        let probes = (0..<3).map { probe in (0..<64).map { core -> Double in core == 7 || core == probe ? 0.5 : 0 } }
+        #expect(finding(probes) == "other programs took 50.0% of one core's time")
+        #expect(finding(probes.map { Array($0.prefix(7)) + Array($0.dropFirst(8)) }) == nil)
+    }
+
+    @Test func `further rounds go to undecided cases, and end when there are none`() throws {
+        var harness = BenchHarness(rounds: 5, stop: StopRequest())
+        var rounds: [Int] = []
+        func measure() throws { try harness.measureFurther({ rounds.isEmpty ? ["a"] : [] }, { rounds.append($1) }) }
+        try measure()
+        #expect(rounds.isEmpty)
+        harness.addsRounds = true
+        try measure()
+        #expect(rounds == [5])
+    }
+
+    @Test func `a time limit that ends the rounds is named`() throws {
+        var harness = BenchHarness(rounds: 5, mostSeconds: 0, stop: StopRequest())
+        #expect(try harness.measure(["a"], on: nil, label: \.self) { $1 } == [[0]])
+        #expect(harness.warnings == ["the time limit ended the benchmark after 1 of 5 rounds"])
     }
 
     @Test func `a slow clock gets a warning, but a disturbed one does not`() {
@@ -66,7 +50,7 @@ struct HarnessTests {
                 return now
             }
         }
-        #expect(warning([25, 9_000]) == nil && warning([1_400, 1_500])?.contains("1400 ns") == true)
+        #expect(warning([25, 9_000]) == nil && warning([600, 1_500])?.contains("600 ns") == true)
     }
 
     @Test func `contestants take turns, and a stop keeps what was measured`() throws {

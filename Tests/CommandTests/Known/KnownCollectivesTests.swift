@@ -13,10 +13,10 @@ import Testing
             collective: .allReduce(.ring), workers: 4, clock: .native, computeSeconds: 0, straggler: .none,
             sizes: [40_960], warmups: 0, keptEvents: 0)
         let round = CollectiveRound(
-            seconds: microseconds.map { $0 * 1e-6 }, rankSeconds: [21e-6, 33e-6, 11e-6, 22e-6],
-            lateSeconds: [3e-6, 1e-6, 6e-6], copySeconds: 40_960 / 13e9, check: CollectiveCheck(wrong: 7),
-            compressionRatio: nil, sentBytes: 600)
-        return CollectiveRow([round], of: sweep, bytes: 40_960, predictedSeconds: 16e-6)
+            bytes: 40_960, done: microseconds.map { $0 * 1e-6 }, sentBytes: 200,
+            rankSeconds: [21e-6, 33e-6, 11e-6, 22e-6],
+            lateSeconds: [3e-6, 1e-6, 6e-6], copySeconds: 40_960 / 13e9, wrong: 7)
+        return CollectiveRow([round], of: CollectivePart(sweep: sweep, placement: nil), predictedSeconds: 16e-6)
     }
 
     @Test func `the tables`() {
@@ -35,7 +35,7 @@ import Testing
             CollectiveOutline([[row(), row([40, 80, 360])]]).text,
             [
                 "size|time|algbw (GB/s)|busbw (GB/s)|predicted|p99.9|max", "40.0 KiB|20 us|2.05|3.07|16 us|-|90 us",
-                "average bus bandwidth: 1.92 GB/s",
+                "times are until the slowest rank is done; average bus bandwidth: 1.92 GB/s",
             ])
     }
 

@@ -56,7 +56,7 @@ import Testing
 
     @Test func `a benchmark of one size has a row for each contestant, in the order of their values`() throws {
         let figure = benchmark(contestants: 3, sizes: [4])
-        let chart = try #require(DotChart(figure, size: try size("3.3in")))
+        let chart = try #require(DotChart(figure, width: (3.3 * Sheet.pixelsPerInch).rounded()))
         #expect(chart.names == [["c2'`"], ["c1'`"], ["c0'`"]])
         #expect(chart.dots.curves.map(\.points) == [[.init(72, 0.5), .init(76, 1.5), .init(80, 2.5)]])
         let drawing = try Gnuplot.draw(figure, as: .svg, theme: .light, size: size("3.3in"))
@@ -65,7 +65,9 @@ import Testing
 
     @Test(arguments: [(14, nil), (15, ["4 B", "16 B", "64 B"])])
     func `too many curves become rows with three of their sizes`(contestants: Int, sizes: [String]?) throws {
-        let chart = DotChart(benchmark(contestants: contestants, sizes: [4, 8, 16, 32, 64]), size: try size("3.3in"))
+        let chart = DotChart(
+            benchmark(contestants: contestants, sizes: [4, 8, 16, 32, 64]), width: (3.3 * Sheet.pixelsPerInch).rounded()
+        )
         #expect(chart?.dots.curves.map(\.label) == sizes)
     }
 

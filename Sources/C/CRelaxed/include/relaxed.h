@@ -59,7 +59,7 @@ int relaxed_describe(char *text, size_t capacity, size_t *length);
 
 // MARK: Jobs
 
-/// A handle of a job: one command line of train, staleness or report, which runs on its own threads. 0 is never a
+/// A handle of a job: one command line of train, staleness, report or bench, on its own threads. 0 is never a
 /// handle.
 typedef uint64_t relaxed_job;
 
@@ -350,7 +350,8 @@ enum relaxed_call_kind {
     /// Encode the `count` `values` to at most `length` `bytes`, and answer with the message's `length`. `seed`, `rank`
     /// and `number` determine random numbers. Do not change `values`.
     RELAXED_ENCODE = 1,
-    /// Decode the `length` `bytes` to `count` `values`.
+    /// Decode the `length` `bytes` to `count` `values`. The answer to both calls may have the seconds that your function
+    /// took as `real`. A benchmark then reports the share of the time that the calls take.
     RELAXED_DECODE = 2,
     /// Write the step sizes of `count` steps to `values`, starting at step `first`. Steps are counted as for --steps.
     RELAXED_STEP_SIZES = 3,

@@ -7,7 +7,9 @@ import ctypes
 import hashlib
 import json
 import struct
+import time
 import zlib
+from collections.abc import Callable
 from typing import Any
 
 from .. import _library as c
@@ -27,6 +29,8 @@ class OwnCodec(Part):
                 " or an object with encode(array) and decode(bytes)"
             )
         self._codec = codec
+        # The time that the latest call spent in the user's method.
+        self._seconds = 0.0
         self._is_stateful = bool(getattr(codec, "stateful", False))
         self._takes_seed = "seed" in required_parameters(codec.encode)
         self._takes_shapes = ["shapes" in required_parameters(m) for m in methods if m]
@@ -52,9 +56,19 @@ class OwnCodec(Part):
         takes = self._takes_shapes[call.kind == c.DECODE]
         keywords = {"shapes": list(shapes)} if takes else {}
         if call.kind == c.ENCODE:
-            return Answer(length=self._encode(codec, call, keywords))
+            length = self._encode(codec, call, keywords)
+            return Answer(length=length, real=self._seconds)
         self._decode(codec, call, keywords)
-        return Answer()
+        return Answer(real=self._seconds)
+
+    def _call(self, seed: int, method: Callable[[], Any]) -> Any:
+        def timed() -> Any:
+            start = time.perf_counter()
+            result = method()
+            self._seconds = time.perf_counter() - start
+            return result
+
+        return seeded(in_use(), seed, timed)
 
     def _encode(self, codec: Any, call: c.CCall, keywords: dict[str, Any]) -> int:
         key = struct.pack("<Qqq", call.seed, call.rank, call.number)
@@ -64,7 +78,7 @@ class OwnCodec(Part):
         if self._takes_seed:
             keywords["seed"] = seed
         values = floats_at(call.values, call.count)
-        result = seeded(in_use(), seed, lambda: codec.encode(values, **keywords))
+        result = self._call(seed, lambda: codec.encode(values, **keywords))
         try:
             message = memoryview(result).tobytes()
         except TypeError:
@@ -84,9 +98,7 @@ class OwnCodec(Part):
         count = [call.count] if self._takes_count else []
         # Seed from the message, so that all its receivers draw the same random numbers.
         seed = zlib.crc32(message[:4096])
-        result = seeded(
-            in_use(), seed, lambda: codec.decode(message, *count, **keywords)
-        )
+        result = self._call(seed, lambda: codec.decode(message, *count, **keywords))
         values = as_floats(result, "codec")
         if values.size != call.count:
             raise ValueError(

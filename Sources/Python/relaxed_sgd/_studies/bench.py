@@ -13,8 +13,14 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from .. import _library as c
+from .. import _randomness
 from .._arrays import Floats, as_floats
+from .._job import Job
 from .._options import is_list, text_of
+from .._own.parts import Parts
+from .._serving import serve
+from .._session import Session
 
 if TYPE_CHECKING:
     import pandas
@@ -48,14 +54,16 @@ def bench(subject: str, arrays: Any = None, /, **options: Any) -> Benchmark:
     """Times codecs, collectives or mailboxes.
 
     The benchmark runs in a new process, which does not share the threads of this one.
+    With a codec of your own, it runs in this process.
 
     Args:
         subject: "codecs", "collectives" or "mailboxes".
-        arrays: What codecs encode: an array, a list of them, or a dict from names to
+        arrays: What codecs encode, or collectives exchange: an array, a list of them, or a dict from names to
             arrays. Entries that are None are left out, such as gradients of frozen
             parameters.
         options: The options of `relaxed bench SUBJECT`, such as `codec=["sign", "fp16"]`,
-            `workers=[2, 4]` or `b="4K"`.
+            `workers=[2, 4]` or `bandwidth=["1Gbps", "10Gbps"]`. `codec` also takes your
+            own objects, as in `train`.
 
     Raises:
         ValueError: An array or an option is unusable.
@@ -64,8 +72,12 @@ def bench(subject: str, arrays: Any = None, /, **options: Any) -> Benchmark:
     if not isinstance(subject, str) or subject not in _SUBJECTS:
         found = repr(subject) if isinstance(subject, str) else type(subject).__name__
         raise ValueError(f"subject: found {found}, expected one of {_SUBJECTS}")
-    if arrays is not None and (subject != "codecs" or "input" in options):
-        raise ValueError("arrays: only codecs take them, and not together with input")
+    if arrays is not None and (subject == "mailboxes" or "input" in options):
+        raise ValueError(
+            "arrays: only codecs and collectives take them, and not together with input"
+        )
+    parts = Parts(None, spans_processes=False)
+    options.update(parts.named({"codec": options.get("codec")}))
     with tempfile.TemporaryDirectory() as folder:
         options["json"] = options.get("json") or Path(folder, "record.json")
         if not isinstance(options["json"], (str, Path)) or options["json"] == "-":
@@ -74,16 +86,44 @@ def bench(subject: str, arrays: Any = None, /, **options: Any) -> Benchmark:
             options["input"] = Path(folder, "arrays.safetensors")
             _write(_named(arrays), options["input"])
         words = [word for item in options.items() for word in _words(*item)]
-        command = [sys.executable, "-m", "relaxed_sgd", "bench", subject, *words]
-        ended = subprocess.run(
-            command, check=False, capture_output=True, text=True, errors="replace"
-        )
-        text = (ended.stdout + ended.stderr).replace(folder + "/", "")
-        if ended.returncode != 0:
-            kind = ValueError if ended.returncode == 2 else RuntimeError
-            lines = text.splitlines() or [f"exit code {ended.returncode}"]
-            raise kind(lines[-1].removeprefix("error: "))
-        return Benchmark(json.loads(Path(options["json"]).read_text()), text)
+        words = ["bench", subject, *words]
+        try:
+            text = _run_here(words, parts) if parts.all else _run_apart(words)
+        except (ValueError, RuntimeError) as error:
+            if folder in str(error):
+                raise type(error)(str(error).replace(folder + "/", "")) from None
+            raise
+        record = json.loads(Path(options["json"]).read_text())
+        if any(row.get("wrong") for row in record["rows"]):
+            raise RuntimeError(
+                "codec: found wrong results, expected equal messages for equal numbers and seeds"
+            )
+        return Benchmark(record, text.replace(folder + "/", ""))
+
+
+def _run_apart(words: list[str]) -> str:
+    command = [sys.executable, "-m", "relaxed_sgd", *words]
+    ended = subprocess.run(
+        command, check=False, capture_output=True, text=True, errors="replace"
+    )
+    text = ended.stdout + ended.stderr
+    if ended.returncode != 0:
+        kind = ValueError if ended.returncode == 2 else RuntimeError
+        lines = text.splitlines() or [f"exit code {ended.returncode}"]
+        raise kind(lines[-1].removeprefix("error: "))
+    return text
+
+
+def _run_here(words: list[str], parts: Parts) -> str:
+    with _randomness.preserved(), Job() as job:
+        try:
+            job.start(words, parts=parts.all)
+            serve(job, Session(None, parts, None), lambda: None)
+            while not job.has_ended():
+                pass
+            return job.text(c.OUTPUT) + job.text(c.NOTES)
+        finally:
+            parts.close()
 
 
 def _words(keyword: str, value: Any) -> list[str]:

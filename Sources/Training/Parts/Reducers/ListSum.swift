@@ -11,17 +11,20 @@ struct ListSum: Reducer {
     private let plain: PlainSum
     /// The reducer whose bytes and times a modelled clock charges; nil on the other clocks.
     private let priced: (any Reducer)?
+    /// Whether a modelled clock charges for the lists themselves, because `priced` would send their zeros.
+    private let pricesLists: Bool
     private let sumsChanges: Bool
     private let elements: Int
     private let isBetweenThreads: Bool
 
     init(
-        _ rows: any SparseRowProblem, by plain: PlainSum, pricedAs priced: (any Reducer)?, sumsChanges: Bool,
-        for plan: RunPlan
+        _ rows: any SparseRowProblem, by plain: PlainSum, pricedAs priced: (any Reducer)?, omitsZeros: Bool,
+        sumsChanges: Bool, for plan: RunPlan
     ) {
         self.rows = rows
         self.plain = plain
-        self.priced = priced
+        pricesLists = omitsZeros && priced?.isExact == true
+        self.priced = pricesLists ? nil : priced
         self.sumsChanges = sumsChanges
         elements = plan.problem.parameterCount
         isBetweenThreads = plan.hasLockedWindows
@@ -38,6 +41,8 @@ struct ListSum: Reducer {
         var shape = plain.exchange
         shape.varies = true
         shape.sendsLists = true
+        // The sizes of lists cannot be predicted.
+        if pricesLists { shape.programs = nil }
         if shape.pattern == nil && shape.pairs == nil { shape.pairs = terms * (terms - 1) }
         // Each list is in flight only once, and all of them together are shorter than one dense vector.
         shape.mostUnderWay = 1
@@ -51,7 +56,8 @@ struct ListSum: Reducer {
         let average = try priced?.compressed?.makeAverage(for: worker)
         let sum = SparseSum(
             by: plain.collective, elements: elements, width: width, workers: terms,
-            price: average.map(SparseSum.Price.nonzeros) ?? .dense, isBetweenThreads: isBetweenThreads)
+            price: average.map(SparseSum.Price.nonzeros) ?? (pricesLists ? .list : .dense),
+            isBetweenThreads: isBetweenThreads)
         return Member(steps: steps, sum: sum, plain: plain)
     }
 

@@ -181,6 +181,7 @@ extension HostAnswer {
         ignoresStepSize = code & withoutStepSize != 0
         hasFixedSize = code & fixedSize != 0
         messageBytes = length
+        ownSeconds = real
         isYes = number != 0
         // The values of `relaxed_operation`.
         operation =

@@ -90,6 +90,8 @@ package struct HostAnswer: Sendable {
     var drops: Bool { if case .drop = operation { true } else { false } }
     /// The length of the encoded message, in answer to `encode`.
     var messageBytes = 0
+    /// The time that the host's own function took, in answer to `encode` and `decode`; 0 if the host does not say.
+    var ownSeconds = 0.0
     /// The answer to a call that asks a yes-or-no question.
     var isYes = false
     /// The host's state, in answer to `exportState`.

@@ -44,6 +44,62 @@ def test_collectives_take_the_commands_options(tmp_path):
     assert json.loads((tmp_path / "r.json").read_text()) == result.record
 
 
+class TopByte:
+    """Keeps the sign and the exponent's high bits of each float."""
+
+    def encode(self, values):
+        return (values.view("u4") >> 24).astype("u1").tobytes()
+
+    def decode(self, message):
+        return (np.frombuffer(message, "u1").astype("u4") << 24).view("f4")
+
+
+@pytest.mark.parametrize(
+    ("subject", "options"),
+    [
+        ("codecs", BRIEF),
+        ("collectives", {"clock": "virtual", "workers": 4, "rounds": 1}),
+    ],
+)
+def test_a_python_codec_is_timed_next_to_ours(subject, options):
+    values = np.full(4000, 3, "f4")
+    result = rs.bench(subject, values, codec=["fp16", TopByte()], **options)
+    row = result.record["rows"][-1]
+    assert row["codec"] == "TopByte"
+    assert row["ratio"] == 4
+    # 3 becomes 2.
+    error = row.get("relativeSquaredError", row.get("resultRelativeSquaredError"))
+    assert error == pytest.approx(1 / 9)
+    assert 0 < result.record["shareOfCalls"]["TopByte"] < 1
+    assert "TopByte: " in str(result)
+
+
+def test_an_error_of_a_python_codec_reaches_the_caller():
+    codec = TopByte()
+    codec.decode = lambda message: 1 / 0
+    with pytest.raises(ZeroDivisionError):
+        rs.bench("codecs", np.ones(9), codec=codec, **BRIEF)
+
+
+def test_gradients_lead_to_a_choice_for_each_bandwidth():
+    torch.manual_seed(1)
+    net = torch.nn.Linear(64, 32)
+    net(torch.randn(8, 64)).square().mean().backward()
+    result = rs.bench(
+        "collectives",
+        {name: p.grad for name, p in net.named_parameters()},
+        clock="virtual",
+        workers=4,
+        bandwidth=["1Mbps", "100Gbps"],
+        latency="1us",
+        codec_time="1ms",
+        max_error=1e-4,
+    )
+    chosen = [choice.get("givenCodec") for choice in result.record["choices"]]
+    assert chosen[0] is not None
+    assert chosen[1] is None
+
+
 @pytest.mark.parametrize(
     ("arguments", "options", "message"),
     [

@@ -10,11 +10,20 @@ package struct FigureSize: Sendable {
     /// The option that gave the size, for errors.
     let place: String
 
+    /// The size of a chart of dots for which the user has given none.
+    static let usual = FigureSize(width: 6)
+
     private static let unitsPerInch: [(name: String, count: Double)] = [
         ("in", 1), ("cm", 2.54), ("mm", 25.4), ("pt", 72),
     ]
     private static let widths = 2.0...20
     private static let heights = 1.0...40
+
+    init(width: Double) {
+        self.width = width
+        height = nil
+        place = "the size"
+    }
 
     /// Reads `WIDTH` or `WIDTHxHEIGHT`, such as `3.3in` or `8.4cmx6cm`. In `3.3x4in`, the unit applies to both.
     package init(parsing text: String, at place: String) throws(InputError) {

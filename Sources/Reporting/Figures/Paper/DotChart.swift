@@ -18,13 +18,12 @@ struct DotChart: SheetLayout {
     private let heading: [String]
     private let key: PaperKey
 
-    /// Nil if curves suit the figure better, or if the rows do not fit into the height of `size`.
-    init?(_ figure: Figure, size: FigureSize) {
+    /// Nil if curves suit the figure better, or if the rows do not fit into `height`. Lengths are in pixels.
+    init?(_ figure: Figure, width: Double, height: Double? = nil) {
         let curves = figure.curves.filter { !$0.isPrediction && $0.points.contains(where: figure.isDrawn) }
             .sorted { $0.points[$0.points.count - 1].y < $1.points[$1.points.count - 1].y }
         let sizes = Set(curves.flatMap(\.points).filter(figure.isDrawn).map(\.x)).sorted()
         guard figure.showsContestants, sizes.count == 1 || curves.count > Self.mostCurves else { return nil }
-        let width = (size.width * Sheet.pixelsPerInch).rounded()
         let names = curves.map { Sheet.lines(of: $0.label, within: 0.6 * width) }
         let middles = names.indices.map { Double(names[..<$0].joined().count) + Double(names[$0].count) / 2 }
         let series = [0, sizes.count / 2, sizes.count - 1].distinct.enumerated().map { color, index in
@@ -39,12 +38,14 @@ struct DotChart: SheetLayout {
         }
         self.width = width
         self.names = names
-        dots = Figure(figure.name, title: figure.title, caption: "", x: figure.y, y: .init(""), .curves(series))
+        dots = Figure(
+            figure.name, title: figure.title, caption: "", x: Figure.Axis(figure.y.label, figure.y.scale), y: .init(""),
+            .curves(series))
         heading = Sheet.lines(of: figure.heading ?? "", within: width - 2 * Self.margin)
         key = PaperKey(series, width: width - 2 * Self.margin)
         let needed = Self.margin + key.height + Sheet.lineHeight * Double(heading.count + names.joined().count + 3)
-        height = (size.height.map { $0 * Sheet.pixelsPerInch } ?? needed).rounded()
-        if height < needed.rounded() { return nil }
+        self.height = (height ?? max(needed, 4 * key.height)).rounded()
+        if self.height < needed.rounded() { return nil }
     }
 
     func script(_ colors: FigurePalette) -> String {
@@ -71,13 +72,22 @@ struct DotChart: SheetLayout {
             set rmargin at screen \(1 - 22 / width)
             set tmargin at screen \(1 - top / height)
             set bmargin at screen \(1 - bottom / height)
-            set xlabel offset 0,0.3
             set yrange [\(lineCount):0]
             set ytics scale 0 (\(tics.joined(separator: ", ")))
 
             """
         let values = dots.curves.flatMap(\.points).filter(dots.isDrawn).map(\.x)
+        // The label of the axis may be wider than the plot.
+        script += "unset xlabel\n"
+        let label = dots.axisLabels.x
+        let center = min((left + width - 22) / 2, width - Self.margin - Sheet.width(of: label) / 2)
+        script += sheet.text([label], x: center, top: height - 1.3 * Sheet.lineHeight, "center")
         return script + dots.x.sparseTics(for: values, marks: max(2, Int((width - left) / 60)))
             + dots.script(of: dots.curves, colors)
     }
+}
+
+extension Figure {
+    /// Whether the figure shows contestants at a single size, which curves cannot show.
+    var hasOneSize: Bool { showsContestants && Set(curves.flatMap(\.points).filter(isDrawn).map(\.x)).count == 1 }
 }

@@ -9,7 +9,7 @@ import Platform
 struct PaperLayout: SheetLayout {
     private let figure: Figure
     private let heading: [String]
-    private let key: PaperKey
+    let key: PaperKey
     private let xLabel: [String]
     private let yLabel: [String]
     let grid: PanelGrid
@@ -43,7 +43,13 @@ struct PaperLayout: SheetLayout {
 
         // Lay out the grid twice. The plots' height decides how many lines the vertical axis label needs, and those
         // lines reduce the plots' width.
-        let room = size.height.map { ($0 * Sheet.pixelsPerInch).rounded() - others }
+        var room = size.height.map { ($0 * Sheet.pixelsPerInch).rounded() - others }
+        // The plots grow until the legend takes at most a quarter of the height.
+        if room == nil,
+            PanelGrid(figure, width: width - 2 * Sheet.lineHeight, height: nil).height < 4 * key.height - others
+        {
+            room = 4 * key.height - others
+        }
         let first = PanelGrid(figure, width: width - Sheet.lineHeight, height: room)
         yLabel = Sheet.lines(of: figure.axisLabels.y, within: max(first.height, first.leastHeight))
         grid = PanelGrid(figure, width: width - Sheet.lineHeight * Double(yLabel.count), height: room)
@@ -119,14 +125,13 @@ extension Figure.Axis {
             let span = high - min(low, least ?? low)
             return (1e-12...1e18).contains(span) ? "set xtics \(Self.step(to: span, marks: marks))\n" : ""
         }
-        let first = scale == .logarithmic ? Int(floor(log10(max(low, 1e-100)))) : 0
-        let last = max(first, Int(ceil(log10(high))))
+        if scale == .logarithmic { return horizontalLogarithmicTics(from: low, to: high, marks: marks) }
+        let last = max(0, Int(ceil(log10(high))))
         // If the axis spans only a few decades, its default labels fit.
-        if 2 * (last - first) < marks { return "" }
-        let powers = stride(from: first, through: last, by: (last - first - 1) / marks + 1).map { "1e\($0)" }
-        // On a scale that includes 0, drop the label 1 if it would collide with the label 0.
-        let dropped = last - first > marks ? 1 : 0
-        let labels = scale == .logarithmic ? powers : ["0"] + powers.dropFirst(dropped)
+        if 2 * last < marks { return "" }
+        let powers = stride(from: 0, through: last, by: (last - 1) / marks + 1).map { "1e\($0)" }
+        // Drop the label 1 if it would collide with the label 0.
+        let labels = ["0"] + powers.dropFirst(last > marks ? 1 : 0)
         return "set xtics (\(labels.joined(separator: ", ")))\n"
     }
 }

@@ -1,0 +1,68 @@
+// Measures the parts of a benchmark of collectives, round by round. The main thread uses this code.
+
+package import Platform
+package import SwitchModel
+import Training
+
+/// One collective at one worker count, placement and network.
+package struct CollectivePart {
+    package var sweep: CollectiveSweep
+    /// The placement of this process's ranks; nil if it has no ranks.
+    package let placement: Placement?
+    /// The predicted median time of each size; nil if there is no prediction.
+    let predictedSeconds: [Double]?
+    /// Whether the benchmark compares several placements.
+    package var comparesPlacements = false
+    /// The network's bandwidth, if the benchmark names a winner for each bandwidth.
+    package var bitsPerSecond: Double?
+    package var errorLimit = ErrorLimit()
+    /// If set, the switch model prices the exchange, and the sweep does not run.
+    package var pricing: ExchangePricing?
+
+    package init(sweep: CollectiveSweep, placement: Placement?, predictedSeconds: [Double]? = nil) {
+        self.sweep = sweep
+        self.placement = placement
+        self.predictedSeconds = predictedSeconds
+    }
+
+    /// A row for each size that `rounds` have.
+    fileprivate func rows(of rounds: [CollectiveRound]) -> [CollectiveRow] {
+        sweep.sizes.indices.compactMap { size in
+            let own = rounds.filter { $0.bytes == sweep.sizes[size] }
+            return own.isEmpty ? nil : CollectiveRow(own, of: self, predictedSeconds: predictedSeconds?[size])
+        }
+    }
+}
+
+extension BenchHarness {
+    /// Measures each part's rows, by size. After a stop request, sizes may be missing. Only process 0 gets rows.
+    package mutating func rows(
+        of parts: [CollectivePart], on placement: Placement?, timesCacheLine: Bool = false, isChecked: Bool = true,
+        timeline show: (Timeline, CollectiveSweep) throws -> Void = { _, _ in }
+    ) throws -> [[CollectiveRow]] {
+        let stop = stop
+        func run(_ part: CollectivePart, sizes: [Int], round: Int) throws -> [CollectiveRound] {
+            var sweep = part.sweep.restricted(to: sizes)
+            sweep.stop = stop
+            if let pricing = part.pricing { return try pricing.round(round, of: sweep) }
+            let (times, timeline) = try sweep.run(placement: part.placement, isChecked: isChecked && round == 0)
+            if let timeline, round == 0 { try show(timeline, sweep) }
+            return times
+        }
+        func label(_ part: CollectivePart) -> String { "\(part.sweep.collective.label), N = \(part.sweep.workers)" }
+        var found = try measure(parts, on: placement, timesCacheLine: timesCacheLine, label: label) { part, round in
+            try run(part, sizes: part.sweep.sizes, round: round)
+        }.map { Array($0.joined()) }
+
+        func undecided() -> [(part: Int, bytes: Int)] {
+            let all = parts.indices.flatMap { part in parts[part].rows(of: found[part]).map { (part: part, row: $0) } }
+            return Contest(ofCollectives: all.map(\.row)).undecided.map { (all[$0].part, all[$0].row.bytes) }
+        }
+        try measureFurther(undecided) { cases, round in
+            for own in cases.grouped(by: \.part) where !stop.isRequested {
+                found[own[0].part] += try run(parts[own[0].part], sizes: own.map(\.bytes), round: round)
+            }
+        }
+        return zip(parts, found).map { $0.rows(of: $1) }
+    }
+}

@@ -1,0 +1,43 @@
+// Decides which collectives compete with each other.
+
+import Platform
+import Reporting
+
+extension Contest {
+    /// A contest among the collectives that make the workers agree. Gossip competes by its time to a tenth, and a codec
+    /// only within the limit on the error. The answer is about the largest N.
+    package init(ofCollectives rows: [CollectiveRow]) {
+        let most = rows.map(\.workers).max()
+        let namesWorkers = rows.contains { $0.workers != most }
+        let namesDensity = Set(rows.compactMap(\.algorithm.density)).count > 1
+        let hasGossip = rows.contains { $0.mixing != nil && $0.exchangesToTenth != nil }
+        self.init(
+            rows.map { row in
+                guard var entry = row.entry else { return nil }
+                let parts = [
+                    hasGossip ? " in mixing" : nil,
+                    namesDensity ? row.algorithm.density.map { " at density \(Quantity.plain($0))" } : nil,
+                    namesWorkers ? " at N = \(row.workers)" : nil,
+                    row.bitsPerSecond.map { " at \(Quantity.bitRate($0))" },
+                    row.compared.map { " at \($0.rule)" },
+                ]
+                entry.field = parts.compactMap(\.self).joined()
+                entry.isInAnswer = row.workers == most && row.compared == nil
+                return entry
+            })
+    }
+}
+
+extension CollectiveRow {
+    /// The row as a contestant; nil if it does not compete.
+    package var entry: Contest.Entry? { algorithm.codec == nil || isWithinErrorLimit == true ? timing : nil }
+
+    /// The time to a tenth, whatever the codec's error.
+    package var timing: Contest.Entry? {
+        guard let exchanges = exchangesToTenth.map(Double.init) else { return nil }
+        var entry = Contest.Entry(
+            name: algorithm.label, bytes: bytes, roundSeconds: samples.map { exchanges * $0 }, seconds: secondsToTenth)
+        entry.measuredShare = measuredShare
+        return entry
+    }
+}

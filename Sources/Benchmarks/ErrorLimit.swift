@@ -1,0 +1,15 @@
+// Decides which codecs are accurate enough to compete.
+
+/// The largest relative squared error that a codec may have.
+package struct ErrorLimit: Sendable {
+    /// The user's limit; nil for the defaults.
+    package let given: Double?
+
+    package init(_ given: Double? = nil) { self.given = given }
+
+    /// Error feedback corrects a bias, but amplifies an error above 1.
+    package func value(withFeedback: Bool) -> Double { withFeedback ? min(given ?? 0.9, 1) : given ?? 1 }
+
+    /// Whether a codec is within the limit. A biased codec needs error feedback.
+    package func allows(_ error: Double, isUnbiased: Bool) -> Bool { error <= value(withFeedback: !isUnbiased) }
+}

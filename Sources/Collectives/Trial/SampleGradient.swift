@@ -1,0 +1,52 @@
+// Makes the vectors on which compressed exchanges are timed.
+
+internal import Kernels
+package import Messaging
+
+/// Numbers that stand for one worker's gradient.
+package struct SampleGradient: Sendable {
+    /// Random numbers repeat after this many elements, because drawing more would take longer than the benchmark. The
+    /// period is prime, so that no two buckets or rows of a codec are equal.
+    private static let period = 65_521
+    /// A vector that is shorter than a real gradient gets blocks of this many floats from all over it.
+    private static let block = 4_096
+
+    private let numbers: [Float]
+    private let isReal: Bool
+
+    /// A real gradient, which is at least as long as the vectors to fill.
+    package init(real numbers: [Float]) {
+        self.numbers = numbers
+        isReal = true
+    }
+
+    /// Random numbers for vectors of `count` floats. `draw` returns as many as it is asked for.
+    package init(count: Int, draw: (Int) -> [Float]) {
+        numbers = draw(min(Self.period, count + 1_024))
+        isReal = false
+    }
+
+    /// Random numbers start at a different offset in each iteration. Otherwise the processor would learn to predict the
+    /// codec's branches.
+    package func fill(_ vector: Vector, iteration: Int) {
+        var filled = 0
+        while filled < vector.count {
+            let source = isReal ? block(at: filled, of: vector.count) : run(at: filled, iteration: iteration)
+            let count = min(source.count, vector.count - filled)
+            unsafe numbers.withUnsafeBufferPointer {
+                unsafe copy(
+                    into: vector.floats.baseAddress! + filled, from: $0.baseAddress! + source.lowerBound, count: count)
+            }
+            filled += count
+        }
+    }
+
+    private func block(at place: Int, of length: Int) -> Range<Int> {
+        let start = place * numbers.count / length
+        return start..<min(start + Self.block, numbers.count)
+    }
+
+    private func run(at place: Int, iteration: Int) -> Range<Int> {
+        (place == 0 ? 61 * (iteration & 15) : 0)..<numbers.count
+    }
+}
