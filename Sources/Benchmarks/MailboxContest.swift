@@ -82,30 +82,44 @@ package enum MailboxContest: String, CaseIterable, Sendable {
             let start = communicator.now
             let wrong =
                 self == .window
-                ? try update(vector, count, over: communicator) : try send(vector, count, over: communicator)
+                ? try update(vector, count, over: communicator)
+                : try exchangeMessages(vector, count, over: communicator)
             try communicator.barrier()
             return (communicator.now - start, wrong)
         }
         return (results.map(\.seconds).max()!, results.map(\.wrong).reduce(0, +))
     }
 
-    private func send(_ vector: Vector, _ count: Int, over communicator: Communicator) throws -> Int {
+    /// Rank 0 sends. In a round trip, rank 1 answers each message. Like the collectives, a rank sends its next message
+    /// before it releases and checks the last one.
+    private func exchangeMessages(_ vector: Vector, _ count: Int, over communicator: Communicator) throws -> Int {
         let peer = 1 - communicator.rank
-        let byteCount = 4 * vector.count
+        let floats = unsafe vector.floats
+        let byteCount = 4 * floats.count
         var wrong = 0
-        for i in 1...count {
-            for sender in 0...(self == .roundTrip ? 1 : 0) {
-                if communicator.rank == sender {
-                    try unsafe communicator.send(byteCount: byteCount, to: peer) { slot in
-                        unsafe slot.assumingMemoryBound(to: Float.self).update(repeating: Float(i))
-                    }
-                } else {
-                    try unsafe communicator.receive(byteCount: byteCount, from: peer) { message in
-                        unsafe UnsafeMutableRawBufferPointer(vector.floats).copyMemory(from: message)
-                    }
-                    if vector[0] != Float(i) || vector[vector.count - 1] != Float(i) { wrong += 1 }
-                }
+        @inline(__always) func send(_ number: Int) throws {
+            let value = Float(number)
+            try unsafe communicator.send(byteCount: byteCount, to: peer) { slot in
+                unsafe slot.assumingMemoryBound(to: Float.self).update(repeating: value)
             }
+        }
+        @inline(__always) func receive(_ number: Int, thenSend next: Int?) throws {
+            try unsafe communicator.receive(byteCount: byteCount, from: peer, releasing: next == nil) { message in
+                unsafe UnsafeMutableRawBufferPointer(floats).copyMemory(from: message)
+            }
+            if let next {
+                try send(next)
+                try communicator.release(from: peer)
+            }
+            if unsafe floats[0] != Float(number) || floats[floats.count - 1] != Float(number) { wrong += 1 }
+        }
+        switch (communicator.rank, self == .roundTrip) {
+        case (0, false): for i in 1...count { try send(i) }
+        case (_, false): for i in 1...count { try receive(i, thenSend: nil) }
+        case (0, true):
+            try send(1)
+            for i in 1...count { try receive(i, thenSend: i < count ? i + 1 : nil) }
+        case (_, true): for i in 1...count { try receive(i, thenSend: i) }
         }
         return wrong
     }

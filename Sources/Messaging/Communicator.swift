@@ -245,17 +245,26 @@ internal import SwitchModel
 
     /// Like `send`, for a message that stands for one of `pricedBytes` bytes. A modelled clock charges and counts that
     /// size. The receiver should call `countReceived`.
-    package func send(
+    @inline(__always) package func send(
         byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
     ) throws(FabricError) {
         precondition(byteCount >= 0, "\(byteCount) bytes")
         try check(peer)
+        // The peer may be waiting for this message, so the traffic is counted afterwards.
+        if let native, !isLogged, unsafe native.trySendInline(byteCount: byteCount, to: peer, fill) {
+            return count(&traffic.sent, byteCount)
+        }
+        try unsafe sendThroughTransport(byteCount: byteCount, pricedAs: pricedBytes, to: peer, fill)
+    }
+
+    // The general paths of `send`, `awaitMessage` and `finishMessage` are functions of their own. Otherwise the short
+    // paths would have to save all registers, too.
+    @inline(never) private func sendThroughTransport(
+        byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
+    ) throws(FabricError) {
         enter(.transfer)
         count(&traffic.sent, isModel ? pricedBytes : byteCount)
         do {
-            if let native, unsafe byteCount <= Mailbox.inlineBytes {
-                return try unsafe native.sendInline(byteCount: byteCount, to: peer, fill)
-            }
             try unsafe transport.send(byteCount: byteCount, pricedAs: pricedBytes, to: peer, fill)
         } catch { throw leaveRun(error) }
     }
@@ -332,22 +341,31 @@ internal import SwitchModel
     /// them.
     @usableFromInline func awaitMessage(byteCount: Int?, from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
         try check(peer)
-        enter(.transfer)
         let bytes: UnsafeRawBufferPointer
-        do {
-            if let native {
-                unsafe bytes = try unsafe native.peek(from: peer)
-            } else {
-                unsafe bytes = try unsafe transport.peek(from: peer)
-            }
-        } catch { throw leaveRun(error) }
+        if let native, !isLogged, let arrived = unsafe native.peekSoon(from: peer) {
+            unsafe bytes = arrived
+        } else {
+            unsafe bytes = try peekThroughTransport(from: peer)
+        }
         count(&traffic.received, bytes.count)
         if let byteCount, bytes.count != byteCount { throw mismatch(bytes.count, byteCount, from: peer) }
         return unsafe bytes
     }
 
+    @inline(never) private func peekThroughTransport(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
+        enter(.transfer)
+        do {
+            if let native { return try unsafe native.peek(from: peer) }
+            return try unsafe transport.peek(from: peer)
+        } catch { throw leaveRun(error) }
+    }
+
     @usableFromInline func finishMessage(from peer: Int, _ releasing: Bool) throws(FabricError) {
-        if let native { return native.finish(from: peer, releasing: releasing) }
+        guard let native else { return try finishThroughTransport(from: peer, releasing) }
+        native.finish(from: peer, releasing: releasing)
+    }
+
+    @inline(never) private func finishThroughTransport(from peer: Int, _ releasing: Bool) throws(FabricError) {
         try call { () throws(FabricError) in try transport.finish(from: peer, releasing: releasing) }
     }
 

@@ -330,7 +330,8 @@ public final class Fabric: Sendable {
 
     func mailbox(from sender: Int, to receiver: Int) -> Mailbox {
         unsafe Mailbox(
-            block: UnsafeMutableRawPointer(bitPattern: blocks[receiver])! + sender * Mailbox.blockBytes)
+            block: UnsafeMutableRawPointer(bitPattern: blocks[receiver]).unsafelyUnwrapped + sender
+                &* Mailbox.blockBytes)
     }
 }
 

@@ -62,7 +62,7 @@ internal import Synchronization
     }
 
     @inline(__always) private func word(_ rank: Int) -> UnsafeMutablePointer<Atomic<UInt32>> {
-        unsafe (words + 128 * rank).assumingMemoryBound(to: Atomic<UInt32>.self)
+        unsafe (words + 128 &* rank).assumingMemoryBound(to: Atomic<UInt32>.self)
     }
 
     /// Waits until `condition` holds. `awaited` is the event that can make it true. The caller must already have found

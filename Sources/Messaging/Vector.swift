@@ -236,12 +236,18 @@ public final class Vector: @unchecked Sendable {
     package func decay(by factor: Float) { unsafe Kernels.decay(memory.pointer, by: factor, count: count) }
 
     /// self -= step * gradient: a step of gradient descent.
-    public func descend(_ step: Float, along gradient: Vector) { add(-step, times: gradient) }
+    public func descend(_ step: Float, along gradient: Vector) {
+        check(gradient)
+        descend(step, along: gradient, from: 0)
+    }
 
     /// A step of gradient descent on a chunk x of a model. `gradient` covers the whole model; the chunk begins at
     /// `place`.
     public func descend(_ step: Float, along gradient: Vector, from place: Int) {
-        add(-step, times: gradient, from: place)
+        let range = gradient.checked(place..<place + count)
+        unsafe Kernels.descend(
+            memory.pointer, along: gradient.memory.pointer + range.lowerBound, scale: 1, decay: 0, stepSize: step,
+            count: count)
     }
 
     /// A delay-compensated step: x -= step * (g + lambda * g * g * (x - read)), element by element. The gradient g was

@@ -90,6 +90,12 @@ public struct Window {
         try communicator.pull(memory, byteCount: 4 * floats, beforePorts: false, when: condition, read)
     }
 
+    package func pull(
+        floats: Int, beforePorts: Bool, when condition: ((WindowState) -> Bool)?, _ read: (_ x: Vector) -> Void
+    ) throws(FabricError) -> UInt64 {
+        try communicator.pull(memory, byteCount: 4 * floats, beforePorts: beforePorts, when: condition, read)
+    }
+
     /// Sends `payload` to the window, where `apply` merges it into x. Returns how many updates came before this one.
     @discardableResult
     public func push(

@@ -106,6 +106,7 @@ internal import Synchronization
         unsafe publish(slot, address: data, byteCount: byteCount, tidings)
         // Prefetches the lines of the next slot for writing, because the next message is often as long as this one.
         // Leaves out the first line, because the receiver may be polling the sequence number in it.
+        if byteCount <= 32 { return }
         let nextSlot = unsafe self.slot(nextNumber)
         for offset in stride(from: 64, to: unsafe data - slot + byteCount, by: 64) {
             unsafe relaxed_prefetch_for_writing(nextSlot + offset)
@@ -125,7 +126,7 @@ internal import Synchronization
         unsafe header.pointee.byteCount = byteCount
         unsafe header.pointee.address = UInt(bitPattern: address)
         unsafe header.pointee.endsBefore = tidings.endsBefore
-        unsafe sender.pointee.sentCount += 1
+        unsafe sender.pointee.sentCount &+= 1
         let word = unsafe tidings.releasedCount &<< 8 | sender.pointee.sentCount & 0xFF
         // Releases the message, and the reads of the opposite mailbox: pairs with the acquire in `canReceive`.
         unsafe sequence(of: slot).pointee.store(word, ordering: .releasing)
@@ -156,6 +157,20 @@ internal import Synchronization
             == (readCount.pointee &+ 1) & 0xFF
     }
 
+    /// Like `canReceive`, but looks again up to `rounds` times.
+    @inline(__always) func awaitBriefly(rounds: Int) -> Bool {
+        let word = unsafe sequence(of: slot(readCount.pointee))
+        let expected = unsafe UInt8(truncatingIfNeeded: readCount.pointee &+ 1)
+        var left = rounds
+        // Acquires the message, as in `canReceive`.
+        while unsafe UInt8(truncatingIfNeeded: word.pointee.load(ordering: .acquiring)) != expected {
+            if left == 0 { return false }
+            left &-= 1
+            relaxed_pause()
+        }
+        return true
+    }
+
     /// Returns the next message, which stays valid until `advance` and `release`. Requires `canReceive`.
     @inline(__always) func peek() -> Message {
         let header = unsafe header(of: slot(readCount.pointee))
@@ -173,7 +188,7 @@ internal import Synchronization
     }
 
     /// Moves on to the next message. The slot of the current one stays in use until `release`.
-    func advance() { unsafe readCount.pointee += 1 }
+    func advance() { unsafe readCount.pointee &+= 1 }
 
     /// Lets the sender reuse the slots and the memory of all messages that have been read.
     func release() {

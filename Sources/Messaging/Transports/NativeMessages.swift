@@ -17,6 +17,8 @@ internal import Platform
         /// The peers that may still be reading memory that this rank has posted. The list has room for all peers, so
         /// posting never allocates.
         let lentPeers: UnsafeMutablePointer<Int>
+        /// How often `peekSoon` looks again; 0 if the rank shares its core.
+        let briefRounds: Int
         var lentPeerCount = 0
         var endsBefore = UInt64.max
         /// The index at which `firstToArrive` began its last search.
@@ -31,7 +33,8 @@ internal import Platform
             to: State(
                 rank: rank, mailboxes: fabric.mailboxes, sleepers: fabric.sleepers, signals: fabric.failure.signals,
                 barrier: fabric.barrier, time: fabric.gate.time, failure: Unmanaged.passUnretained(fabric.failure),
-                lentPeers: .allocate(capacity: fabric.count)))
+                lentPeers: .allocate(capacity: fabric.count),
+                briefRounds: fabric.sleepers.spinning(of: rank) == .never ? 0 : Backoff.spinRounds))
     }
 
     func deallocate() {
@@ -89,6 +92,17 @@ internal import Platform
         sleepers.wake(peer, from: .message(from: rank))
     }
 
+    /// Like `sendInline`, but returns false at once if the message is too long or the mailbox is full.
+    @inline(__always) func trySendInline(byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void)
+        -> Bool
+    {
+        let mailbox = unsafe mailbox(to: peer)
+        guard unsafe byteCount <= Mailbox.inlineBytes && mailbox.canSend else { return false }
+        unsafe mailbox.sendInline(byteCount: byteCount, tidings(for: peer), fill)
+        sleepers.wake(peer, from: .message(from: rank))
+        return true
+    }
+
     /// Sends the address of bytes through a mailbox that has a free slot.
     func sendAddress(_ bytes: UnsafeRawBufferPointer, through mailbox: Mailbox, to peer: Int) {
         unsafe mailbox.sendAddress(bytes, tidings(for: peer))
@@ -135,6 +149,18 @@ internal import Platform
     @inline(__always) func peek(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
         let mailbox = unsafe mailbox(from: peer)
         if unsafe !mailbox.canReceive { try unsafe waitToReceive(mailbox, from: peer) }
+        return unsafe open(mailbox, from: peer)
+    }
+
+    /// Like `peek`, but only spins briefly, and returns nil if no message has come by then.
+    @inline(__always) func peekSoon(from peer: Int) -> UnsafeRawBufferPointer? {
+        let mailbox = unsafe mailbox(from: peer)
+        guard unsafe mailbox.awaitBriefly(rounds: state.pointee.briefRounds) else { return nil }
+        return unsafe open(mailbox, from: peer)
+    }
+
+    /// Takes in the tidings of the message that has arrived, and returns its bytes.
+    @inline(__always) private func open(_ mailbox: Mailbox, from peer: Int) -> UnsafeRawBufferPointer {
         let message = unsafe mailbox.peek()
         let tidings = unsafe message.tidings
         if tidings.endsBefore < endsBefore { endsBefore = tidings.endsBefore }
