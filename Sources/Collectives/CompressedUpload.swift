@@ -34,6 +34,9 @@ package final class CompressedUpload: CodedMessages {
         }
     }
 
+    /// Counts a vector that was encoded elsewhere.
+    package func countUpload(encodedBytes: Int) { count(floats: elements, encodedBytes: encodedBytes) }
+
     package func byteCount(of slot: Int) -> Int { unsafe messages[slot].count }
 
     package func message(of slot: Int) -> UnsafeRawBufferPointer { unsafe messages[slot] }

@@ -9,6 +9,7 @@
 /// with a diagonal approximation of the Hessian (Zheng et al. 2017, equation 10). The factor lambda * g * g is capped
 /// at `limit`.
 @_documentation(visibility: internal)
+@inlinable @inline(__always)
 public func descendCompensated(
     _ x: UnsafeMutablePointer<Float>, along gradient: UnsafePointer<Float>, from read: UnsafePointer<Float>,
     lambda: Float, limit: Float = .infinity, stepSize: Float, count: Int
@@ -17,7 +18,7 @@ public func descendCompensated(
         let now = unsafe x[i]
         let g = unsafe gradient[i]
         let moved = unsafe g.addingProduct(min(lambda * g * g, limit), now - read[i])
-        unsafe x[i] = now.addingProduct(-stepSize, moved)
+        unsafe x[i] = flushed(now.addingProduct(-stepSize, moved))
     }
 }
 
@@ -36,6 +37,6 @@ public func descendCompensated(
         let mean = unsafe flushed((decay * meanSquare[i]).addingProduct(1 - decay, square))
         unsafe meanSquare[i] = mean
         let moved = unsafe g.addingProduct(min(lambda / (mean + 1e-7).squareRoot() * square, limit), now - read[i])
-        unsafe x[i] = now.addingProduct(-stepSize, moved)
+        unsafe x[i] = flushed(now.addingProduct(-stepSize, moved))
     }
 }

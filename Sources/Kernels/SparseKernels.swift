@@ -221,7 +221,10 @@ public func sparseAccumulate(
 /// model[j] -= share * model[j] for the first `count` coordinates of a model with a single writer.
 @_documentation(visibility: internal)
 public func shrink(_ model: ParameterPointer, by share: Float, count: Int) {
-    for j in 0..<count { unsafe addProduct(-share, model[j].load(ordering: .relaxed), to: model + j) }
+    for j in 0..<count {
+        let x = unsafe model[j].load(ordering: .relaxed)
+        unsafe model[j].store(flushed(x.addingProduct(-share, x)), ordering: .relaxed)
+    }
 }
 
 /// sum over k of model[indices[k]] * values[k] in double precision. Skips indices at or beyond `dimension`.

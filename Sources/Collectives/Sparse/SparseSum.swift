@@ -60,6 +60,14 @@ package final class SparseSum {
         joins = if case .flat(.recursiveDoubling) = collective { false } else { isBetweenThreads && width == 1 }
     }
 
+    /// Gives the lists room for `workers` terms of this many `entries` each: see `SparseVector.allocate`.
+    package func allocate(entries: Int, workers: Int) {
+        sorted.allocate(entries: entries)
+        result.allocate(entries: entries * workers)
+        if case .flat(.direct) = collective { return }
+        for chunk in chunks { chunk.allocate(entries: entries * workers / chunks.count) }
+    }
+
     /// Returns the sum of all workers' lists, which is valid until the next call. A dedicated server's list is ignored.
     package func sum(_ own: SparseVector, over communicator: Communicator) throws -> SparseVector {
         if case .flat(.direct) = collective { return try concatenation(with: own, over: communicator) }

@@ -46,6 +46,18 @@
         return found
     }
 
+    /// The sum of the squares of all floats. It is the vector's squared norm only if no index occurs twice.
+    package var sumOfSquares: Double {
+        var sum = 0.0
+        for entry in unsafe 0..<count {
+            for k in unsafe 0..<width {
+                let value = unsafe Double(values(entry)[k])
+                sum += value * value
+            }
+        }
+        return sum
+    }
+
     /// The number of entries at the start whose indices are in `range`. No later entry may have such an index.
     package func countLeading(in range: Range<Int>) -> Int {
         var (low, high) = unsafe (0, count)

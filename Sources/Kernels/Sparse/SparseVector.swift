@@ -25,6 +25,14 @@ internal import Glibc
 
     package func removeAll() { count = 0 }
 
+    /// Empties the list, and gives it room for at least `entries`. It writes to that memory, so that the pages are
+    /// mapped now, on the node of the calling thread.
+    package func allocate(entries: Int) {
+        removeAll()
+        unsafe extend(by: entries).update(repeating: 0, count: entries * (width + 1))
+        removeAll()
+    }
+
     /// Appends `more` entries with arbitrary content, and returns the first word of these.
     @inline(__always) func extend(by more: Int) -> UnsafeMutablePointer<UInt32> {
         let first = count
@@ -87,8 +95,10 @@ internal import Glibc
 
     /// Multiplies all floats by `factor`.
     package func scale(by factor: Float) {
+        let entries = unsafe entries
         for entry in 0..<count {
-            unsafe Kernels.scale(UnsafeMutablePointer(mutating: entries.values(entry)), by: factor, count: width)
+            let values = unsafe UnsafeMutablePointer(mutating: entries.values(entry))
+            if width == 1 { unsafe values[0] *= factor } else { unsafe Kernels.scale(values, by: factor, count: width) }
         }
     }
 

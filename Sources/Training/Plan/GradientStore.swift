@@ -1,5 +1,7 @@
 // Chooses how a worker stores gradients until they are applied.
 
+internal import Messaging
+
 /// The format in which a gradient is stored until it is applied.
 enum GradientStore: Sendable {
     /// One derivative for each row of a linear model.
@@ -8,48 +10,45 @@ enum GradientStore: Sendable {
     case coordinates(any SparseRowProblem)
     /// Dense vectors with one float per parameter.
     case vectors
+
+    /// The problem, if the gradients are the coordinates of ratings.
+    var ratings: RatingsProblem? {
+        if case .coordinates(let problem) = self { problem as? RatingsProblem } else { nil }
+    }
+}
+
+/// An algorithm that applies gradients later than it computes them.
+protocol StoresGradients {
+    var store: GradientStore { get }
 }
 
 extension RunPlan {
-    /// The format for gradients that are sent to `servers`. It is sparse where possible. Dense vectors are needed for
-    /// clipping, for optimizers that change every coordinate, and for messages.
+    /// The format for gradients that are sent to `servers`, which make plain steps. It is sparse where possible. Dense
+    /// vectors are needed for clipping, for optimizers that change every coordinate, and between processes.
     func gradientStore(for servers: ModelServers) -> GradientStore {
-        if options.stepRule.needsOptimizer { return .vectors }
-        if let linear = capabilities.linear, hasLockedWindows, options.stepRule.clipNorm == nil {
+        let rule = options.stepRule
+        if let linear = capabilities.linear, hasLockedWindows, !rule.needsOptimizer, rule.clipNorm == nil {
             return .derivatives(linear)
         }
-        return servers.isSingleWindow ? rowsOfSparseGradients.map(GradientStore.coordinates) ?? .vectors : .vectors
+        return servers.isSingleWindow ? storeOfCoordinates : .vectors
     }
 
-    /// The ratings problem, if each gradient in `store` comes from a single rating and there is no `GradientProbe`; nil
-    /// otherwise.
-    func singleRatings(in store: GradientStore) -> RatingsProblem? {
-        guard case .coordinates(let problem) = store, options.batchSize == 1, options.attached.gradientProbe == nil
-        else {
-            return nil
-        }
-        return problem as? RatingsProblem
-    }
-
-    /// Whether a worker whose gradients have this format needs an x and a gradient with all parameters.
-    func needsOwnVectors(for store: GradientStore) -> Bool {
-        if case .derivatives = store { return false }
-        return singleRatings(in: store) == nil || options.replay != nil
-    }
+    /// The format for a server whose own rule works coordinate by coordinate.
+    var storeOfCoordinates: GradientStore { rowsOfSparseGradients.map(GradientStore.coordinates) ?? .vectors }
 
     /// The format for gradients that a worker delays on purpose.
     var storeOfDelayedGradients: GradientStore {
-        guard let sparseRows = rowsOfSparseGradients, !options.stepRule.needsOptimizer else { return .vectors }
+        guard let sparseRows = rowsOfSparseGradients else { return .vectors }
         if let linear = capabilities.linear, options.batchSize == 1 { return .derivatives(linear) }
         return .coordinates(sparseRows)
     }
 
     /// The problem, if `SparseGradients` can compute its gradients in less memory than dense vectors take; otherwise
-    /// nil. Compute traces rule out `SparseGradients`, because they time dense vectors. So do large minibatches, which
-    /// are summed in double precision.
+    /// nil. Dense vectors sum larger minibatches in double precision, so the bits would differ.
     var rowsOfSparseGradients: (any SparseRowProblem)? {
-        guard let problem = capabilities.sparseRows, problem.hasSparseGradients, options.stepRule.clipNorm == nil,
-            !options.keepsComputeTrace, !options.clock.sendsMessages, !keepsRoundingErrors, options.batchSize <= 1_024,
+        let rule = options.stepRule
+        guard let problem = capabilities.sparseRows, problem.hasSparseGradients, !rule.needsOptimizer,
+            rule.clipNorm == nil, options.clock.processes == nil, !keepsRoundingErrors, options.batchSize <= 1_024,
             options.batchSize * problem.largestRow.parameters <= problem.parameterCount
         else { return nil }
         return problem

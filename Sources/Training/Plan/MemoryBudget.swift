@@ -33,6 +33,7 @@ struct MemoryBudget {
 
     /// The bytes of one worker's buffers. It measures the last local worker, because rank 0 may have extra buffers.
     private func bytesOfWorker() throws(InputError) -> Int {
+        if plan.exchange.sharesModel { return 0 }
         let before = MemoryCount.bytes
         let rank = min(plan.run.workers, plan.localRanks.upperBound) - 1
         let worker = try RankWorker(

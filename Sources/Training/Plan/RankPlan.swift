@@ -15,7 +15,9 @@ final class RankPlan: Sendable {
     let counting: (any CountingAlgorithm)?
     var submitting: (any SubmittingAlgorithm)? { algorithm as? any SubmittingAlgorithm }
     /// The problem, if the ranks take sparse steps.
-    let sparseRows: (any SparseRowProblem)?
+    let listedRows: (any ListsGradients)?
+    /// The form in which gradients wait until they are applied; nil if they do not wait.
+    let store: GradientStore?
     /// The algorithm's server and clients, if it is federated.
     let federation: Federation?
     /// Whether a step is a round of a server and its clients.
@@ -53,7 +55,8 @@ final class RankPlan: Sendable {
         self.stepSize = stepSize
         gradientServer = algorithm as? any GradientServerAlgorithm
         counting = algorithm as? any CountingAlgorithm
-        sparseRows = (algorithm as? any StepsSparsely)?.sparseRows
+        listedRows = (algorithm as? any StepsSparsely)?.listedRows
+        store = (algorithm as? any StoresGradients)?.store
         federation = (algorithm as? any FederatedAlgorithm)?.federation
         hasRounds = federation != nil || (algorithm as? any RoundLeader)?.minibatchesPerRound != nil
         exchange = algorithm.exchange
@@ -78,7 +81,7 @@ final class RankPlan: Sendable {
         recording = RankRecording(
             run, exchange, steps, windows: chunks.count, isFederated: federation != nil,
             hasMutex: gradientServer?.layout.hasFairLock == false)
-        workerFloats = gradientServer.map { run.needsOwnVectors(for: $0.store) } ?? true ? d : 0
+        workerFloats = gradientServer?.needsOwnVectors ?? true ? d : 0
         startSpread = try run.startSpread()
         preparesAtStart = !Algorithm.builtIn.contains { $0 == type(of: algorithm) }
         if let processes { try run.check(algorithm, in: processes) }

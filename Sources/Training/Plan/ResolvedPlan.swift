@@ -46,6 +46,10 @@ struct ResolvedPlan {
     static func resolve(
         _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions, team: WorkerTeam? = nil
     ) throws(InputError) -> ResolvedPlan {
+        var options = options
+        if let places = team?.placement.workers, places.count == workers, !options.clock.sendsMessages {
+            options.attached.places = places
+        }
         let asked = try RunPlan.checked(problem, workers: workers, options)
         // Shuffling many rows is slow, so check first that the run can start.
         if let team, asked.movedBytes >= 1 << 26 {

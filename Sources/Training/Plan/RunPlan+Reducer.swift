@@ -77,11 +77,21 @@ extension RunPlan {
     /// An uncompressed sum through the collective that the options name. See `allReduce` for the default and the
     /// errors.
     func plainSum() throws(InputError) -> PlainSum {
-        let hierarchy = try Hierarchy(
-            parsing: options.exchange.collective ?? "", workers: workers, links: options.clock.kind.cost?.links,
-            at: "\(Setting.collective)")
-        if let hierarchy { return PlainSum(.hierarchical(hierarchy), for: self) }
+        if let hierarchy = try hierarchy() { return PlainSum(.hierarchical(hierarchy), for: self) }
         return PlainSum(.flat(try allReduce()), for: self)
+    }
+
+    /// The groups of `hierarchical`; nil for other collectives. Unless its settings or a network file give them, they
+    /// follow the workers' cores.
+    private func hierarchy() throws(InputError) -> Hierarchy? {
+        let text = options.exchange.collective ?? ""
+        let links = options.clock.kind.cost?.links
+        let place = "\(Setting.collective)"
+        guard text == Hierarchy.name, links?.groups.isEmpty ?? true else {
+            return try Hierarchy(parsing: text, workers: workers, links: links, at: place)
+        }
+        let places = options.attached.places ?? Placement.unpinned(workers: workers).workers
+        return try Hierarchy(following: places, at: place)
     }
 
     /// The compressed mean for an algorithm whose codec is optional. A biased codec gets error feedback, unless the

@@ -9,9 +9,11 @@ extension RunPlan {
     /// bytes that the problem declares for these buffers.
     func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
         let stated = Int(min(0x1p60, problem.gradientBytes(batchSize: batchSize)))
-        return try MemoryCount.counting(atLeast: stated) { () throws(InputError) in
+        let ofRows = try MemoryCount.counting(atLeast: stated) { () throws(InputError) in
             try problem.makeGradients(batchSize: batchSize)
         }
+        guard let anchor = options.attached.anchor, let saved = options.startParameters else { return ofRows }
+        return AnchoredGradients(ofRows, anchor, at: saved)
     }
 
     /// Creates the evaluator for a run of ranks. With `hasPartitions` it also needs a gradient buffer, to measure how

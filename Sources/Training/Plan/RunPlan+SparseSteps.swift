@@ -1,6 +1,7 @@
 // Decides whether ranks take sparse steps, and whether they sum lists of nonzeros.
 
 internal import Collectives
+internal import DataRows
 internal import Messaging
 internal import Platform
 internal import SwitchModel
@@ -8,8 +9,8 @@ internal import SwitchModel
 extension RunPlan {
     /// The problem, if ranks can take sparse steps, and if listing the nonzeros of this many `minibatches` takes less
     /// time than passing over all parameters. The machine plays no part in this choice.
-    func sparseRows(listing minibatches: Int = 1) -> (any SparseRowProblem)? {
-        guard let rows = capabilities.sparseRows, obstacleToSparseSteps == nil, problem.parameterCount <= UInt32.max,
+    func listedRows(listing minibatches: Int = 1) -> (any ListsGradients)? {
+        guard let rows = capabilities.listedRows, obstacleToSparseSteps == nil, problem.parameterCount <= UInt32.max,
             listingCost(of: rows) * Double(minibatches) <= Double(problem.parameterCount)
         else { return nil }
         return rows
@@ -17,7 +18,7 @@ extension RunPlan {
 
     /// The time for the list of one minibatch, as the number of parameters that a dense step handles in that time.
     /// `Bench/Programs/sparse-steps --bits` compares lists with dense messages for models of any size.
-    func listingCost(of rows: any SparseRowProblem) -> Double {
+    func listingCost(of rows: any ListsGradients) -> Double {
         let shape = rows.listShape
         return Double(options.batchSize) * (shape.entriesPerRow + 1) * (8 + Double(shape.width) / 2)
     }
@@ -25,24 +26,32 @@ extension RunPlan {
     /// The option that makes every step of a rank dense; nil if there is none.
     var obstacleToSparseSteps: Setting? {
         let rule = options.stepRule
-        if rule.needsOptimizer {
-            if rule.momentum != 0 { return .momentum }
-            return rule.weightDecay != 0 ? .weightDecay : .optimizer
-        }
+        if rule.momentum != 0 { return .momentum }
+        if rule.optimizer != .sgd { return .optimizer }
+        guard let shape = capabilities.listedRows?.listShape else { return nil }
+        if rule.weightDecay != 0 && !shape.isScalable { return .weightDecay }
+        // All models must shrink by the same factor: see `SparseDescent`.
+        if (shape.penalty > 0 || rule.weightDecay != 0) && !options.faults.isNone { return .faults }
+        guard shape.penalty > 0 else { return nil }
+        // The penalty is part of the gradient, so clipping would scale it, too.
         if rule.clipNorm != nil { return .clipGradient }
-        // A trace times dense gradients, and large minibatches are summed in double precision.
-        if options.keepsComputeTrace { return .computeTrace }
-        if options.batchSize > 1_024 { return .batchSize }
-        // The penalty must shrink all models by the same factor: see `SparseDescent`.
-        guard capabilities.sparseRows?.listShape.penalty ?? 0 > 0 else { return nil }
-        if !options.faults.isNone { return .faults }
         let sumsInEveryStep = options.algorithm.facts.evaluates == .rank0 && !options.algorithm.facts.isRacing
-        let isUneven = options.partition != nil || sharesOfFiles != nil || hasUnequalSmallShares
-        return !sumsInEveryStep && isUneven ? .l2 : nil
+        return sumsInEveryStep || weighsStepsAlike ? nil : .l2
     }
 
-    /// Whether the workers' shares of the rows, and so the weights of their penalties, differ by over a thousandth.
-    private var hasUnequalSmallShares: Bool { !rowCount.isMultiple(of: workers) && rowCount / workers < 1_000 }
+    /// Whether the weights of the workers' steps, and so of their penalties, differ by at most 1%. Sparse steps give
+    /// all workers the mean penalty.
+    private var weighsStepsAlike: Bool {
+        // These algorithms weight the models instead, if the shares differ by more: see `ModelWeights`.
+        let weighsModels = options.algorithm.facts.averaged != nil
+        if options.partition == nil && sharesOfFiles == nil || options.partition == PartitionRule(.iid) {
+            return rowCount.isMultiple(of: workers) || rowCount / workers >= 100
+        }
+        return weighsModels && rowCount / workers >= 100
+    }
+
+    /// Whether the model is so large that a pass over it matters to a user.
+    var hasLargeModel: Bool { problem.parameterCount >= 1 << 16 }
 
     /// Like `reducer()`, but the result sums lists of nonzeros if that is faster. The algorithm must then take sparse
     /// steps. With `steps`, the lists hold the changes of that many local steps. Otherwise they hold gradients.
@@ -51,38 +60,41 @@ extension RunPlan {
         let isModel = options.clock.kind.isModel
         // A modelled clock can only time a codec that runs.
         let mayList = !options.exchange.sendsZeros && (!isModel || options.clock.codecTime == .none || dense.isExact)
-        guard mayList, reducerSettings.isEmpty, options.exchange.collective != Pattern.allGather.rawValue,
-            let rows = sparseRows(listing: workers.multiplied(by: steps ?? 1))
-        else { return dense }
-        return ListSum(
-            rows, by: try plainSum(), pricedAs: isModel ? dense : nil, omitsZeros: omitsZeros,
-            sumsChanges: steps != nil, for: self)
+        guard mayList, reducerSettings.isEmpty, options.exchange.collective != Pattern.allGather.rawValue else {
+            return dense
+        }
+        let plain = try plainSum()
+        let hasOwners =
+            steps == nil && hasLockedWindows && workers >= OwnedSum.fewestWorkers
+            && plain.name == AllReduceAlgorithm.direct.rawValue
+        // An owner handles its own list and about as many entries of others.
+        guard let rows = listedRows(listing: hasOwners ? 2 : workers.multiplied(by: steps ?? 1)) else { return dense }
+        let lists = ListSum(
+            rows, by: plain, pricedAs: isModel ? dense : nil, omitsZeros: omitsZeros, changedSteps: steps, for: self)
+        return hasOwners ? try OwnedSum(rows, like: lists) : lists
     }
 }
 
 extension RankPlan {
-    /// The number of a worker's steps for each pass over the model; nil if the run makes no such passes, or if another
-    /// part of the run may hide them.
-    var stepsPerPass: Int? {
-        // In a smaller model, a pass is too short to matter to a user.
-        guard !run.options.clock.kind.isModel, run.problem.parameterCount >= 1 << 18,
-            !exchange.sendsLists, federation == nil, run.options.algorithm.facts.options.contains(.batchSize),
-            !run.options.algorithm.facts.isSerial
-        else { return nil }
-        if let server = gradientServer { return if case .vectors = server.store { 1 } else { nil } }
-        return sparseRows == nil ? 1 : exchange.period
-    }
-
     /// The setting that causes the passes, or makes them rarer.
     var remedyForPasses: String {
         let options = run.options
         if options.exchange.sendsZeros { return "\(Setting.denseMessages) causes the passes" }
-        if algorithm is any StepsSparsely, let obstacle = run.obstacleToSparseSteps {
-            return "\(obstacle) makes every step dense"
-        }
-        let hasPeriod = sparseRows != nil && options.algorithm.facts.hasSetting("period")
+        if let obstacle { return "\(obstacle) makes every step dense" }
+        let hasPeriod = listedRows != nil && options.algorithm.facts.hasSetting("period")
         return hasPeriod
             ? "\(options.algorithm.facts.name):period=\(max(32, exchange.period.multiplied(by: 4))) makes fewer passes"
             : "a larger \(Setting.batchSize) makes fewer passes"
+    }
+
+    /// The option without which this algorithm could take sparse steps.
+    private var obstacle: Setting? {
+        let rule = run.options.stepRule
+        guard store != nil || algorithm is any StepsSparsely else { return nil }
+        if let obstacle = run.obstacleToSparseSteps { return obstacle }
+        guard listedRows == nil, store != nil || federation != nil else { return nil }
+        if run.capabilities.listedRows?.listShape.penalty ?? 0 > 0 { return .l2 }
+        if rule.weightDecay != 0 { return .weightDecay }
+        return rule.clipNorm != nil && federation == nil ? .clipGradient : nil
     }
 }

@@ -6,17 +6,28 @@ internal import Losses
 
 /// A problem that can list the nonzeros of a gradient without a dense vector. Summing them in one would double the
 /// cache misses of a step.
-protocol ListsGradients {
+protocol ListsGradients: Sendable {
     var listShape: GradientListShape { get }
 
-    /// Appends `weight` times the mean gradient of some rows, at the model `scale` times `x`. Returns false if it is
-    /// not finite. `scratch` must have room for `listShape.scratchCount` floats.
+    /// Appends the weighted mean gradient of some rows, at the model `scale` times `x`. Returns false if it is not
+    /// finite. `scratch` must have room for `listShape.scratchCount` floats.
     ///
     /// The list leaves out the term `listShape.penalty` times the model.
     func listGradient(
-        of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, times scale: Float, weight: Float,
-        into list: SparseVector, _ scratch: UnsafeMutablePointer<Float>
+        of minibatch: WeightedRows, at x: UnsafePointer<Float>, times scale: Float, into list: SparseVector,
+        _ scratch: UnsafeMutablePointer<Float>
     ) -> Bool
+}
+
+/// The rows of a minibatch, and their weights in its gradient.
+@unsafe struct WeightedRows {
+    let chosen: UnsafeBufferPointer<Int>
+    /// The weight of the whole minibatch.
+    let weight: Float
+    /// A further weight for each row of the data; nil if all are 1. Only linear models can have them.
+    var weightOfRow: UnsafePointer<Float>?
+
+    var sharePerRow: Float { unsafe weight / Float(max(1, chosen.count)) }
 }
 
 /// What the lists of a problem look like.
@@ -28,19 +39,21 @@ struct GradientListShape {
     let scratchCount: Int
     /// The weight of an L2 penalty on all parameters. A list makes up for the parameters that have none.
     let penalty: Double
+    /// Whether `listGradient` accepts a scale other than 1.
+    var isScalable = true
 }
 
 extension LinearProblem: ListsGradients {
     var listShape: GradientListShape { train.listShape(outputs: 1, l2: objective.l2) }
 
     func listGradient(
-        of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, times scale: Float, weight: Float,
-        into list: SparseVector, _ scratch: UnsafeMutablePointer<Float>
+        of minibatch: WeightedRows, at x: UnsafePointer<Float>, times scale: Float, into list: SparseVector,
+        _ scratch: UnsafeMutablePointer<Float>
     ) -> Bool {
         let step = unsafe step(on: parameterPointer(x))
         let intercept = objective.intercept ? train.featureCount : nil
         return unsafe LinearScores(step: step, rows: train.rows, x: x, scale: scale, intercept: intercept)
-            .listGradient(of: chosen, weight: weight, into: list, scratch)
+            .listGradient(of: minibatch, into: list, scratch)
     }
 }
 
@@ -48,13 +61,13 @@ extension SoftmaxProblem: ListsGradients {
     var listShape: GradientListShape { train.listShape(outputs: objective.classes, l2: objective.l2) }
 
     func listGradient(
-        of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, times scale: Float, weight: Float,
-        into list: SparseVector, _ scratch: UnsafeMutablePointer<Float>
+        of minibatch: WeightedRows, at x: UnsafePointer<Float>, times scale: Float, into list: SparseVector,
+        _ scratch: UnsafeMutablePointer<Float>
     ) -> Bool {
         let step = unsafe SoftmaxStep(train, objective, on: parameterPointer(x))
         let intercept = objective.intercept ? train.featureCount * objective.classes : nil
         return unsafe LinearScores(step: step, rows: train.rows, x: x, scale: scale, intercept: intercept)
-            .listGradient(of: chosen, weight: weight, into: list, scratch)
+            .listGradient(of: minibatch, into: list, scratch)
     }
 }
 
@@ -77,15 +90,15 @@ extension SparseDataset {
     let intercept: Int?
 
     @inline(__always) func listGradient(
-        of chosen: UnsafeBufferPointer<Int>, weight: Float, into list: SparseVector,
-        _ scratch: UnsafeMutablePointer<Float>
+        of minibatch: WeightedRows, into list: SparseVector, _ scratch: UnsafeMutablePointer<Float>
     ) -> Bool {
+        let chosen = unsafe minibatch.chosen
         let width = unsafe step.outputCount
         let outputs = unsafe scratch
         let ofIntercept = unsafe scratch + width
         // The caller shrinks all parameters by the penalty, but the intercept has none.
         for k in 0..<width { unsafe ofIntercept[k] = intercept.map { unsafe -step.l2 * scale * x[$0 &+ k] } ?? 0 }
-        let share = weight / Float(max(1, chosen.count))
+        let sharePerRow = unsafe minibatch.sharePerRow
         var isFinite = true
         for i in 0..<chosen.count {
             unsafe prefetch(after: i, of: chosen)
@@ -93,6 +106,7 @@ extension SparseDataset {
             unsafe step.predict(row, into: outputs)
             for k in 0..<width { unsafe outputs[k] *= scale }
             if unsafe !step.differentiate(row, outputs) { isFinite = false }
+            let share = unsafe sharePerRow * (minibatch.weightOfRow?[row] ?? 1)
             for k in 0..<width {
                 unsafe outputs[k] *= share
                 unsafe ofIntercept[k] += outputs[k]
@@ -118,17 +132,19 @@ extension RatingsProblem: ListsGradients {
     /// The penalty is part of each rating's loss, so the list has all of it.
     var listShape: GradientListShape {
         GradientListShape(
-            width: 1, entriesPerRow: Double(2 * shape.factors + 2), scratchCount: shape.factors, penalty: 0)
+            width: 1, entriesPerRow: Double(2 * shape.factors + 2), scratchCount: shape.factors, penalty: 0,
+            isScalable: false)
     }
 
     func listGradient(
-        of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, times scale: Float, weight: Float,
-        into list: SparseVector, _ scratch: UnsafeMutablePointer<Float>
+        of minibatch: WeightedRows, at x: UnsafePointer<Float>, times scale: Float, into list: SparseVector,
+        _ scratch: UnsafeMutablePointer<Float>
     ) -> Bool {
-        precondition(scale == 1, "only a penalty on all parameters scales the model")
+        precondition(scale == 1, "the prediction of a rating is not linear in the model")
+        let chosen = unsafe minibatch.chosen
         let step = unsafe RatingStep(shape, ratings: train.rows, model: parameterPointer(x))
         let factors = shape.factors
-        let share = weight / Float(chosen.count)
+        let share = unsafe minibatch.sharePerRow
         let decay = share * Float(shape.l2)
         var isFinite = true
         for i in 0..<chosen.count {

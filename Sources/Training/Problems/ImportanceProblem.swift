@@ -40,6 +40,7 @@ final class ImportanceProblem: InPlaceProblem {
     var capabilities: ProblemCapabilities {
         ProblemCapabilities(
             inPlace: self,
+            listedRows: problem.capabilities.listedRows.map { WeightedLists(rows: $0, weights: weights) },
             flippingLabels: { () throws(InputError) in
                 throw InputError(
                     at: "\(Setting.byzantine) label-flip", "cannot be combined with \(Setting.order) importance")
@@ -87,6 +88,24 @@ final class ImportanceProblem: InPlaceProblem {
 
     func mergePeriod(replicas: Int, rows: Int) throws(InputError) -> MergePeriod {
         try problem.mergePeriod(replicas: replicas, rows: rows)
+    }
+}
+
+private struct WeightedLists: ListsGradients {
+    let rows: any ListsGradients
+    let weights: [Float]
+
+    var listShape: GradientListShape { rows.listShape }
+
+    func listGradient(
+        of minibatch: WeightedRows, at x: UnsafePointer<Float>, times scale: Float, into list: SparseVector,
+        _ scratch: UnsafeMutablePointer<Float>
+    ) -> Bool {
+        unsafe weights.withUnsafeBufferPointer { weights in
+            var weighted = unsafe minibatch
+            unsafe weighted.weightOfRow = weights.baseAddress
+            return unsafe rows.listGradient(of: weighted, at: x, times: scale, into: list, scratch)
+        }
     }
 }
 

@@ -14,6 +14,8 @@ internal import SwitchModel
     var linear: LinearProblem?
     /// The problem, if the gradient of a row is nonzero only at that row's features.
     var sparseRows: (any SparseRowProblem)?
+    /// The problem, if it can write the gradient of a minibatch as a list of nonzeros.
+    var listedRows: (any ListsGradients)?
     /// The rows, if the model's scores are linear in its parameters.
     var linearRows: LinearRows?
     /// The layers of a model on dense rows.
@@ -46,7 +48,8 @@ extension LinearProblem {
     public var capabilities: ProblemCapabilities {
         let rows = LinearRows(self, sparse: train, outputs: 1, loss: objective.loss)
         var capabilities = ProblemCapabilities(
-            inPlace: self, linear: self, sparseRows: self, linearRows: rows, steepestRow: steepestRow.of(rows),
+            inPlace: self, linear: self, sparseRows: self, listedRows: self, linearRows: rows,
+            steepestRow: steepestRow.of(rows),
             flippingLabels: { [self] () throws(InputError) in
                 LinearProblem(objective: objective, train: try train.relabelled { -$0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
@@ -71,7 +74,7 @@ extension SoftmaxProblem {
     public var capabilities: ProblemCapabilities {
         let last = Float(objective.classes - 1)
         var capabilities = ProblemCapabilities(
-            inPlace: self, sparseRows: self,
+            inPlace: self, sparseRows: self, listedRows: self,
             linearRows: LinearRows(self, sparse: train, outputs: objective.classes, loss: nil),
             flippingLabels: { [self] () throws(InputError) in
                 try SoftmaxProblem(
@@ -118,7 +121,7 @@ extension DenseProblem {
 extension RatingsProblem {
     public var capabilities: ProblemCapabilities {
         ProblemCapabilities(
-            inPlace: self, sparseRows: self, steepestRow: { [self] in steepestRating },
+            inPlace: self, sparseRows: self, listedRows: self, steepestRow: { [self] in steepestRating },
             releaseRows: { [self] in train.release(rows: $0) },
             constantLoss: { [self] in train.constantLoss(.squared, on: test) })
     }

@@ -1,31 +1,9 @@
 // Computes gradients that are 0 except at the coordinates of a few rows, and takes steps along them. The worker's
 // thread uses this code.
 
-internal import DataRows
 internal import Kernels
-internal import Losses
 internal import Messaging
 internal import Platform
-
-/// A range of adjacent parameters that a row's gradient changes together.
-struct ParameterRun: BitwiseCopyable {
-    var first: Int
-    var count: Int
-}
-
-/// A problem in which the gradient of a row is 0 except at a few coordinates.
-protocol SparseRowProblem: InPlaceProblem, ListsGradients {
-    /// The maximum number of `ParameterRun`s in a row, and the maximum number of parameters.
-    var largestRow: (runs: Int, parameters: Int) { get }
-    /// Writes the parameters of a row to `runs`, and returns the number of runs.
-    func findParameters(of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>) -> Int
-    /// Adds the mean gradient of some rows at `x` to `gradient`. Returns false if it is not finite. `outputs` has room
-    /// for the K scores of a softmax; other problems do not need it.
-    func addGradient(
-        of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
-        _ outputs: UnsafeMutablePointer<Float>?
-    ) -> Bool
-}
 
 /// Holds one worker's minibatches whose gradients have not been applied yet. Only the coordinates of their rows are
 /// read, computed and changed. The results are bit-identical to computing with dense vectors.
@@ -40,6 +18,10 @@ protocol SparseRowProblem: InPlaceProblem, ListsGradients {
     private let runs: PageBuffer<ParameterRun>
     private let values: PageBuffer<Float>
     private let runCounts: PageBuffer<Int>
+    /// For single rows, `copy` gathers the parameters into `gathered`, which is laid out like `values`. A step then
+    /// touches no long vector but the model. Nil if the copy is in a whole vector.
+    private let gathering: (problem: any GatheringProblem, row: RenumberedRow)?
+    private let gathered: PageBuffer<Float>
     /// The buffer capacity per minibatch.
     private let most: (runs: Int, parameters: Int)
 
@@ -55,6 +37,13 @@ protocol SparseRowProblem: InPlaceProblem, ListsGradients {
         runs = try PageBuffer(count: slots.multiplied(by: most.runs))
         values = try PageBuffer(count: slots.multiplied(by: most.parameters))
         runCounts = try PageBuffer(count: slots)
+        // A probe needs the copy in a whole vector.
+        if batch == 1, plan.options.attached.gradientProbe == nil, let own = problem.gathering {
+            gathering = (own, try RenumberedRow(mostFeatures: row.runs))
+        } else {
+            gathering = nil
+        }
+        gathered = try PageBuffer(count: gathering == nil ? 0 : values.count)
     }
 
     /// Samples the next rows as minibatch `slot`. Returns the number of parameters that they touch.
@@ -76,25 +65,70 @@ protocol SparseRowProblem: InPlaceProblem, ListsGradients {
         unsafe UnsafeBufferPointer(start: chosen.pointer + slot &* batch, count: batch)
     }
 
-    /// Calls `body` for each parameter of minibatch `slot`, with its place in the gradient. A parameter that several
-    /// rows share is visited once per row.
-    @inline(__always) private func forEachParameter(
-        _ slot: Int, _ body: (_ j: Int, _ value: UnsafeMutablePointer<Float>) -> Void
+    /// The parameters of the rows of minibatch `slot`.
+    @inline(__always) func runs(of slot: Int) -> UnsafeBufferPointer<ParameterRun> {
+        unsafe UnsafeBufferPointer(start: runs.pointer + slot &* most.runs, count: runCounts.pointer[slot])
+    }
+
+    /// Calls `body` for each run of minibatch `slot`, with the gradient's values for it. A run that several rows share
+    /// is visited once per row, and has zeros after the first time.
+    @inline(__always) func forEachRun(
+        _ slot: Int, _ body: (_ run: ParameterRun, _ values: UnsafeMutablePointer<Float>) -> Void
     ) {
-        let runs = unsafe runs.pointer + slot &* most.runs
+        let runs = unsafe runs(of: slot)
         var place = unsafe values.pointer + slot &* most.parameters
-        for i in unsafe 0..<runCounts.pointer[slot] {
+        for i in 0..<runs.count {
             let run = unsafe runs[i]
-            for k in 0..<run.count { unsafe body(run.first &+ k, place + k) }
+            // Two calls, so that the compiler removes the loops over a single parameter.
+            if run.count == 1 {
+                unsafe body(ParameterRun(first: run.first, count: 1), place)
+            } else {
+                unsafe body(run, place)
+            }
             unsafe place += run.count
         }
     }
 
-    /// Copies the parameters that minibatch `slot` touches from `x` to `own`.
+    /// Copies the parameters that minibatch `slot` touches from `x`. `own` is a whole vector that may hold the copy.
     func copy(_ slot: Int = 0, from x: Vector, to own: Vector) {
         let source = unsafe x.floats.baseAddress!
-        let target = unsafe own.floats.baseAddress!
-        unsafe forEachParameter(slot) { j, _ in unsafe target[j] = source[j] }
+        unsafe forEachRun(slot, copiedTo: own) { run, _, target in
+            run.forEachGroup { j, k in
+                unsafe storeFour(loadFour(source + j), at: target + k)
+            } rest: { j, k in
+                unsafe target[k] = source[j]
+            }
+        }
+    }
+
+    /// Like `forEachRun`, and also passes the place of the run's parameters in the copy.
+    @inline(__always) func forEachRun(
+        _ slot: Int, copiedTo own: Vector,
+        _ body: (_ run: ParameterRun, _ values: UnsafeMutablePointer<Float>, _ copy: UnsafeMutablePointer<Float>) ->
+            Void
+    ) {
+        guard gathered.count == 0 else {
+            let distance = unsafe gathered.pointer - values.pointer
+            return unsafe forEachRun(slot) { unsafe body($0, $1, $1 + distance) }
+        }
+        let whole = unsafe own.floats.baseAddress!
+        unsafe forEachRun(slot) { unsafe body($0, $1, whole + $0.first) }
+    }
+
+    /// Like `compute`, at the parameters that `copy` has read.
+    func computeAtCopy(_ slot: Int = 0, in own: Vector, _ zeros: Vector) -> Bool {
+        guard let gathering else { return compute(slot, at: own, zeros) }
+        let first = slot &* most.parameters
+        let gradient = unsafe values.pointer + first
+        let runs = unsafe runs(of: slot)
+        let count = unsafe runs.count &* (runs.first?.count ?? 0)
+        unsafe gradient.update(repeating: 0, count: count)
+        let isFinite = unsafe gathering.problem.addGradient(
+            of: chosen.pointer[slot], gathered: gathered.pointer + first, to: gradient, gathering.row,
+            outputs.pointer)
+        if !isFinite { unsafe gradient.update(repeating: 0, count: count) }
+        if weight != 1 { unsafe scale(gradient, by: weight, count: count) }
+        return isFinite
     }
 
     /// Computes the gradient of minibatch `slot` at `x`. If it is not finite, stores zeros and returns false. `zeros`
@@ -104,130 +138,63 @@ protocol SparseRowProblem: InPlaceProblem, ListsGradients {
         let sums = unsafe zeros.floats.baseAddress!
         let weight = weight
         let isFinite = unsafe problem.addGradient(of: rows, at: x.floats.baseAddress!, to: sums, outputs.pointer)
-        unsafe forEachParameter(slot) { j, value in
-            unsafe value.pointee = weight * sums[j]
-            // Clear the sum, so that a parameter shared by several rows gets its gradient only once.
-            unsafe sums[j] = 0
+        // Clear the sums, so that a parameter shared by several rows gets its gradient only once.
+        unsafe forEachRun(slot) { run, values in
+            run.forEachGroup { j, k in
+                unsafe storeFour(isFinite ? weight * loadFour(sums + j) : .zero, at: values + k)
+                unsafe storeFour(.zero, at: sums + j)
+            } rest: { j, k in
+                unsafe values[k] = isFinite ? weight * sums[j] : 0
+                unsafe sums[j] = 0
+            }
         }
-        if !isFinite { unsafe forEachParameter(slot) { _, value in unsafe value.pointee = 0 } }
         return isFinite
     }
 
     /// x -= stepSize times the gradient of minibatch `slot`.
     func descend(_ x: Vector, _ stepSize: Float, _ slot: Int = 0) {
         let target = unsafe x.floats.baseAddress!
-        unsafe forEachParameter(slot) { j, value in
-            unsafe target[j] = target[j].addingProduct(-stepSize, value.pointee)
+        unsafe forEachRun(slot) { run, values in
+            run.forEachGroup { j, k in
+                unsafe storeFour(loadFour(target + j).addingProduct(-stepSize, loadFour(values + k)), at: target + j)
+            } rest: { j, k in
+                unsafe target[j].addProduct(-stepSize, values[k])
+            }
         }
     }
 
     func compareGradients(_ slot: Int, at x: Vector, _ probe: GradientProbe) {
         unsafe probe.compare(rows(of: slot)) { atRead, atWrite in
-            unsafe forEachParameter(slot) { j, value in unsafe atRead.floats[j] += value.pointee / weight }
+            unsafe forEachRun(slot) { run, values in
+                for k in 0..<run.count { unsafe atRead.floats[run.first + k] += values[k] / weight }
+            }
             unsafe probe.addGradient(of: rows(of: slot), at: x.floats.baseAddress!, to: atWrite)
         }
     }
 }
 
-extension SparseDataset {
-    /// Upper bounds on a row's runs and parameters. Each feature and the intercept have `width` parameters.
-    fileprivate func largestRow(width: Int) -> (runs: Int, parameters: Int) {
-        (longestRow + 1, (longestRow + 1) * width)
-    }
+@inline(__always) private func loadFour(_ floats: UnsafePointer<Float>) -> SIMD4<Float> {
+    unsafe UnsafeRawPointer(floats).loadUnaligned(as: SIMD4<Float>.self)
+}
 
-    /// Writes a row's parameter ranges to `runs`. The intercept's parameters, if any, follow the last feature's.
-    fileprivate func findParameters(
-        of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>, width: Int, intercept: Bool
-    ) -> Int {
-        let start = unsafe rows.rowOffsets[row]
-        let end = unsafe rows.rowOffsets[row + 1]
-        for k in start..<end {
-            unsafe runs[k &- start] = ParameterRun(first: Int(rows.indices[k]) &* width, count: width)
+@inline(__always) private func storeFour(_ four: SIMD4<Float>, at floats: UnsafeMutablePointer<Float>) {
+    unsafe UnsafeMutableRawPointer(floats).storeBytes(of: four, as: SIMD4<Float>.self)
+}
+
+extension ParameterRun {
+    /// Calls `group` for each four parameters, and `rest` for each remaining one. Both get the index j in the model and
+    /// the index k in the run. The compiler's own vector loops only begin at 32 floats, which few runs have.
+    @inline(__always) fileprivate func forEachGroup(
+        _ group: (_ j: Int, _ k: Int) -> Void, rest: (_ j: Int, _ k: Int) -> Void
+    ) {
+        var k = 0
+        while k &+ 4 <= count {
+            group(first &+ k, k)
+            k &+= 4
         }
-        if intercept { unsafe runs[end - start] = ParameterRun(first: featureCount * width, count: width) }
-        return end - start + (intercept ? 1 : 0)
-    }
-}
-
-extension LinearProblem: SparseRowProblem {
-    var largestRow: (runs: Int, parameters: Int) { train.largestRow(width: 1) }
-
-    func findParameters(of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>) -> Int {
-        unsafe train.findParameters(of: row, runs, width: 1, intercept: objective.intercept)
-    }
-
-    func addGradient(
-        of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
-        _ outputs: UnsafeMutablePointer<Float>?
-    ) -> Bool {
-        var output: Float = 0
-        return unsafe addGradients(chosen, step(on: parameterPointer(x)), to: step(on: atomics(gradient)), &output)
-    }
-
-    /// Creates a step on `model`, without a penalty.
-    func step(on model: ParameterPointer) -> LinearStep {
-        unsafe LinearStep(
-            objective: objective, features: train.featureCount, rows: train.rows, model: model, penaltyWeights: nil)
-    }
-}
-
-extension SoftmaxProblem: SparseRowProblem {
-    var largestRow: (runs: Int, parameters: Int) { train.largestRow(width: objective.classes) }
-
-    func findParameters(of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>) -> Int {
-        unsafe train.findParameters(of: row, runs, width: objective.classes, intercept: objective.intercept)
-    }
-
-    func addGradient(
-        of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
-        _ outputs: UnsafeMutablePointer<Float>?
-    ) -> Bool {
-        let read = unsafe SoftmaxStep(train, objective, on: parameterPointer(x))
-        return unsafe addGradients(chosen, read, to: SoftmaxStep(train, objective, on: atomics(gradient)), outputs!)
-    }
-}
-
-/// Computes the mean gradient of the `chosen` rows at the parameters of `model`, without a penalty, and adds it to the
-/// parameters of `sums`.
-private func addGradients<Step: RowStep>(
-    _ chosen: UnsafeBufferPointer<Int>, _ model: Step, to sums: Step, _ outputs: UnsafeMutablePointer<Float>
-) -> Bool {
-    let share = 1 / Float(max(1, chosen.count))
-    var isFinite = true
-    for i in 0..<chosen.count {
-        if unsafe !model.read(chosen[i], into: outputs) { isFinite = false }
-        unsafe sums.apply(chosen[i], outputs, stepSize: -share)
-    }
-    return isFinite
-}
-
-extension RatingsProblem: SparseRowProblem {
-    var largestRow: (runs: Int, parameters: Int) { (4, 2 * shape.factors + 2) }
-
-    func findParameters(of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>) -> Int {
-        let rating = unsafe train.rows[row]
-        let user = Int(rating.user)
-        let item = Int(rating.item)
-        unsafe runs[0] = ParameterRun(first: user * shape.factors, count: shape.factors)
-        unsafe runs[1] = ParameterRun(first: shape.itemFactors + item * shape.factors, count: shape.factors)
-        unsafe runs[2] = ParameterRun(first: shape.userBiases + user, count: 1)
-        unsafe runs[3] = ParameterRun(first: shape.itemBiases + item, count: 1)
-        return 4
-    }
-
-    func addGradient(
-        of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
-        _ outputs: UnsafeMutablePointer<Float>?
-    ) -> Bool {
-        let step = unsafe RatingStep(shape, ratings: train.rows, model: parameterPointer(x))
-        let share = 1 / Float(chosen.count)
-        var isFinite = true
-        for i in 0..<chosen.count {
-            let row = unsafe chosen[i]
-            let error = unsafe step.prediction(row) - step.target(row)
-            isFinite = isFinite && error.isFinite
-            unsafe step.accumulate(row, derivative: error, share: share, into: gradient)
+        while k < count {
+            rest(first &+ k, k)
+            k &+= 1
         }
-        return isFinite
     }
 }

@@ -50,6 +50,8 @@ public struct ExchangeShape: Sendable {
     var computeShares = [1.0]
     /// Whether messages are lists of nonzeros, and are counted as such.
     var sendsLists = false
+    /// Whether all workers have the same x in memory.
+    var sharesModel = false
     /// Whether the exchange averages models by `RankWorker.modelWeights`.
     var weighsModels = false
     /// The seconds that a step spends on fetching and updating, in addition to computing the gradient.

@@ -154,7 +154,6 @@ struct NetworkTests {
         ("gradient-aggregation --clock virtual --network net --latency 1ms", "cannot be combined with --latency"),
         ("gradient-aggregation --clock virtual --network data.csv", "data.csv:1"),
         ("gradient-aggregation --clock virtual --network net --svg net", "net"),
-        ("gradient-aggregation --workers 4 --collective hierarchical", "needs a network file with groups"),
         ("gradient-aggregation --workers 3 --collective hierarchical:groups=2", "groups of equal size"),
         ("gradient-aggregation --clock virtual --overlap", "needs a model with several layers"),
         ("gradient-aggregation --hidden 4 --overlap", "--overlap needs --clock"),
@@ -163,5 +162,12 @@ struct NetworkTests {
     ])
     func `an option that cannot work is refused`(options: String, fragment: String) throws {
         try expectRefusal("\(train) \(options)", in: workspace, [fragment])
+    }
+
+    @Test(arguments: [
+        ("", true), ("--collective ring-allreduce", true), ("--collective parameter-server", false),
+    ]) func `the output says if top-k chooses within chunks`(collective: String, hasChunks: Bool) throws {
+        let outcome = try workspace.relaxed("\(train) ec-sgd --workers 4 --codec top-k:fraction=0.5 \(collective)")
+        #expect(outcome.code == 0 && (outcome.output + outcome.errors).contains("chunks") == hasChunks)
     }
 }

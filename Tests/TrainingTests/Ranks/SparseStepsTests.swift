@@ -10,7 +10,39 @@ import Testing
 
 @testable import Training
 
-/// Sparse steps give the model of dense steps. A limit on the gradient's norm that never binds makes the steps dense.
+/// A problem that offers no sparse gradients, so that all steps on it are dense.
+struct WithDenseSteps: MinibatchProblem {
+    let problem: any MinibatchProblem
+
+    init(_ problem: any MinibatchProblem) { self.problem = problem }
+
+    var capabilities: ProblemCapabilities {
+        var own = problem.capabilities
+        own.inPlace = GradientProblem(problem)
+        own.linear = nil
+        own.sparseRows = nil
+        own.listedRows = nil
+        return own
+    }
+
+    var parameterCount: Int { problem.parameterCount }
+    var rowCount: Int { problem.rowCount }
+    var hasSparseGradients: Bool { problem.hasSparseGradients }
+    var hasPenalty: Bool { problem.hasPenalty }
+    var automaticStepSize: Double { problem.automaticStepSize }
+    var summary: ProblemSummary { problem.summary }
+    func initialParameters(seed: UInt64) -> [Float] { problem.initialParameters(seed: seed) }
+
+    func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
+        try problem.makeGradients(batchSize: batchSize)
+    }
+
+    func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
+        try problem.makeEvaluator(team: team)
+    }
+}
+
+/// Sparse steps give the model of dense steps.
 @Suite struct SparseStepsTests {
     private static let rows = try! skewedRows(96, features: 6_000)
 
@@ -37,12 +69,6 @@ import Testing
         return options
     }
 
-    private func dense(_ options: TrainingOptions) -> TrainingOptions {
-        var options = options
-        options.stepRule.clipNorm = 1e30
-        return options
-    }
-
     private func expectClose(_ a: [Float], _ b: [Float], _ note: Comment) {
         let largest = b.map(abs).max() ?? 0
         #expect(largest > 0.01 && zip(a, b).allSatisfy { abs($0 - $1) <= 2e-5 * largest }, note)
@@ -52,11 +78,10 @@ import Testing
     @discardableResult private func compare(_ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions)
         throws -> [[Float]]
     {
-        let runs = try [options, dense(options)].map { try trainingRun(problem, workers: workers, $0) }
+        let runs = try [problem, WithDenseSteps(problem)].map { try trainingRun($0, workers: workers, options) }
         let results = try runs.map { try $0.run() }
         let note: Comment = "\(options.algorithm), N = \(workers)"
-        // `ad-psgd` has the sparse gradients of `asgd`.
-        #expect("\(options.algorithm)" == "ad-psgd" || runs.map { $0.ranks[0].sparse != nil } == [true, false], note)
+        #expect(runs.map(\.computesSparseGradients) == [true, false], note)
         expectClose(results[0].parameters, results[1].parameters, note)
         if case .virtual = options.clock.kind {
             let exchanges = results.map(\.record.exchange)
@@ -96,14 +121,18 @@ import Testing
     @Test func `a penalty that shrinks the model beyond the range of floats`() throws {
         var options = try options("gradient-aggregation", clock: "native")
         options.epochs = 4
-        try compare(LinearProblem(objective: LinearObjective(l2: 4), train: Self.rows), workers: 2, options)
+        for workers in [2, 5] {
+            try compare(LinearProblem(objective: LinearObjective(l2: 4), train: Self.rows), workers: workers, options)
+        }
+        options.epochs = 8
+        try compare(SoftmaxProblem(l2: 4, train: skewedRows(96, features: 3_000, classes: 3)), workers: 5, options)
     }
 
     @Test(arguments: [("dsgd:order=mix-step", 3), ("local-sgd:period=2", 5), ("backup-workers:take=2", 5)])
     func `a penalty that would not shrink all models alike takes dense steps`(algorithm: String, workers: Int) throws {
         let options = try options(algorithm, clock: "virtual")
-        let models = try [options, dense(options)].map {
-            try trainingRun(problem("penalty"), workers: workers, $0).run()
+        let models = try [problem("penalty"), WithDenseSteps(problem("penalty"))].map {
+            try trainingRun($0, workers: workers, options).run()
         }
         expectClose(models[0].parameters, models[1].parameters, "\(algorithm)")
     }
@@ -111,24 +140,96 @@ import Testing
     @Test func `lists travel between processes`() throws {
         let options = try options("gradient-aggregation", clock: "native", collective: "ring-allreduce")
         let result = try ProcessRunTests.result(options, problem: { _ in try problem("penalty") })
-        let expected = try trainingRun(problem("penalty"), workers: 4, dense(options)).run()
+        let expected = try trainingRun(WithDenseSteps(problem("penalty")), workers: 4, options).run()
         expectClose(result.parameters, expected.parameters, "processes")
         var simulated = options
         simulated.clock = clockOptions("virtual")
         #expect(try trainingRun(problem("penalty"), workers: 4, simulated).run().parameters == result.parameters)
     }
 
-    @Test func `the note on passes gives their ratio, and what causes them`() throws {
-        func plan(_ options: TrainingOptions) throws -> RankPlan {
-            (try trainingRun(problem(), workers: 2, options).runner as! RankRunner).group.local.plan
+    @Test(arguments: ["linear", "penalty", "softmax", "ratings"], [1, 2, 3, 8, 33])
+    func `owners of one model give the model of the ring, and repeat their bits`(kind: String, workers: Int) throws {
+        let problem = try problem(kind)
+        func run(_ clock: String, _ collective: String?) throws -> (x: [Float], isShared: Bool) {
+            var options = try options("gradient-aggregation", clock: clock, collective: collective)
+            options.epochs = 3
+            options.evaluationsPerEpoch = 1
+            let run = try trainingRun(problem, workers: workers, options)
+            return (try run.run().parameters, workers > 1 && run.ranks.allSatisfy { $0.x === run.ranks[0].x })
         }
-        var options = try options("dsgd:period=10", clock: "native")
-        let passes = ModelPasses(plan: try plan(options))
-        #expect(passes.figure(passOverRows: 8.9) == nil)
-        let parts = try #require(passes.figure(passOverRows: 25)?.text?.parts)
-        #expect(parts.contains { if case .number(25, _) = $0 { true } else { false } })
-        #expect(passes.plan.remedyForPasses == "dsgd:period=40 makes fewer passes")
-        options.stepRule.momentum = 0.9
-        #expect(try plan(options).remedyForPasses == "--momentum makes every step dense")
+        let owned = try run("native", nil)
+        #expect(owned.isShared == (workers >= 4))
+        #expect(try run("native", nil).x == owned.x)
+        expectClose(owned.x, try run("native", "ring-allreduce").x, "ring")
+        expectClose(owned.x, try run("virtual", nil).x, "virtual")
+    }
+
+    @Test(arguments: ["weight decay", "clipping", "importance", "large batch"], ["linear", "softmax"])
+    func `ordinary options keep the steps sparse`(option: String, kind: String) throws {
+        let isLarge = option == "large batch"
+        let rows = try skewedRows(
+            isLarge ? 2_200 : 96, features: isLarge ? 150_000 : 6_000, classes: kind == "linear" ? 2 : 3)
+        let problem: any MinibatchProblem =
+            kind == "linear"
+            ? LinearProblem(objective: LinearObjective(), train: rows) : try SoftmaxProblem(l2: 0, train: rows)
+        let runs = [
+            ("gradient-aggregation", "native"), ("gradient-aggregation", "virtual"), ("local-sgd:period=2", "native"),
+        ]
+        for (algorithm, clock) in runs.prefix(isLarge ? 1 : 3) {
+            var options = try options(algorithm, clock: clock)
+            switch option {
+            case "weight decay": options.stepRule.weightDecay = 0.05
+            case "clipping": options.stepRule.clipNorm = 0.5
+            case "importance":
+                options.order = .withReplacement
+                options.orderVariant = .importance
+            default:
+                options.batchSize = 1_025
+                options.epochs = 4
+            }
+            try compare(problem, workers: isLarge ? 2 : 4, options)
+        }
+    }
+
+    @Test(arguments: ["asgd", "dc-asgd", "rennala-sgd", "ringmaster-asgd", "delayed-sgd"], [2, 3])
+    func `servers give the bits and modelled times of dense gradients`(algorithm: String, classes: Int) throws {
+        let rows = try skewedRows(96, features: 3_000, classes: classes)
+        let problem: any MinibatchProblem =
+            classes == 2
+            ? LinearProblem(objective: LinearObjective(), train: rows) : try SoftmaxProblem(l2: 0, train: rows)
+        for batchSize in [1, 3] {
+            var options = try options(algorithm, clock: "virtual")
+            options.batchSize = batchSize
+            let workers = algorithm == "delayed-sgd" ? 1 : 3
+            try compare(problem, workers: workers, options)
+            let models = try [problem, WithDenseSteps(problem)].map {
+                try trainingRun($0, workers: workers, options).run()
+            }
+            #expect(models[0].parameters == models[1].parameters)
+        }
+    }
+
+    @Test(
+        arguments: ["fedavg:period=2", "fedavg:local-epochs=1,participants=0.5,outer-step=0.7"], ["native", "virtual"])
+    func `federated rounds of lists give the dense model`(algorithm: String, clock: String) throws {
+        let rows = try skewedRows(97, features: 1 << 18)
+        var options = try options(algorithm, clock: clock)
+        options.epochs = 2
+        try compare(LinearProblem(objective: LinearObjective(), train: rows), workers: 4, options)
+    }
+
+    @Test func `delayed lists with a small penalty give nearly the dense model`() throws {
+        let rows = try skewedRows(48, features: 1 << 18)
+        let options = try options("delayed-sgd:law=uniform:0-3", clock: "native")
+        try compare(LinearProblem(objective: LinearObjective(l2: 2e-5), train: rows), workers: 1, options)
+    }
+}
+
+extension TrainingRun {
+    /// Whether no rank has computed a dense gradient, or would do so.
+    var computesSparseGradients: Bool {
+        let plan = (runner as! RankRunner).group.local.plan
+        if case .vectors? = plan.store { return plan.listedRows != nil }
+        return plan.listedRows != nil || plan.store != nil
     }
 }

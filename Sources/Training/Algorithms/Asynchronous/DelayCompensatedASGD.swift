@@ -1,6 +1,7 @@
 // dc-asgd: asynchronous SGD that corrects gradients for their delay (Zheng et al. 2017). The thread of each worker runs
 // this code.
 
+internal import Kernels
 public import Messaging
 public import Platform
 internal import SwitchModel
@@ -9,8 +10,8 @@ internal import SwitchModel
 /// This estimates the gradient at the current model, with g g in place of the second derivative.
 ///
 /// With `adaptive=yes`, lambda is divided in each element by sqrt(m + 1e-7), where m is a moving mean of g g (decay
-/// 0.95) that the server keeps. Workers send only g: the server remembers which model each worker has read. Gradients
-/// are sent as whole vectors, also for sparse rows.
+/// 0.95) that the server keeps. Workers send only g: the server remembers which model each worker has read. All of m
+/// decays in each step, so this form cannot take sparse steps.
 ///
 /// The correction undoes a share gamma lambda g g of the changes that other workers made since the read. With a large
 /// gradient, this share could exceed 1, and a single row could make the run diverge. So the share is limited to 1 / (1
@@ -57,7 +58,7 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
     public var exchange: ExchangeShape { shape(.asgd) }
     /// The size of the server's extra state: the moving mean of g g, if the correction is adaptive.
     public var serverStateCount: Int { isAdaptive ? plan.problem.parameterCount : 0 }
-    var store: GradientStore { .vectors }
+    var store: GradientStore { isAdaptive ? .vectors : plan.storeOfCoordinates }
     var needsReadModel: Bool { true }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
@@ -76,7 +77,7 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
 
     func apply(_ g: Vector, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float, tau: UInt64) {
         let size = delayed.size(stepSize, tau: tau)
-        let limit = limitsCorrection ? 1 / (size * Float(1 + tau)) : .infinity
+        let limit = limit(size, tau: tau)
         if optimizer.hasNoOptimizer {
             return descend(x, along: g, from: read, meanSquare: serverState, size, limit: limit)
         }
@@ -87,6 +88,25 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
         corrected.fill(with: 0)
         descend(corrected, along: g, from: lag, meanSquare: serverState, -1, limit: limit)
         optimizer.descend(x, along: corrected, size)
+    }
+
+    func apply(
+        _ rows: SparseGradients, _ slot: Int, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float,
+        tau: UInt64
+    ) {
+        let size = delayed.size(stepSize, tau: tau)
+        let limit = limit(size, tau: tau)
+        let now = unsafe x.floats.baseAddress!
+        unsafe rows.forEachRun(slot, copiedTo: read) { run, g, old in
+            unsafe descendCompensated(
+                now + run.first, along: g, from: old, lambda: lambda, limit: limit, stepSize: size,
+                count: run.count)
+        }
+    }
+
+    /// The largest factor on x_now - x_read.
+    private func limit(_ stepSize: Float, tau: UInt64) -> Float {
+        limitsCorrection ? 1 / (stepSize * Float(1 + tau)) : .infinity
     }
 
     private func descend(

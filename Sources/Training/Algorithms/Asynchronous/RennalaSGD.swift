@@ -8,7 +8,7 @@ public import Platform
 /// It drops gradients of an older x, and their workers read the model again. So tau is always 0.
 ///
 /// An epoch has enough updates to use all rows. A dropped gradient does not count as a sample. Gradients that are still
-/// collected when the run ends count as dropped. Gradients are sent and summed as whole vectors, also for sparse rows.
+/// collected when the run ends count as dropped.
 @_documentation(visibility: internal)
 public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
@@ -19,7 +19,14 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         options: Set<AlgorithmOption>.optimizer.union([.recordOrder])
     ).with(rule: "x -= gamma (mean of the first `batch` gradients at the current x)")
 
+    /// The parameters at which the sum of sparse gradients may not be 0.
+    private final class Journal: @unchecked Sendable {
+        // Sendable: only the thread that holds the server's lock uses it.
+        var runs: [ParameterRun] = []
+    }
+
     private let batch: Int
+    private let journal = Journal()
     let optimizer: ServerOptimizer
     public let plan: RunPlan
 
@@ -35,7 +42,8 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     public var gradientsPerUpdate: Int { batch }
     /// The size of the server's extra state: the sum of the collected gradients, and their count.
     public var serverStateCount: Int { plan.problem.parameterCount + 1 }
-    var store: GradientStore { .vectors }
+    /// A batch that covers the model several times is applied faster as a whole vector.
+    var store: GradientStore { plan.listedRows(listing: batch / 4) == nil ? .vectors : plan.storeOfCoordinates }
     func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: 0, rowsInMean: batch) }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
@@ -61,10 +69,34 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         sum[d] += 1
         if sum[d] < Float(batch) { return }
         if optimizer.hasNoOptimizer {
-            x.add(-stepSize / Float(batch), times: sum, in: 0..<d)
+            x.descend(stepSize / Float(batch), along: sum, from: 0)
         } else {
             optimizer.descend(x, along: sum, stepSize, share: 1 / Float(batch))
         }
         sum.fill(with: 0)
+    }
+
+    func apply(
+        _ rows: SparseGradients, _ slot: Int, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float,
+        tau: UInt64
+    ) {
+        let d = x.count
+        let sum = unsafe serverState.floats.baseAddress!
+        let model = unsafe x.floats.baseAddress!
+        unsafe rows.forEachRun(slot) { run, g in
+            for k in 0..<run.count { unsafe sum[run.first &+ k] += g[k] }
+        }
+        unsafe journal.runs.append(contentsOf: rows.runs(of: slot))
+        serverState[d] += 1
+        if serverState[d] < Float(batch) { return }
+        let factor = -stepSize / Float(batch)
+        for run in journal.runs {
+            for j in run.first..<run.first &+ run.count {
+                unsafe model[j].addProduct(factor, sum[j])
+                unsafe sum[j] = 0
+            }
+        }
+        journal.runs.removeAll(keepingCapacity: true)
+        serverState[d] = 0
     }
 }

@@ -59,7 +59,7 @@ public struct ADPSGD: StatefulAlgorithm {
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        guard plan.sparseRows() != nil, let problem = plan.rowsOfSparseGradients else { return State(rows: nil) }
+        guard case .coordinates(let problem) = store else { return State(rows: nil) }
         return State(rows: try SparseGradients(problem, plan, worker.sampler))
     }
 
@@ -78,6 +78,7 @@ public struct ADPSGD: StatefulAlgorithm {
                 let other = windows[partner] ?? communicator.window(.parameters, on: partner)
                 windows[partner] = other
                 try other.average(with: own)
+                worker.countPass()
                 expected += 1
             }
             let version = try own.push(worker.gradient) { x, g in state.descend(x, step.size, along: g) }
@@ -86,6 +87,10 @@ public struct ADPSGD: StatefulAlgorithm {
             number += 1
         }
     }
+}
+
+extension ADPSGD: StoresGradients {
+    var store: GradientStore { plan.listedRows() == nil ? .vectors : plan.storeOfCoordinates }
 }
 
 extension ADPSGD.State {
@@ -97,7 +102,7 @@ extension ADPSGD.State {
             return version
         }
         let version = try own.pull(floats: rows.choose(worker.sampler)) { rows.copy(from: $0, to: worker.x) }
-        try worker.compute { rows.compute(at: worker.x, worker.gradient) }
+        try worker.computeTimed { rows.computeAtCopy(in: worker.x, worker.gradient) }
         return version
     }
 

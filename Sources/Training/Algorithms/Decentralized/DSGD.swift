@@ -94,6 +94,7 @@ public struct DSGD: StatefulAlgorithm {
             if alone == period {
                 try neighbours.mix(vector, into: mixed, round: round, step: step.t, over: communicator)
                 vector.swap(with: mixed)
+                if worker.sparse != nil { worker.countPass() }
                 round += 1
                 alone = 0
             }
@@ -104,8 +105,8 @@ public struct DSGD: StatefulAlgorithm {
 
 extension DSGD: StepsSparsely {
     /// A sparse step would take the penalty at the mixed model, but `mix-step` takes it at the worker's old one.
-    var sparseRows: (any SparseRowProblem)? {
-        guard sent == .models, let rows = plan.sparseRows() else { return nil }
+    var listedRows: (any ListsGradients)? {
+        guard sent == .models, let rows = plan.listedRows() else { return nil }
         return order == .stepMix || rows.listShape.penalty == 0 ? rows : nil
     }
 }

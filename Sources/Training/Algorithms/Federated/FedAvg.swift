@@ -10,7 +10,7 @@ public import Platform
 ///
 /// With `prox` this is FedProx (Li et al. 2020), and with `outer=adam` FedAdam (Reddi et al. 2021).
 @_documentation(visibility: internal)
-public struct FedAvg: FederatedAlgorithm, StatefulAlgorithm {
+public struct FedAvg: FederatedAlgorithm, StatefulAlgorithm, StepsSparsely {
     public static let facts = AlgorithmFacts.federated(
         name: "fedavg", summary: "drawn clients train alone; a server averages their changes",
         section: "McMahan et al. 2017",
@@ -18,10 +18,13 @@ public struct FedAvg: FederatedAlgorithm, StatefulAlgorithm {
     ).with(rule: "drawn clients: y_n = local steps from x; x += eta (mean of y_n - x, by rows)")
 
     private let rounds: Rounds
+    private let lists: ListRounds?
+    var listedRows: (any ListsGradients)? { lists?.rows }
     public var federation: Federation { rounds.federation }
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         rounds = try Rounds(&settings, for: run, takesProx: true)
+        lists = try ListRounds(rounds, for: run)
     }
 
     public func ranks(workers: Int) -> Int { workers + 1 }
@@ -39,6 +42,10 @@ public struct FedAvg: FederatedAlgorithm, StatefulAlgorithm {
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        if let lists {
+            return try worker.isServer
+                ? lists.serve(worker, over: communicator) : lists.answer(worker, over: communicator)
+        }
         if worker.isServer { return try rounds.serve(worker, over: communicator) }
         try rounds.answer(worker, over: communicator) { turn in
             try rounds.train(worker, turn)

@@ -66,6 +66,10 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, AdjustsAutomatic
     }
 }
 
+extension MinibatchSGD: StepsSparsely {
+    var listedRows: (any ListsGradients)? { plan.workers == 1 && plan.hasLargeModel ? plan.listedRows() : nil }
+}
+
 /// Reads the model for the next B rows, and stores their derivatives. The last minibatch of an epoch may have fewer
 /// rows. Returns the number of rows, or 0 if the minibatch is not complete yet.
 @inline(__always) func readBatch(_ worker: SharedWorker, _ step: some RowStep, _ cursor: inout RowCursor) -> Int {

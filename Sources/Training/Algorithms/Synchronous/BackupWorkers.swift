@@ -21,20 +21,20 @@ public struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
 
     private let take: Int
     private let fastest: FastestWorkers
-    let sparseRows: (any SparseRowProblem)?
+    let listedRows: (any ListsGradients)?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let fewestBackups = run.options.derived.hasVersion04Defaults ? 0 : 1
         let standard = max(1, run.workers - max(fewestBackups, run.workers / 10))
         take = try settings.integer("take", default: standard, in: 1...run.workers)
         fastest = FastestWorkers(run)
-        sparseRows = run.sparseRows(listing: take)
+        listedRows = run.listedRows(listing: take)
     }
 
     public func ranks(workers: Int) -> Int { fastest.ranks(workers: workers) }
     public var serverEnds: Bool { true }
     public var gradientsTaken: Int? { take }
-    public var exchange: ExchangeShape { fastest.exchange(sendsLists: sparseRows != nil) }
+    public var exchange: ExchangeShape { fastest.exchange(sendsLists: listedRows != nil) }
 
     public struct State {
         let traffic: any RoundTraffic

@@ -49,5 +49,5 @@ public struct ModelAggregation: StatefulAlgorithm {
 }
 
 extension ModelAggregation: StepsSparsely {
-    var sparseRows: (any SparseRowProblem)? { reducer.sparseRows }
+    var listedRows: (any ListsGradients)? { reducer.listedRows }
 }

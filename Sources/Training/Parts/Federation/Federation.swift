@@ -68,14 +68,22 @@ public final class Federation: @unchecked Sendable {
     /// has.
     func add(_ delta: Span<Float>, of client: Int, rows: Int, weight: Float, factor: Float = 1) {
         mean.add(delta, of: client, weight: weight, factor: factor)
-        waitingRows.value.add(UInt64(local.visited(of: Double(rows))), ordering: .relaxed)
+        count(rows: rows)
     }
+
+    /// Counts the training of a client with this many rows for the server's next step.
+    func count(rows: Int) { waitingRows.value.add(UInt64(local.visited(of: Double(rows))), ordering: .relaxed) }
 
     /// Moves x along the mean of the changes that were added.
     func step(_ x: Vector, round: UInt64, by worker: RankWorker) {
         optimizer.move(x, by: mean.finish(round: round, by: worker), outer.size)
-        usedRows.value.add(waitingRows.value.exchange(0, ordering: .relaxed), ordering: .relaxed)
+        countStep()
     }
+
+    func countStep() { usedRows.value.add(waitingRows.value.exchange(0, ordering: .relaxed), ordering: .relaxed) }
+
+    /// Whether the clients follow their gradients alone, and the server adds a multiple of their mean change.
+    var hasPlainSteps: Bool { !local.hasProx && outer.isPlain }
 
     /// The average number of minibatches that all clients of a round compute together.
     var minibatchesPerRound: Double {

@@ -1,6 +1,7 @@
 // Makes the local steps of clients. Runs on the thread of each client.
 
 internal import DataRows
+internal import Kernels
 internal import Messaging
 internal import Platform
 
@@ -73,6 +74,8 @@ struct LocalTraining: Sendable {
         }
     }
 
+    var hasProx: Bool { prox > 0 }
+
     /// The rows that a client with `rows` rows visits in a round.
     func visited(of rows: Double) -> Double {
         switch length {
@@ -133,6 +136,27 @@ struct LocalTraining: Sendable {
                 space.optimizer.descend(y, along: g, stepSize, share: 1, in: 0..<y.count)
             }
             y.add(-1, times: space.start)
+            return true
+        }
+    }
+
+    /// Trains the model in `y` by sparse `steps`, whose journal then has the changes. If a gradient is not finite, the
+    /// client stops there, and the run ends as diverged.
+    func train(_ y: Vector, of client: RankWorker, by steps: SparseDescent, stepSize: Float) throws {
+        let rows = client.rowCount
+        let count = self.steps(of: rows)
+        let stop = client.schedule.stop
+        try client.compute(steps: count) {
+            Double(batchSize(ofStep: $0, rows)) / Double(plan.options.batchSize)
+        } body: {
+            for step in 0..<count where !stop.isRequested {
+                client.sampler.advance(rows: batchSize(ofStep: step, rows))
+                let isFinite = unsafe client.sampler.chosen.withUnsafeBufferPointer {
+                    unsafe steps.listGradient(of: WeightedRows(chosen: $0, weight: 1), at: y, into: steps.own)
+                }
+                guard isFinite else { return false }
+                steps.descend(y, stepSize, share: 1)
+            }
             return true
         }
     }

@@ -85,9 +85,7 @@ public final class Rounds: @unchecked Sendable {
         let rows = server.schedule.workerRows
         if uplink.readsInPlace { lent = server.x }
         while let step = try server.nextStep() {
-            let clients = draw.clients(inRound: step.t)
-            self.step = step
-            for (seat, client) in clients.enumerated() { seatOfClient[client] = seat }
+            let clients = seatClients(for: step)
             for client in clients {
                 for vector in vectors { try communicator.post(vector, to: client, isReadInPlace: vector === lent) }
             }
@@ -108,6 +106,14 @@ public final class Rounds: @unchecked Sendable {
             }
             server.run.show(done: step.t + 1)
         }
+    }
+
+    /// Draws the clients of a round, and gives each a seat. Returns their ranks.
+    func seatClients(for step: RankWorker.Step) -> [Int] {
+        let clients = draw.clients(inRound: step.t)
+        self.step = step
+        for (seat, client) in clients.enumerated() { seatOfClient[client] = seat }
+        return clients
     }
 
     /// A client's loop, which ends with the run. `work` is called in each round for which the client is drawn.
@@ -156,7 +162,8 @@ public final class Rounds: @unchecked Sendable {
         return turn
     }
 
-    private func announcedTurn(of client: RankWorker) -> Turn {
+    /// The turn of a client that has just received the server's message.
+    func announcedTurn(of client: RankWorker) -> Turn {
         Turn(step: step, seat: seatOfClient[client.rank], vectors: seats[seatOfClient[client.rank]])
     }
 

@@ -3,6 +3,7 @@
 
 internal import Collectives
 internal import Compression
+internal import Kernels
 internal import Messaging
 internal import Platform
 
@@ -93,6 +94,21 @@ final class Uplink: @unchecked Sendable {
     func post(_ vector: Vector, seat: Int, part: Int, to server: Int, over communicator: Communicator) throws {
         if codec != nil { return try seatEnds[seat].post(part, to: server, over: communicator) }
         try communicator.post(vector, to: server, isReadInPlace: readsInPlace)
+    }
+
+    /// The size of a list without duplicates under the codec `nonzeros`.
+    func price(of list: SparseVector) -> Int {
+        unsafe NonzerosCodec.encodedBytes(count: elements, nonzeros: list.entries.nonzeroCount)
+    }
+
+    /// Sends a list in place of the codec's message, and counts it as that message.
+    func send(_ list: SparseVector, seat: Int, to server: Int, over communicator: Communicator) throws {
+        let bytes = unsafe list.entries.bytes
+        let price = price(of: list)
+        seatEnds[seat].countUpload(encodedBytes: price)
+        try unsafe communicator.send(byteCount: bytes.count, pricedAs: price, to: server) {
+            unsafe $0.copyMemory(from: bytes)
+        }
     }
 
     /// Waits for the next vector from `client`, and passes it to `body`. `own` is the client's buffer for that vector,

@@ -101,6 +101,9 @@ public struct OuterStep: Sendable {
     /// Whether the optimizer is adaptive like Adam, so that its steps do not grow with the change.
     var isAdaptive: Bool { optimizer.facts.isAdaptive }
 
+    /// Whether the step adds eta times the mean change, and nothing else.
+    var isPlain: Bool { optimizer == .sgd }
+
     /// Creates the optimizer for a range of the model's parameters.
     func makeOptimizer(for parameters: Range<Int>) throws(InputError) -> any OuterOptimizer {
         try optimizer.makeOuterOptimizer(OptimizerSetup(parameters: parameters))

@@ -65,12 +65,23 @@ struct CompressedMean: Reducer {
     }
 
     func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
-        guard usesLayers, plan.workers > 1, collective == .multiServer || collective == .ring else {
-            return omega(of: workers)
+        omega(of: workers) + [remarkOnChunks].compactMap(\.self)
+    }
+
+    /// What a codec loses because it sees the vector chunk by chunk; nil if that makes no difference.
+    private var remarkOnChunks: AlgorithmFigure? {
+        guard plan.workers > 1, collective == .multiServer || collective == .ring else { return nil }
+        if usesLayers {
+            let text: FigureText =
+                "\(collective.rawValue) gives the codec chunks that cut across layers; natural keeps the layers"
+            return AlgorithmFigure("cutsLayers", true, in: .exchange, text: text, isRemark: true)
         }
-        let text: FigureText =
-            "\(collective.rawValue) gives the codec chunks that cut across layers; natural keeps the layers"
-        return omega(of: workers) + [AlgorithmFigure("cutsLayers", true, in: .exchange, text: text, isRemark: true)]
+        guard codec.description.contains("top-k") else { return nil }
+        let text: FigureText = """
+            top-k chooses within each of \(.count(plan.workers)) chunks, so the order of the parameters matters; \
+            with \("\(Setting.collective)") parameter-server, it chooses among all
+            """
+        return AlgorithmFigure("choosesWithinChunks", true, in: .exchange, text: text, isRemark: true)
     }
 
     /// Reports the squared norm of Omega, the error that error feedback has not sent by the end of the run (Lemma 3.4.1

@@ -7,30 +7,31 @@ internal import Platform
 
 /// The sum of lists of nonzeros, for ranks that take sparse steps.
 struct ListSum: Reducer {
-    private let rows: any SparseRowProblem
+    private let rows: any ListsGradients
     private let plain: PlainSum
     /// The reducer whose bytes and times a modelled clock charges; nil on the other clocks.
     private let priced: (any Reducer)?
     /// Whether a modelled clock charges for the lists themselves, because `priced` would send their zeros.
     private let pricesLists: Bool
-    private let sumsChanges: Bool
+    /// The number of steps whose changes a list holds; nil if it holds a gradient.
+    private let changedSteps: Int?
     private let elements: Int
     private let isBetweenThreads: Bool
 
     init(
-        _ rows: any SparseRowProblem, by plain: PlainSum, pricedAs priced: (any Reducer)?, omitsZeros: Bool,
-        sumsChanges: Bool, for plan: RunPlan
+        _ rows: any ListsGradients, by plain: PlainSum, pricedAs priced: (any Reducer)?, omitsZeros: Bool,
+        changedSteps: Int?, for plan: RunPlan
     ) {
         self.rows = rows
         self.plain = plain
         pricesLists = omitsZeros && priced?.isExact == true
         self.priced = pricesLists ? nil : priced
-        self.sumsChanges = sumsChanges
+        self.changedSteps = changedSteps
         elements = plan.problem.parameterCount
         isBetweenThreads = plan.hasLockedWindows
     }
 
-    var sparseRows: (any SparseRowProblem)? { rows }
+    var listedRows: (any ListsGradients)? { rows }
     var terms: Int { plain.terms }
     var isExact: Bool { true }
 
@@ -52,12 +53,16 @@ struct ListSum: Reducer {
     func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction {
         guard let steps = worker.sparse else { preconditionFailure("lists need an algorithm that steps sparsely") }
         let width = steps.own.width
-        if sumsChanges { steps.changes = SparseVector(width: width) }
+        if changedSteps != nil { steps.changes = SparseVector(width: width) }
         let average = try priced?.compressed?.makeAverage(for: worker)
         let sum = SparseSum(
             by: plain.collective, elements: elements, width: width, workers: terms,
             price: average.map(SparseSum.Price.nonzeros) ?? (pricesLists ? .list : .dense),
             isBetweenThreads: isBetweenThreads)
+        steps.allocateSum = { [terms, minibatches = changedSteps ?? 1, changes = steps.changes] entries in
+            changes?.allocate(entries: minibatches * entries)
+            sum.allocate(entries: minibatches * entries, workers: terms)
+        }
         return Member(steps: steps, sum: sum, plain: plain)
     }
 

@@ -59,6 +59,7 @@ struct PlainSum: Reducer, Reduction {
     }
 
     func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        if worker.sparse != nil { worker.countPass() }
         worker.weigh(worker.x)
         try sum(worker.x, in: 0..<worker.x.count, over: communicator)
         worker.x.scale(by: share)

@@ -19,7 +19,7 @@ protocol Reducer: Sendable {
     var isExact: Bool { get }
 
     /// The problem, if the reducer needs ranks that take sparse steps. Default: nil.
-    var sparseRows: (any SparseRowProblem)? { get }
+    var listedRows: (any ListsGradients)? { get }
     /// The reducer itself, if it has a codec.
     var compressed: CompressedMean? { get }
     /// The number of ranks for N workers, a server included.
@@ -38,7 +38,7 @@ protocol Reducer: Sendable {
 }
 
 extension Reducer {
-    var sparseRows: (any SparseRowProblem)? { nil }
+    var listedRows: (any ListsGradients)? { nil }
     var compressed: CompressedMean? { nil }
     func exchange(toServersThen pull: any RankPrograms) -> ExchangeShape { exchange }
     func resized(to elements: Int) -> any Reducer { self }

@@ -6,13 +6,11 @@ internal import Platform
 
 /// An algorithm whose workers push gradients to a server, which applies them. With one server, the updates have a
 /// single order, which can be recorded and replayed.
-protocol GradientServerAlgorithm: ServerAlgorithm, AdjustsAutomaticStep, GradientComparing {
+protocol GradientServerAlgorithm: ServerAlgorithm, AdjustsAutomaticStep, GradientComparing, StoresGradients {
     /// How the step size depends on the staleness. By default it does not.
     var delayed: DelayedStep { get }
     /// How the model is split over servers. Default: one server has the whole model.
     var layout: ModelServers { get }
-    /// The form in which gradients are stored until the server applies them. `apply` is only called for dense vectors.
-    var store: GradientStore { get }
     /// The optimizer that applies a dense gradient.
     var optimizer: ServerOptimizer { get }
     /// Whether `apply` looks at the model that was read. Default: false.
@@ -20,6 +18,12 @@ protocol GradientServerAlgorithm: ServerAlgorithm, AdjustsAutomaticStep, Gradien
 
     /// The server's part of an update: applies g, which was computed at `read`, to x.
     func apply(_ g: Vector, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float, tau: UInt64)
+
+    /// The same for a gradient at a few coordinates, which is in a `slot` of `rows`. `read` is the vector that was
+    /// passed to `SparseGradients.copy`.
+    func apply(
+        _ rows: SparseGradients, _ slot: Int, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float,
+        tau: UInt64)
 
     /// The number of gradients that the server has collected for its next update, if an update takes several.
     func collectedGradients(in serverState: Vector) -> Int
@@ -45,6 +49,29 @@ extension GradientServerAlgorithm {
         optimizer.descend(x, along: g, delayed.size(stepSize, tau: tau))
     }
 
+    func apply(
+        _ rows: SparseGradients, _ slot: Int, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float,
+        tau: UInt64
+    ) {
+        rows.descend(x, delayed.size(stepSize, tau: tau), slot)
+    }
+
+    /// The ratings, if `RatingLink` can make the run's steps: plain ones along single ratings in shared memory, which
+    /// nothing compares or times.
+    private var singleRatings: RatingsProblem? {
+        let options = plan.options
+        guard !needsReadModel, serverStateCount == 0, plan.hasLockedWindows,
+            options.batchSize == 1, options.attached.gradientProbe == nil, !options.keepsComputeTrace,
+            options.replay == nil
+        else { return nil }
+        return store.ratings
+    }
+
+    /// Whether a worker needs an x and a gradient with all parameters.
+    var needsOwnVectors: Bool {
+        if case .derivatives = store { false } else { singleRatings == nil }
+    }
+
     /// Allocates the gradient buffers for the worker's link to the server.
     func makeGradients(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
         if worker.isServer { return OutgoingGradients() }
@@ -55,7 +82,7 @@ extension GradientServerAlgorithm {
                     problem, plan, worker.sampler, rank: worker.rank, chunks: worker.chunks, pipelined: layout.pipelined
                 ))
         case .coordinates(let problem):
-            if let ratings = plan.singleRatings(in: store), plan.options.replay == nil {
+            if let ratings = singleRatings {
                 return OutgoingGradients(rating: try worker.makeVector(count: ratings.largestRow.parameters))
             }
             // Two slots: a push already reads the coordinates of the next minibatch while it applies the current one.
@@ -80,7 +107,7 @@ extension GradientServerAlgorithm {
     {
         if let order = worker.schedule.replay { return ReplayLink(self, worker, gradients, order, over: communicator) }
         if let steps = gradients.steps { return SparseLink(self, worker, steps, over: communicator) }
-        if let copy = gradients.rating, let ratings = plan.singleRatings(in: store) {
+        if let copy = gradients.rating, let ratings = singleRatings {
             return RatingLink(self, worker, ratings, copy: copy, over: communicator)
         }
         if !layout.isSingleWindow { return StreamLink(self, worker, gradients, over: communicator) }

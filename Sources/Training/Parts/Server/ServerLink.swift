@@ -31,6 +31,8 @@ class ServerLink {
     final var readVersion: UInt64 = 0
     /// Whether the last push has read the model.
     final var hasReadModel = false
+    /// Whether a message counts as a whole vector, even if only some coordinates are read. A modelled clock charges so.
+    private let pricesWholeVectors: Bool
     /// The number of floats of a message.
     private var messageFloats: Int
     /// The slot of `sparse` with the current minibatch.
@@ -55,6 +57,7 @@ class ServerLink {
         readsFollowUpdates = readsAhead && algorithm.layout.isSingleWindow && !algorithm.exchange.mayDrop
         gradientProbe = algorithm.plan.options.attached.gradientProbe
         sparse = gradients.rows
+        pricesWholeVectors = !algorithm.plan.hasLockedWindows
         messageFloats = worker.gradient.count
     }
 
@@ -63,8 +66,11 @@ class ServerLink {
     func pull(beforePorts: Bool = false) throws {
         if hasReadModel { return }
         if let sparse {
-            if !hasChosenRows { messageFloats = sparse.choose(worker.sampler, slot) }
-            readVersion = try server.pull(floats: messageFloats, when: readCondition) {
+            if !hasChosenRows {
+                let floats = sparse.choose(worker.sampler, slot)
+                if !pricesWholeVectors { messageFloats = floats }
+            }
+            readVersion = try server.pull(floats: messageFloats, beforePorts: beforePorts, when: readCondition) {
                 sparse.copy(slot, from: $0, to: worker.x)
             }
         } else {
@@ -88,7 +94,7 @@ class ServerLink {
     /// Computes the gradient of the next minibatch at the model that was read, outside every lock.
     func computeGradient() throws {
         guard let sparse else { return try worker.computeGradient() }
-        try worker.compute { sparse.compute(slot, at: worker.x, worker.gradient) }
+        try worker.computeTimed { sparse.computeAtCopy(slot, in: worker.x, worker.gradient) }
     }
 
     /// Applies the gradient under the server's lock, as update t of the model, and records its staleness tau = t -
@@ -149,7 +155,7 @@ class ServerLink {
     /// The server's part of an update. The caller holds the window's lock.
     @inline(__always) final func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, tau: UInt64) {
         if let sparse {
-            sparse.descend(x, delayed.size(stepSize, tau: tau), slot)
+            algorithm.apply(sparse, slot, of: worker.x, to: x, serverState: server.serverState, stepSize, tau: tau)
         } else {
             algorithm.apply(gradient, of: worker.x, to: x, serverState: server.serverState, stepSize, tau: tau)
         }

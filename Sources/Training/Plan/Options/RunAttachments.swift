@@ -2,6 +2,7 @@
 
 package import DataRows
 package import Measurement
+internal import Platform
 
 /// What the library itself attaches to a run. No user chooses any of it, and none of it is in the run's identity.
 package struct RunAttachments: Sendable {
@@ -14,6 +15,10 @@ package struct RunAttachments: Sendable {
     package var probing = Probing.forTarget
     /// The layout of `hogwild` that was chosen together with the number of workers; nil if an estimate is to choose it.
     var chosenLayout: ChosenLayout?
+    /// The penalty that keeps the model close to `startParameters`. It follows from the saved model and the rows.
+    package var anchor: Anchor?
+    /// The cores of the workers, if they are threads of one process on the native clock.
+    var places: [Placement.Worker]?
     /// Receives the gradients of sampled updates, when `StalenessStudy` measures the gradient error.
     var gradientProbe: GradientProbe?
     /// Receives the order of the updates, so that a twin can follow it.

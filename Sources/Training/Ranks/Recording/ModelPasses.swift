@@ -2,43 +2,37 @@
 // the run.
 
 internal import Measurement
-internal import Messaging
 internal import Platform
 
-/// Times one pass over the model, and the rows that a worker trains on between two passes.
+/// The passes over all parameters that the workers have counted, and the minibatches that they have computed.
 struct ModelPasses {
-    let plan: RankPlan
+    private let plan: RankPlan
+    let passes: Int
+    private let minibatches: Int
 
-    /// A remark for the record if passes took at least nine tenths of the workers' time; otherwise nil.
-    func figure(of worker: RankWorker) throws(InputError) -> AlgorithmFigure? {
-        guard let steps = plan.stepsPerPass, let rows = plan.run.capabilities.sparseRows, !worker.isServer,
-            worker.x.count > 0, plan.run.options.batchSize <= 1_024
-        else { return nil }
-        let sparse = try SparseDescent(rows)
-        // The run is over, so the worker's sampler may go on. An exchange or a dense step reads two vectors and writes
-        // one, at least.
-        let pass = 3 * Self.medianSeconds { _ = worker.x.sumOfSquares }
-        // Applying a gradient takes about as long as computing it.
-        let step = 2 * Self.medianSeconds { _ = sparse.computeGradient(of: worker.sampler, at: worker.x) }
-        return figure(passOverRows: pass / (Double(steps) * step))
+    init(_ plan: RankPlan, _ workers: [RankWorker]) {
+        self.plan = plan
+        let computing = workers.filter { !$0.minibatches.samplers.isEmpty }
+        passes = computing.reduce(0) { $0 + $1.minibatches.passes + ($1.sparse?.rescalings ?? 0) }
+        minibatches = computing.flatMap(\.minibatches.samplers).reduce(0) { $0 + Int($1.minibatch.step) + 1 }
     }
 
-    /// `ratio` is the estimated time of the passes, divided by that of the rows.
-    func figure(passOverRows ratio: Double) -> AlgorithmFigure? {
-        guard ratio >= 9, ratio.isFinite else { return nil }
+    /// The estimated time of the passes, divided by that of the rows. Nil unless the model is large and its rows are
+    /// sparse.
+    var passOverRows: Double? {
+        let run = plan.run
+        guard run.hasLargeModel, let rows = run.capabilities.listedRows, minibatches > 0 else { return nil }
+        return Double(passes) * Double(run.problem.parameterCount) / (Double(minibatches) * run.listingCost(of: rows))
+    }
+
+    /// A remark for the record if passes took at least three quarters of the workers' time; otherwise nil.
+    var figure: AlgorithmFigure? {
+        guard let ratio = passOverRows, ratio >= 3 else { return nil }
         let text: FigureText = """
-            passes over all \(.count(plan.run.problem.parameterCount)) parameters take most of the time, by an \
-            estimate \(.number(ratio, digits: 2)) times as much as the rows; \(plan.remedyForPasses)
+            \(.count(passes)) passes over all \(.count(plan.run.problem.parameterCount)) parameters take most of the \
+            processor time, by an estimate \(.number(ratio, digits: 2)) times as much as the rows; \
+            \(plan.remedyForPasses)
             """
         return AlgorithmFigure("passOverRows", ratio, in: .exchange, text: text, isRemark: true)
-    }
-
-    private static func medianSeconds(_ body: () -> Void) -> Double {
-        let times = (0..<3).map { _ in
-            let start = monotonicNanoseconds()
-            body()
-            return Double(monotonicNanoseconds() - start) / 1e9
-        }
-        return times.sorted()[1]
     }
 }

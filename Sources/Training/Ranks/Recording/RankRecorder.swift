@@ -55,13 +55,15 @@ final class RankRecorder {
         var result = result(state, kept: kept, own: own)
         result.figures = plan.algorithm.figures(of: workers)
         let evaluation = monotonicNanoseconds()
-        if status != .diverged, status != .interrupted, let passes = try ModelPasses(plan: plan).figure(of: workers[0])
-        {
+        if status != .diverged, status != .interrupted, let passes = ModelPasses(plan, workers).figure {
             result.figures.append(passes)
         }
         if plan.exchange.sendsLists {
-            result.figures.append(
-                AlgorithmFigure("sendsLists", true, in: .exchange, text: "messages are lists of nonzeros"))
+            let text: FigureText =
+                plan.exchange.sharesModel
+                ? "the workers share one model, and send lists of nonzeros to the owners of its cache lines"
+                : "messages are lists of nonzeros"
+            result.figures.append(AlgorithmFigure("sendsLists", true, in: .exchange, text: text))
         }
         try partitions?.add(to: &result, start: start, in: group)
         // Skip these evaluations if the run diverged, or after a signal, when the user wants it to end quickly.

@@ -79,7 +79,7 @@ final class LocalRanks: RankGroup {
     func begin(segments: Int, prepare: (RankSchedule) throws -> Void) throws -> RankSchedule {
         if let schedule { return schedule }
         if plan.clock.compute == nil {
-            compute = ComputeTime(seconds: try measuredComputeSeconds(), wasMeasured: true)
+            compute = ComputeTime(seconds: try MinibatchTimer(self).medianSeconds(), wasMeasured: true)
             try plan.checkWait(computeSeconds: compute.seconds)
         }
         let schedule = RankSchedule(
@@ -89,6 +89,7 @@ final class LocalRanks: RankGroup {
             [algorithm = plan.algorithm, workers] communicator in
             let worker = workers[communicator.rank]
             for sampler in worker.minibatches.samplers { sampler.prepareFirstOrder() }
+            if communicator.sharesMemory { worker.sparse?.allocateLists() }
             let begin = try communicator.beginTogether()
             // A passive server runs no program.
             if worker.isPassive { return }
@@ -114,32 +115,6 @@ final class LocalRanks: RankGroup {
         }
         self.schedule = schedule
         return schedule
-    }
-
-    /// The median time of one minibatch, computed by one worker alone on the first evaluation thread.
-    private func measuredComputeSeconds() throws(InputError) -> Double {
-        let sampler = try plan.run.sampler(partitions, worker: 0)
-        let times = Locked<[Double]>([])
-        let first = workers[0]
-        let d = plan.run.problem.parameterCount
-        // A federated client has no buffers of its own, so allocate them for this measurement.
-        let x = plan.federation == nil ? first.x : try Vector(count: d)
-        let gradient = plan.federation == nil ? first.gradient : try Vector(count: d)
-        if plan.federation != nil {
-            x.begin(at: try plan.run.startParameters())
-            first.minibatches.source = try plan.run.makeGradients(batchSize: plan.run.options.batchSize)
-        }
-        evaluators.run { rank in
-            guard rank == 0 else { return }
-            for _ in 0..<11 {
-                let start = monotonicNanoseconds()
-                _ = first.minibatches.nextGradient(of: sampler, at: x, into: gradient)
-                let end = monotonicNanoseconds()
-                times.withLock { $0.append(Double(end - start) / 1e9) }
-            }
-        }
-        // Drop the first two timings, which ran with cold caches, and take the median of the rest.
-        return times.withLock { $0.dropFirst(2).sorted()[4] }
     }
 
     func advance(_ order: Advance, whileWaiting: () -> Void) throws -> PauseReason {

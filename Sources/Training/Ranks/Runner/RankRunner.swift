@@ -38,7 +38,7 @@ final class RankRunner: Runner {
         try group.fill()
         start = try plan.run.startParameters()
         let workers = group.local.workers
-        for worker in workers { worker.x.begin(at: start) }
+        for worker in workers where worker.rank == 0 || !plan.exchange.sharesModel { worker.x.begin(at: start) }
         for worker in workers where worker.pauses.model !== worker.x { worker.pauses.model.begin(at: start) }
         modelSource.fill(with: start)
         // Generate the initial models of all workers, including those of other processes, because they are centred and

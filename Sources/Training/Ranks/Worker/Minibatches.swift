@@ -14,7 +14,9 @@ final class Minibatches {
     var factors: [Float] = []
     /// The seconds of each gradient computation, if the run records them.
     private(set) var seconds: [Double] = []
-    /// Computes gradients; nil for a server and for a client. An algorithm may replace it before the run.
+    /// The number of passes over all parameters: dense gradients, and dense exchanges between sparse steps.
+    var passes = 0
+    /// Computes dense gradients; nil for a server and for a client. An algorithm may replace it before the run.
     var source: (any MinibatchGradients)?
     /// `source`, if the gradients come from a model written in C or Python.
     private let hosted: HostedGradients?
@@ -40,9 +42,14 @@ final class Minibatches {
 
     /// Like `gradient`, but also records the duration if the run asks for that.
     func timedGradient(at x: Vector, into g: Vector) -> Bool {
-        if seconds.count >= mostTimed { return gradient(at: x, into: g) }
+        timed { gradient(at: x, into: g) }
+    }
+
+    /// Runs `body`, which computes the rank's gradient in any form. Records its duration if the run asks for that.
+    @inline(__always) func timed(_ body: () -> Bool) -> Bool {
+        if seconds.count >= mostTimed { return body() }
         let start = monotonicNanoseconds()
-        let isFinite = gradient(at: x, into: g)
+        let isFinite = body()
         seconds.append(Double(monotonicNanoseconds() - start) / 1e9 / Double(samplers.count))
         return isFinite
     }
@@ -65,6 +72,7 @@ final class Minibatches {
     /// Computes the contribution of one sampler to `gradient`. Returns whether it is finite.
     func weightedGradient(of sampler: RowSampler, factor: Float = 1, at x: Vector, into g: Vector) -> Bool {
         let isFinite = nextGradient(of: sampler, at: x, into: g)
+        passes &+= 1
         clip(g)
         // Weight by partition size, so that the mean over the workers equals the mean over the rows.
         let weight = Float(sampler.weight) * factor
@@ -94,6 +102,7 @@ final class Minibatches {
         source.hosted?.announce(samplers[0].minibatch)
         let chosen = samplers[0].chosen
         let isFinite = x.withSpan { x in g.withMutableSpan { source.gradient(at: x, chosen: chosen.span, into: &$0) } }
+        passes &+= 1
         clip(g)
         return isFinite
     }

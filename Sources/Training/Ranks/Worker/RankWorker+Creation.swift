@@ -36,8 +36,7 @@ extension RankWorker {
             }
             let worker = try RankWorker(
                 rank: rank, isServer: samplers.isEmpty, samplers: samplers,
-                floats: plan.floats(isServer: samplers.isEmpty), memoryNode: node,
-                plan)
+                floats: plan.floats(isServer: samplers.isEmpty), memoryNode: node, first: made.first, plan)
             if plan.preparesAtStart { worker.x.begin(at: start) }
             // Count at least `memoryBytes`, which may include buffers that the algorithm allocates during the run.
             try MemoryCount.counting(atLeast: algorithm.memoryBytes(rank: rank)) { () throws(InputError) in
@@ -46,6 +45,9 @@ extension RankWorker {
             made.append(worker)
         }
         run.problem.place(NodeRanges(places))
+        if plan.exchange.sharesModel, let placement {
+            made[0].x.place(onNodes: Set(placement.workers.compactMap(\.memoryNode)).sorted())
+        }
         if plan.exchange.weighsModels, let weights = ModelWeights(run, rows) {
             for worker in made { worker.modelWeights = weights }
         }

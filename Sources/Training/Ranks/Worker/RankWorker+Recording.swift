@@ -40,6 +40,9 @@ extension RankWorker {
     /// `ExchangeShape.mayDrop`.
     public func recordDropped() { recorder.recordDropped(minibatch: ended) }
 
+    /// Counts an exchange that passes over all parameters: see `ModelPasses`.
+    func countPass() { minibatches.passes &+= 1 }
+
     /// Records which versions of the windows one read of the model has seen.
     func recordRead(_ versions: [UInt64]) { recorder.record(read: versions) }
 

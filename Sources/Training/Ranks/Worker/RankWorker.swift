@@ -103,9 +103,10 @@ public final class RankWorker: @unchecked Sendable {
         public let size: Float
     }
 
-    /// `floats` is the length of x and of the gradient.
+    /// `floats` is the length of x and of the gradient. If all workers share one x, `first` is the worker that has it.
     init(
-        rank: Int, isServer: Bool, samplers: [RowSampler], floats: Int, memoryNode: Int? = nil, _ plan: RankPlan
+        rank: Int, isServer: Bool, samplers: [RowSampler], floats: Int, memoryNode: Int? = nil,
+        first: RankWorker? = nil, _ plan: RankPlan
     ) throws(InputError) {
         let options = plan.run.options
         self.rank = rank
@@ -114,11 +115,16 @@ public final class RankWorker: @unchecked Sendable {
         chunks = plan.chunks
         server = plan.rankCount > workers ? workers : 0
         let d = isServer && !chunks.isEmpty ? 0 : floats
-        x = try Vector(count: d)
-        gradient = try Vector(count: d)
+        let sharesModel = plan.exchange.sharesModel
+        x = if sharesModel, let first { first.x } else { try Vector(count: d) }
+        gradient = try Vector(count: sharesModel ? 0 : d)
         minibatches = try Minibatches(samplers, plan)
         host = plan.run.capabilities.host
-        sparse = try plan.sparseRows.map(SparseDescent.init)
+        // A federated client borrows its lists, as it does its vectors.
+        sparse =
+            if let rows = plan.listedRows, plan.federation == nil { try SparseDescent(rows, for: plan.run) } else {
+                nil
+            }
         optimizer =
             d == 0 || sparse != nil || plan.gradientServer != nil || plan.federation != nil
             ? nil : try options.stepRule.makeOptimizer(for: 0..<d, keepsRoundingErrors: plan.run.keepsRoundingErrors)
@@ -128,7 +134,7 @@ public final class RankWorker: @unchecked Sendable {
         faults = options.faults.isNone ? nil : options.faults
         // Bind the pages to this rank's memory node now. Otherwise they would be allocated on the node of the
         // coordinator, which fills x.
-        if let memoryNode { for vector in [x, gradient] { vector.place(onNodes: [memoryNode]) } }
+        if let memoryNode, !sharesModel { for vector in [x, gradient] { vector.place(onNodes: [memoryNode]) } }
     }
 
     /// Whether this rank only owns windows, and runs no program.
@@ -227,7 +233,8 @@ public final class RankWorker: @unchecked Sendable {
     }
 
     @inline(__always) private func nextGradient() -> Bool {
-        sparse?.computeGradient(of: sampler, at: x) ?? minibatches.timedGradient(at: x, into: gradient)
+        guard let sparse else { return minibatches.timedGradient(at: x, into: gradient) }
+        return minibatches.timed { sparse.computeGradient(of: sampler, at: x) }
     }
 
     private func clearGradient() {
@@ -257,6 +264,9 @@ public final class RankWorker: @unchecked Sendable {
     public func compute(_ body: () -> Bool) throws {
         try note(finite: run.communicator.compute(seconds: run.schedule.computeSeconds, body))
     }
+
+    /// Like `compute`, and records the duration if the run keeps a trace.
+    @inline(__always) func computeTimed(_ body: () -> Bool) throws { try compute { minibatches.timed(body) } }
 
     /// Must follow each computation of a gradient. Ends the run as diverged if the gradient was not `finite`.
     @inline(__always) func note(finite: Bool) {

@@ -115,12 +115,13 @@ public final class RowSampler: @unchecked Sendable {
     func prepareFirstOrder() {
         guard orders == 0 else { return }
         schedule.prepare(epoch: 0)
+        chosen.reserveCapacity(batchSize)
         hasFirstOrder = true
     }
 
     /// Chooses the next B rows.
     public func advance() {
-        if chosen.isEmpty { chosen = [Int](repeating: 0, count: batchSize) }
+        if chosen.isEmpty { chosen.append(contentsOf: repeatElement(0, count: batchSize)) }
         if dropsLast && left < batchSize { left = 0 }
         for i in chosen.indices { chosen[i] = nextRow() }
         minibatch.step += 1

@@ -10,64 +10,115 @@ internal import Platform
 /// With a penalty, x lacks a factor that is the same on all ranks. So the algorithm may sum and mix the ranks' x, but
 /// must not use them otherwise.
 protocol StepsSparsely {
-    /// The problem, if this run takes sparse steps: see `RunPlan.sparseRows(listing:)`.
-    var sparseRows: (any SparseRowProblem)? { get }
+    /// The problem, if this run takes sparse steps: see `RunPlan.listedRows(listing:)`.
+    var listedRows: (any ListsGradients)? { get }
 }
 
 /// One rank's gradient as a list of nonzeros, and the steps along it.
 ///
-/// An L2 penalty shrinks all parameters in every step. To avoid that pass, the model is kept as `scale` times x, and
-/// only `scale` shrinks (Bottou 2012, "Stochastic Gradient Descent Tricks", section 5.1).
+/// An L2 penalty and weight decay shrink all parameters in every step. To avoid that pass, the model is kept as `scale`
+/// times x, and only `scale` shrinks (Bottou 2012, "Stochastic Gradient Descent Tricks", section 5.1).
 final class SparseDescent {
     /// `scale` is multiplied into x before it falls below this, so that x stays far from overflowing.
     private static let leastScale = 0x1p-20
+    /// In larger minibatches, the terms of a parameter are summed before they reach x. Each alone could be so small
+    /// that it is rounded away.
+    private static let mostUnmergedRows = 1_024
 
     /// The list that `computeGradient` writes.
     let own: SparseVector
     /// The gradient of the next step. A reducer replaces it by the sum over the workers.
     var gradient: SparseVector
-    /// The journal of the changes to x since the last `undoChanges`; nil unless a reducer asks for it.
+    /// The journal of the changes to x since they were last undone; nil unless an algorithm asks for it.
     var changes: SparseVector?
+    /// The part of x that this rank changes, if all ranks share x.
+    var share: (owners: LineOwners, rank: Int)?
+    /// Allocates the lists of a reducer, given `usualEntries`.
+    var allocateSum: (_ entries: Int) -> Void = { _ in }
+    /// The mean length of a minibatch's list.
+    let usualEntries: Int
     private(set) var scale = 1.0
+    /// How often `scale` was multiplied into x.
+    private(set) var rescalings = 0
 
-    private let problem: any SparseRowProblem
-    private let penalty: Double
+    private let problem: any ListsGradients
+    private let parameterCount: Int
+    /// The penalty plus the weight decay.
+    private let shrinkage: Double
+    private let clipNorm: Double?
     private let scratch: PageBuffer<Float>
+    /// Adds up entries of equal index; nil if a list may have an index several times.
+    private var merger: (sorter: SparseSorter, unmerged: SparseVector)?
 
-    init(_ problem: any SparseRowProblem) throws(InputError) {
+    init(_ problem: any ListsGradients, for run: RunPlan) throws(InputError) {
         let shape = problem.listShape
+        let batchSize = run.options.batchSize
         self.problem = problem
-        penalty = shape.penalty
+        parameterCount = run.problem.parameterCount
+        shrinkage = shape.penalty + run.options.stepRule.weightDecay
+        clipNorm = run.options.stepRule.clipNorm
+        usualEntries = Int(Double(batchSize) * shape.entriesPerRow) + 1
         own = SparseVector(width: shape.width)
         gradient = own
         scratch = try PageBuffer(count: shape.scratchCount)
+        if clipNorm != nil || batchSize > Self.mostUnmergedRows { mergeEntries() }
+    }
+
+    /// From now on, each index occurs only once in a list.
+    func mergeEntries() { merger = (SparseSorter(elements: parameterCount), SparseVector(width: own.width)) }
+
+    /// Call this on the rank's thread before the run. Otherwise the lists would grow during the first steps.
+    func allocateLists() {
+        own.allocate(entries: usualEntries)
+        merger?.unmerged.allocate(entries: usualEntries)
+        allocateSum(usualEntries)
     }
 
     /// Computes the gradient of the next rows of `sampler`. If it is not finite, empties it and returns false.
     func computeGradient(of sampler: RowSampler, at x: Vector) -> Bool {
         sampler.advance()
-        own.removeAll()
         gradient = own
-        let isFinite = unsafe sampler.chosen.withUnsafeBufferPointer { rows in
-            unsafe problem.listGradient(
-                of: rows, at: x.floats.baseAddress!, times: Float(scale), weight: Float(sampler.weight), into: own,
-                scratch.pointer)
+        return unsafe sampler.chosen.withUnsafeBufferPointer {
+            unsafe listGradient(of: WeightedRows(chosen: $0, weight: Float(sampler.weight)), at: x, into: own)
         }
-        if !isFinite { own.removeAll() }
-        return isFinite
     }
 
-    /// Moves the model by one step along the penalty's gradient and `share` times `gradient`.
-    func descend(_ x: Vector, _ stepSize: Float, share: Float) {
-        scale *= 1 - Double(stepSize) * penalty
-        if abs(scale) < Self.leastScale {
-            x.decay(by: Float(scale))
-            changes?.scale(by: Float(scale))
-            scale = 1
+    /// Replaces `list` by the clipped gradient of some rows. If it is not finite, empties it and returns false.
+    func listGradient(of rows: WeightedRows, at x: Vector, into list: SparseVector) -> Bool {
+        let terms = merger?.unmerged ?? list
+        terms.removeAll()
+        let floats = unsafe x.floats.baseAddress!
+        guard unsafe problem.listGradient(of: rows, at: floats, times: Float(scale), into: terms, scratch.pointer)
+        else {
+            list.removeAll()
+            return false
         }
+        unsafe merger?.sorter.sort(terms.entries, into: list)
+        if let clipNorm {
+            let norm = unsafe list.entries.sumOfSquares.squareRoot() / Double(rows.weight)
+            if norm > clipNorm { list.scale(by: Float(clipNorm / norm)) }
+        }
+        return true
+    }
+
+    /// Shrinks the model, and moves it by one step along `share` times `gradient`.
+    func descend(_ x: Vector, _ stepSize: Float, share: Float) {
+        scale *= 1 - Double(stepSize) * shrinkage
+        if abs(scale) < Self.leastScale { rescale(x) }
         let floats = unsafe x.floats.baseAddress!
         let factor = Float(-Double(stepSize) * Double(share) / scale)
         guard let changes else { return unsafe gradient.entries.add(to: floats, scaledBy: factor) }
         unsafe changes.record(adding: gradient.entries, to: floats, scaledBy: factor)
+    }
+
+    private func rescale(_ x: Vector) {
+        if let share {
+            unsafe share.owners.decay(x.floats, by: Float(scale), width: own.width, of: share.rank)
+        } else {
+            x.decay(by: Float(scale))
+        }
+        changes?.scale(by: Float(scale))
+        scale = 1
+        rescalings += 1
     }
 }

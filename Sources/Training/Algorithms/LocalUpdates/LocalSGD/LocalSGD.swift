@@ -33,7 +33,7 @@ public struct LocalSGD: StatefulAlgorithm, StepsSparsely {
     private let average: PeriodicAverage
     private let isAdaptive: Bool
     private let sampled: SampledAverage?
-    let sparseRows: (any SparseRowProblem)?
+    let listedRows: (any ListsGradients)?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         isAdaptive = settings.word("period", "adaptive")
@@ -54,7 +54,7 @@ public struct LocalSGD: StatefulAlgorithm, StepsSparsely {
             } else { try run.reducerOfSparseSteps(changesOf: period) }
         average = PeriodicAverage(period: period, reducer: reducer)
         // The steps can be sparse even if a period changes so much that whole models are averaged.
-        sparseRows = sampled == nil && !isAdaptive && reducer.isExact ? run.sparseRows() : nil
+        listedRows = sampled == nil && !isAdaptive && reducer.isExact ? run.listedRows() : nil
     }
 
     public func ranks(workers: Int) -> Int { average.ranks(workers: workers) }

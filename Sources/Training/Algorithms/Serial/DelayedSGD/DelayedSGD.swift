@@ -2,6 +2,7 @@
 // single rank.
 
 internal import DataRows
+internal import Kernels
 public import Measurement
 public import Messaging
 public import Platform
@@ -10,11 +11,11 @@ public import Platform
 /// reproduces exactly what asgd would do with these delays.
 ///
 /// If step t has no model that is tau_t steps old, its delay is t. The penalty's gradient is computed at the past
-/// model, too.
+/// model, too. On a large sparse model, a small penalty acts on the current model instead: see `listedRows`.
 ///
 /// With a constant delay tau, gamma must be below 2 sin(pi / (4 tau + 2)) / L, where L is the largest curvature.
 @_documentation(visibility: internal)
-public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComparing {
+public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComparing, StoresGradients {
     public static let facts = AlgorithmFacts(
         name: "delayed-sgd", summary: "one worker applies gradients with prescribed delays",
         section: "4.2, eq. 4.1", theorem: .asynchrony,
@@ -36,7 +37,7 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
 
     private let law: DelayLaw
     private let probes: Int
-    private let store: GradientStore
+    let store: GradientStore
     private let plan: RunPlan
     private let gradientProbe: GradientProbe?
 
@@ -92,7 +93,12 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
         switch store {
         case .derivatives: break
         case .coordinates(let problem): state.rows = try SparseGradients(problem, plan, worker.sampler, slots: history)
-        case .vectors: state.models = try worker.makeVectors(history)
+        case .vectors:
+            if let steps = worker.sparse {
+                try MemoryCount.add(4 * (steps.own.width + 2) * steps.usualEntries + 128, times: history)
+            } else {
+                state.models = try worker.makeVectors(history)
+            }
         }
         return state
     }
@@ -122,6 +128,9 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
             return try runSparse(LinearRowGradients(problem, x: worker.x, slots: history))
         }
         if let rows = state.rows { return try runSparse(rows) }
+        if let steps = worker.sparse {
+            return try runSparse(PendingLists(worker, steps, batch: plan.options.batchSize, slots: history))
+        }
         let models = state.models
         func place(_ t: UInt64) -> Int { Int(t % UInt64(models.count)) }
         /// The time at which each model was saved.
@@ -171,10 +180,16 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
             }
             if plan.options.keepsUpdateLog { pending[now].seconds = communicator.now }
             while case let reader = pending[now].firstReader, reader >= 0 {
-                pending[reader].isFinite = rows.compute(reader, at: worker.x, worker.gradient)
+                pending[reader].isFinite = worker.minibatches.timed {
+                    rows.compute(reader, at: worker.x, worker.gradient)
+                }
                 pending[now].firstReader = pending[reader].nextReader
             }
-            worker.note(finite: pending[now].isFinite)
+            if communicator.isModel {
+                try worker.compute { pending[now].isFinite }
+            } else {
+                worker.note(finite: pending[now].isFinite)
+            }
             if let gradientProbe, gradientProbe.isSampled(step.t) {
                 rows.compareGradients(now, at: worker.x, gradientProbe)
             }
@@ -196,6 +211,17 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
         var firstReader = -1
         /// The next step that reads the same version of the model as this step; -1 if there is none.
         var nextReader = -1
+    }
+}
+
+extension DelayedSGD: StepsSparsely {
+    /// The problem, if lists replace dense vectors. They take the penalty at the current model, as `asgd` does on
+    /// sparse rows. That changes a step by about gamma l2 tau of its length, so l2 tau must be tiny.
+    var listedRows: (any ListsGradients)? {
+        guard case .vectors = store, plan.hasLargeModel, probes == 0, gradientProbe == nil,
+            let rows = plan.listedRows(), rows.listShape.penalty * law.mean <= 1e-3
+        else { return nil }
+        return rows
     }
 }
 

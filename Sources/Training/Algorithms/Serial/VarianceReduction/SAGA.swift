@@ -64,6 +64,7 @@ public struct SAGA: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
                     worker.x.withSpan { x in worker.gradient.withMutableSpan { table.gradient(at: x, into: &$0) } }
                 }
             }
+            worker.countPass()
             try state.mean.reduceGradient(worker, step, over: communicator)
             worker.descend(step.size, share: share)
         }

@@ -74,6 +74,7 @@ public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
                 }
                 worker.note(finite: isFinite)
             }
+            worker.countPass()
             try state.mean.reduceGradient(worker, step, over: communicator)
             worker.descend(step.size, share: share)
         }

@@ -1,0 +1,129 @@
+import Collectives
+import Datasets
+import Foundation
+import Measurement
+import Messaging
+import Objectives
+import Platform
+import SwitchModel
+import Testing
+
+@testable import Training
+
+/// On sparse rows, a step makes no pass over the model, on any clock and with any recording. Otherwise the record says
+/// so. The tests count passes, and time nothing.
+@Suite struct LawOfStepsTests {
+    private static let features = 1 << 18
+    private static let rows = try! skewedRows(16, features: features)
+
+    /// The algorithms whose plain steps are sparse.
+    private static let sparse = [
+        "gradient-aggregation", "model-aggregation", "backup-workers", "local-sgd", "fedavg", "asgd", "ssp", "dc-asgd",
+        "rennala-sgd", "ringmaster-asgd", "delayed-sgd", "minibatch-sgd",
+    ]
+    private static let ofRanks = Algorithm.builtIn.filter {
+        $0 is any MessageAlgorithm.Type && $0.facts.options.isSuperset(of: [.batchSize, .clock])
+    }.map { $0.facts.name }
+
+    private func run(
+        _ algorithm: String, clock: String, l2: Double = 0, change: (inout TrainingOptions) -> Void = { _ in }
+    )
+        throws -> (passes: ModelPasses, record: RunRecord, plan: RankPlan)?
+    {
+        var options = TrainingOptions(try Algorithm.list(parsing: algorithm)[0])
+        options.batchSize = 2
+        options.stepSize = StepSize(0.1)
+        options.epochs = 1
+        options.evaluationsPerEpoch = 0
+        options.clock = clockOptions(clock)
+        change(&options)
+        let problem = LinearProblem(objective: LinearObjective(l2: l2), train: Self.rows)
+        let run = try trainingRun(problem, workers: options.algorithm.facts.isSerial ? 1 : 4, options)
+        let record = try run.run().record
+        guard let plan = (run.runner as? RankRunner)?.group.local.plan else { return nil }
+        return (ModelPasses(plan, run.ranks), record, plan)
+    }
+
+    @Test(arguments: ofRanks, ["native", "virtual"])
+    func `a run makes no pass, or says that it does`(algorithm: String, clock: String) throws {
+        guard let found = try run(algorithm, clock: clock) else { return }
+        let ratio: Double? = found.record.exchange?.figures["passOverRows"]
+        #expect((found.passes.passes == 0) == Self.sparse.contains(algorithm))
+        #expect((ratio == nil) == (found.passes.passes == 0))
+    }
+
+    @Test(arguments: ["gradient-aggregation", "local-sgd", "delayed-sgd", "dc-asgd"], ["native", "virtual", "wall"])
+    func `a trace of the computations adds no pass`(algorithm: String, clock: String) throws {
+        // Windows on a linear model have no trace.
+        let found = try run(algorithm, clock: clock) { $0.keepsComputeTrace = algorithm != "dc-asgd" }
+        #expect(found?.passes.passes == 0)
+    }
+
+    @Test func `a penalty adds no pass, with any partition into equal shares`() throws {
+        for algorithm in ["gradient-aggregation", "local-sgd", "delayed-sgd"] {
+            let found = try run(algorithm, clock: "native", l2: 1e-5) {
+                if algorithm != "delayed-sgd" { $0.partitioning = .iid }
+            }
+            #expect(found?.passes.passes == 0, "\(algorithm)")
+        }
+    }
+
+    @Test func `the note gives the ratio of the counted passes, and what causes them`() throws {
+        let gossip = try #require(try run("dsgd:period=2", clock: "virtual"))
+        // Each of the 4 workers makes 2 steps, and mixes once.
+        let perMinibatch = 2 * (Double(Self.rows.nonzeroCount) / 16 + 1) * 8.5
+        let expected = 4 * Double(Self.features + 1) / (8 * perMinibatch)
+        #expect(gossip.passes.passes == 4 && abs((gossip.passes.passOverRows ?? 0) / expected - 1) < 1e-9)
+        #expect(gossip.plan.remedyForPasses == "dsgd:period=32 makes fewer passes")
+        let momentum = try run("gradient-aggregation", clock: "virtual") { $0.stepRule.momentum = 0.9 }
+        #expect(momentum?.plan.remedyForPasses == "--momentum makes every step dense")
+        for algorithm in ["fedavg", "dc-asgd"] {
+            #expect(
+                try run(algorithm, clock: "virtual", l2: 0.1)?.plan.remedyForPasses == "--l2 makes every step dense")
+        }
+    }
+
+    @Test(arguments: ["gradient-aggregation", "fedavg", "asgd", "delayed-sgd"])
+    func `a clock measures the sparse gradient`(algorithm: String) throws {
+        var options = TrainingOptions(try Algorithm.list(parsing: algorithm)[0])
+        options.batchSize = 2
+        options.clock = clockOptions("virtual")
+        let run = try trainingRun(LinearProblem(objective: LinearObjective(), train: Self.rows), workers: 1, options)
+        let ranks = (run.runner as! RankRunner).group.local
+        // A dense gradient would overwrite all of this vector.
+        let gradient = ranks.workers[0].gradient
+        if gradient.count > 0 { gradient[Self.features - 1] = 7 }
+        _ = try MinibatchTimer(ranks).medianSeconds()
+        #expect(gradient.count > 0 ? gradient[Self.features - 1] == 7 : ranks.workers[0].minibatches.source == nil)
+    }
+
+    @Test(arguments: ["asgd", "dc-asgd", "dc-asgd:adaptive=yes", "rennala-sgd", "ad-psgd", "minibatch-sgd"])
+    func `a penalty leaves no subnormal weights`(algorithm: String) throws {
+        let rows = try SparseDataset(
+            featureCount: 600, rows: (0..<600).map { (Float($0 % 3), [(UInt32($0), Float(1))]) })
+        var options = TrainingOptions(try Algorithm.list(parsing: algorithm)[0])
+        options.batchSize = 1
+        options.order = .sequential
+        options.stepSize = StepSize(0.5)
+        options.epochs = 1
+        let problem = try SoftmaxProblem(l2: 0.5, train: rows.classified(as: nil))
+        let weights = try trainingRun(problem, workers: 1, options).run().parameters
+        #expect(weights.contains { $0.isNormal } && !weights.contains { $0.isSubnormal })
+    }
+
+    @Test func `hierarchical groups follow the sockets, or else the square root`() throws {
+        var options = TrainingOptions(.gradientAggregation)
+        options.exchange.collective = "hierarchical"
+        func groups() throws -> [[Int]]? {
+            let plan = RunPlan(
+                problem: LinearProblem(objective: LinearObjective(), train: Self.rows), workers: 6, options: options)
+            return if case .hierarchical(let own) = try plan.plainSum().collective { own.groups } else { nil }
+        }
+        #expect(try groups() == [[0, 1, 2], [3, 4, 5]])
+        options.attached.places = try (0..<6).map { rank in
+            let json = #"{"rank": \#(rank), "package": \#(rank % 3), "replica": 0}"#
+            return try JSONDecoder().decode(Placement.Worker.self, from: Data(json.utf8))
+        }
+        #expect(try groups() == [[0, 3], [1, 4], [2, 5]])
+    }
+}
