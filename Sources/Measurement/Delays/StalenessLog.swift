@@ -30,7 +30,8 @@ extension StalenessSummary {
     public init(readingLog path: String, notes: inout [String]) throws(InputError) {
         let expected = "a line \(Self.form) for each update"
         let (name, bytes) = try TextLines.contents(of: path, expected: expected, atMost: Self.mostBytes)
-        try self.init(log: bytes[try ByteOrderMark.length(in: bytes, name: name)...], name: name, notes: &notes)
+        let text = bytes[try ByteOrderMark.length(in: bytes, name: name)...]
+        try self.init(log: CutLine.removed(from: text, name: name, notes: &notes), name: name, notes: &notes)
     }
 
     /// Reads a log from text in memory. Errors call it `name`.
@@ -42,7 +43,8 @@ extension StalenessSummary {
     /// Reads a log as `init(readingLog:notes:)` does, or a plain file of delays: one column, or one for each worker.
     package init(readingDelays path: String, notes: inout [String]) throws(InputError) {
         let (name, all) = try TextLines.contents(of: path, expected: Self.expectedDelays, atMost: Self.mostBytes)
-        let bytes = all[try ByteOrderMark.length(in: all, name: name)...]
+        let bytes = CutLine.removed(
+            from: all[try ByteOrderMark.length(in: all, name: name)...], name: name, notes: &notes)
         switch DelayFile(bytes) {
         case .json, .histograms:
             throw InputError(at: name, found: "a summary of staleness", expected: Self.expectedDelays)
@@ -77,13 +79,11 @@ extension StalenessSummary {
     private init(_ columns: DelayColumns, name: String, notes: inout [String]) throws(InputError) {
         let workers = columns.byWorker.count
         try Self.check(workers: workers, name: name)
-        let recorders = columns.byWorker.sorted { $0.key < $1.key }.map { worker, delays in
-            let recorder = StalenessRecorder()
-            let counts = columns.counts[worker]
-            for (line, tau) in delays.enumerated() { recorder.record(tau, count: counts?[line] ?? 1) }
-            return recorder
+        let ids = columns.byWorker.keys.sorted()
+        self.init(workers: workers) { rank in
+            let counts = columns.counts[ids[rank]]
+            return (columns.byWorker[ids[rank]] ?? []).enumerated().map { ($1, counts?[$0] ?? 1) }
         }
-        self.init(method: .exact, every: 1, recorders: recorders)
         if columns.hasColumnForEachWorker {
             notes.append("\(name.printable): each column was read as the delays of one worker")
         }
@@ -107,9 +107,12 @@ extension StalenessSummary {
         try Self.check(workers: workers, name: name)
         let ranks = Dictionary(uniqueKeysWithValues: zip(ids, 0...))
         for i in updates.indices { updates[i].worker = ranks[updates[i].worker]! }
-        let recorders = (0..<workers).map { _ in StalenessRecorder() }
-        for update in updates { recorders[update.worker].record(update.tau) }
-        self.init(method: .exact, every: 1, recorders: recorders)
+        var taus = [[UInt64]](repeating: [], count: workers)
+        for update in updates { taus[update.worker].append(update.tau) }
+        self.init(workers: workers) { rank in
+            defer { taus[rank] = [] }
+            return taus[rank].map { ($0, 1) }
+        }
         updates.sort { $0.write < $1.write }
         delayedBy = Self.delays(updates, workers: workers)
         overTime = Self.periods(updates)

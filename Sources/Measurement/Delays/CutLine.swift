@@ -1,0 +1,40 @@
+// Recognises the last line of a log whose program was killed while it wrote.
+
+internal import Platform
+
+/// The last line of a log, if it has no line break and may be incomplete. A number that has lost digits is still a
+/// number, so only the lines above it can tell.
+enum CutLine {
+    /// Returns `text`, without its last line if that is clearly incomplete. Adds a note in that case, and also if the
+    /// last number only may have lost digits.
+    static func removed(from text: ArraySlice<UInt8>, name: String, notes: inout [String]) -> ArraySlice<UInt8> {
+        guard text.last != 10, text.last != 13 else { return text }
+        // The first line of the suffix may itself be cut off.
+        let tail = text.suffix(1 << 14)
+        let lines = Array(LogLine.all(in: tail).dropFirst(tail.count < text.count ? 1 : 0))
+        let above = lines.dropLast().filter { !$0.isComment && !$0.bytes.isEmpty }
+        guard let last = lines.last, !last.isComment, let separator = above.last?.separator else { return text }
+        let fields = last.fields(separator: separator)
+        let earlier = above.map { $0.fields(separator: separator) }
+        let numbers = earlier.compactMap { $0.last.flatMap(LogLine.number) }
+        guard let least = numbers.suffix(20).min(), let most = numbers.max() else { return text }
+
+        let value = fields.last.flatMap(LogLine.number)
+        // In a short log, a faulty line is more likely a mistake, which the reader reports.
+        let isLong = numbers.count >= 20
+        let lacksField =
+            fields.count < earlier[earlier.count - 1].count
+            || fields.last?.isEmpty == true && earlier.allSatisfy { $0.last?.isEmpty == false }
+        if isLong, lacksField || value.map({ $0 < least / 5 && least >= 100 }) == true {
+            notes.append("\(name.printable): left out the last line, \(LogLine.shown(last.bytes)), which is cut off")
+            return text[..<last.bytes.startIndex]
+        }
+        // With one more digit, the number would be at least ten times as large.
+        if let value, value > 0, value <= most / 5 + 1 {
+            notes.append(
+                "\(name.printable): the last line, \(LogLine.shown(last.bytes)), has no line break; "
+                    + "if the program was killed, its last number may be cut off")
+        }
+        return text
+    }
+}

@@ -1,0 +1,53 @@
+// Summarises delays that are all in memory. Time and memory follow their number, however many workers there are.
+
+extension StalenessSummary {
+    /// A number of updates with the same staleness.
+    typealias Delay = (tau: UInt64, count: UInt64)
+
+    /// Summarises the delays that `ofWorker` lists for each worker.
+    init(workers: Int, ofWorker: (Int) -> [Delay]) {
+        let all = StalenessRecorder()
+        let perWorker = (0..<workers).map { rank in
+            let delays = ofWorker(rank)
+            for delay in delays { all.record(delay.tau, count: delay.count) }
+            return Distribution(delays, rank: rank)
+        }
+        self.init(method: .exact, every: 1, recorders: [all])
+        self.perWorker = perWorker
+    }
+}
+
+extension StalenessSummary.Distribution {
+    /// The same distribution as a `StalenessRecorder` gives, without its table of 2,048 counters.
+    init(_ delays: [StalenessSummary.Delay], rank: Int) {
+        self.rank = rank
+        var sum: UInt64 = 0
+        for delay in delays {
+            count &+= delay.count
+            sum &+= delay.tau &* delay.count
+            max = Swift.max(max, delay.tau)
+        }
+        guard count > 0 else { return }
+        mean = Double(sum) / Double(count)
+        var counts: [UInt64: UInt64] = [:]
+        for delay in delays {
+            let bucket = StalenessRecorder.lastAlike(Swift.min(delay.tau, StalenessRecorder.largestTrackable))
+            counts[Swift.min(bucket, max), default: 0] &+= delay.count
+        }
+        histogram = counts.sorted { $0.key < $1.key }.map { [$0.key, $0.value] }
+        p50 = value(atPercentile: 50)
+        p90 = value(atPercentile: 90)
+        p99 = value(atPercentile: 99)
+    }
+
+    /// The smallest value that at least this percentage of the updates do not exceed.
+    private func value(atPercentile percent: Double) -> UInt64 {
+        let wanted = (percent.nextDown * Double(count) / 100).rounded(.up)
+        var seen: UInt64 = 0
+        for pair in histogram {
+            seen &+= pair[1]
+            if Double(seen) >= wanted { return pair[0] }
+        }
+        return max
+    }
+}
