@@ -43,6 +43,10 @@ _OWN = {
         "bool | None",
         "Reuse saved runs, or use other processes, even if a check fails. The records say so.",
     ),
+    "check_code": (
+        "bool | None",
+        "With False, resume and jobs do not call your functions to check them.",
+    ),
     "callback": (
         "Callable[[Point], object] | None",
         "A function that gets each evaluation as a Point. It returns True to end the run.",

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 from . import _keywords, _options, _processes, _randomness
 from . import _library as c
 from ._arrays import as_count
-from ._data_files import aligned, path_of
+from ._data_files import aligned, as_tables, path_of
 from ._job import Job
 from ._own.parts import Parts
 from ._problem import Problem
@@ -50,8 +50,8 @@ def train(data: Any = None, **options: Any) -> Runs:
     """Trains a model with one or more algorithms, as `relaxed train` does.
 
     Args:
-        data: A `Problem` or `TorchProblem`. For a built-in model, a path or a pair of
-            arrays (rows, labels). Default: the bundled flights.
+        data: A `Problem` or `TorchProblem`. For a built-in model, a path, a data frame
+            or a pair of arrays (rows, labels). Default: the bundled flights.
         **options: The command's options, such as `step_size=0.1` for `--step-size 0.1`.
             A list of values makes a sweep, and `sweep={"period": [4, 16]}` varies a setting
             of the algorithms. `quiet=True` hides the progress bar. `algorithm`, `optimizer`,
@@ -99,9 +99,8 @@ def _spans_processes(given: dict[str, Any]) -> bool:
 
 def _run_and_save(verb: str, data: Any, given: dict[str, Any]) -> Runs:
     resumes, path = bool(given.pop("resume", None)), given.get("json")
-    overrules = False if (own := given.pop("ignore_mismatch", None)) is None else own
-    if overrules not in (True, False):
-        raise ValueError(f"ignore_mismatch: found {own!r}, expected True or False")
+    overrules = _flag(given, "ignore_mismatch", default=False)
+    checks_code = _flag(given, "check_code", default=True)
     is_file = isinstance(path, (str, os.PathLike)) and (
         os.path.isfile(path) or not os.path.exists(path)
     )
@@ -120,7 +119,16 @@ def _run_and_save(verb: str, data: Any, given: dict[str, Any]) -> Runs:
     archive = None
     if saved is not None:
         archive = Archive(saved, resumes=resumes, overrules=overrules)
-    return _run_study(verb, data, _listed(given), Study(archive, overrules=overrules))
+    study = Study(archive, overrules=overrules, checks_code=checks_code)
+    return _run_study(verb, data, _listed(given), study)
+
+
+def _flag(given: dict[str, Any], keyword: str, *, default: bool) -> bool:
+    """Takes a keyword that the library does not know out of the options."""
+    value = given.pop(keyword, None)
+    if value not in (None, True, False):
+        raise ValueError(f"{keyword}: found {value!r}, expected True or False")
+    return default if value is None else bool(value)
 
 
 def _listed(value: Any) -> Any:
@@ -193,7 +201,7 @@ def _run_study(
     study.warnings += code.failures
     with contextlib.closing(study), contextlib.ExitStack() as stack:
         folder, files, operands = stack.enter_context(
-            _data_files(data, given.get("test"))
+            _data_files(data, given.get("test"), given.get("label"))
         )
 
         def words(named: dict[str, Any]) -> list[str]:
@@ -204,7 +212,7 @@ def _run_study(
             # A check must begin with the run itself, not with a run that it is compared with.
             repeated.update(pairs=0, budget=None)
         trials = Trials(problem, code, repeated, words)
-        study.checker = Checker(trials)
+        study.checker = Checker(trials, is_enabled=study.checks_code)
         # Without any code of the user's, the library's own threads make the runs.
         if problem or parts.all:
             stack.enter_context(_randomness.preserved())
@@ -249,9 +257,9 @@ def _check_modules(caller: _Caller, code: Code) -> None:
 
 @contextlib.contextmanager
 def _data_files(
-    data: Any, test: Any
-) -> Iterator[tuple[str, dict[str, str], list[str]]]:
-    """Yields the folder of temporary files, the option `test`, and the words for the data."""
+    data: Any, test: Any, label: Any
+) -> Iterator[tuple[str, dict[str, Any], list[str]]]:
+    """Yields the folder of temporary files, options such as `test`, and the data's words."""
     if isinstance(data, Problem):
         if test is not None:
             raise ValueError("test: give the test rows to the Problem or TorchProblem")
@@ -259,11 +267,9 @@ def _data_files(
         return
     with tempfile.TemporaryDirectory(prefix="relaxed-") as name:
         folder = Path(name)
-        files = (
-            {}
-            if test is None
-            else {"test": path_of(aligned(test, data), "test", folder)}
-        )
+        data, test, files = as_tables(data, aligned(test, data), label)
+        if test is not None:
+            files["test"] = path_of(test, "test", folder)
         yield (
             name + os.sep,
             files,

@@ -8,7 +8,6 @@ import os
 import pickle
 import pkgutil
 import random
-import re
 import sys
 import threading
 import types
@@ -20,7 +19,7 @@ from typing import IO, Any
 import cloudpickle
 import numpy as np
 
-from . import bytecode, patches
+from . import bytecode, memory, patches
 from .packages import is_own
 
 _OF_INTERPRETER = ("__builtins__", "__loader__", "__spec__")
@@ -94,7 +93,7 @@ class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         # The copies of the user's modules, by the id of their globals.
         self._modules: dict[int, _Call] = {}
         # The file and the other process each hold one copy.
-        self._free_bytes = _available_bytes() // 3
+        self._free_bytes = memory.available_bytes() // 3
 
     def reducer_override(self, value: Any) -> Any:
         if isinstance(value, types.ModuleType) and self._is_copied(value.__name__):
@@ -215,8 +214,3 @@ def _mapped(
     path: str, mode: Any, shape: Any, dtype: Any, offset: int, strides: Any
 ) -> Any:
     return np.ndarray(shape, dtype, np.memmap(path, mode=mode), offset, strides)
-
-
-def _available_bytes() -> int:
-    found = re.search(r"MemAvailable: *(\d+)", Path("/proc/meminfo").read_text())
-    return int(found[1]) << 10 if found else sys.maxsize

@@ -3,7 +3,7 @@
 As with `jobs`, a new interpreter gets the object from cloudpickle. A fork would be
 cheaper, but it can hang the threads of OpenBLAS and JAX, in both processes.
 
-A compiled library that opens a file by name can still write to it.
+A compiled library that opens a file by name can still write to it, and so can a server.
 """
 
 from __future__ import annotations
@@ -95,7 +95,9 @@ class Sandbox:
 
                 file = stack.enter_context(tempfile.TemporaryFile())
                 packages = copying.dump(self._subject, file)
-                calls = pickle.dumps(settings.current(packages))
+                own = pickle.dumps(
+                    (settings.current(packages), settings.thread_counts())
+                )
             except Exception as error:  # noqa: BLE001
                 reason = f"your code cannot be copied to another process ({error})"
                 raise Impossible(reason) from None
@@ -104,7 +106,9 @@ class Sandbox:
                 self._process = _spawn(theirs)
             self._connection.send(substitutes)
             send_handle(self._connection, file.fileno(), self._process)
-        self._connection.send_bytes(calls)
+        # After socket.setdefaulttimeout, sending a handle makes the connection non-blocking.
+        os.set_blocking(self._connection.fileno(), True)
+        self._connection.send_bytes(own)
         return self._connection
 
 
@@ -145,12 +149,13 @@ def serve() -> None:
         os.set_inheritable(os.open(os.devnull, os.O_RDONLY), True)
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
         file = os.fdopen(recv_handle(connection), "rb")
-        calls = connection.recv()
+        calls, threads = connection.recv()
         _protect_files()
         while True:
             patience, *task = connection.recv()
             descriptors.rewind(substitutes)
-            outcome = _outcome(_on_copy, (file, calls, patience, *task), patience)
+            arguments = file, calls, threads, patience, *task
+            outcome = _outcome(_on_copy, arguments, patience)
             signal.setitimer(signal.ITIMER_REAL, 0)
             connection.send(outcome)
     finally:
@@ -161,6 +166,7 @@ def serve() -> None:
 def _on_copy(
     file: IO[bytes],
     calls: list[Callable[[], object]],
+    threads: dict[str, int],
     patience: float,
     method: Callable[..., Any],
     arguments: tuple[Any, ...],
@@ -172,6 +178,7 @@ def _on_copy(
     for call in calls:
         call()
     subject = load(file)
+    settings.set_thread_counts(threads)
     # A hard time limit, for code that spins or that stalls while it holds the GIL.
     signal.setitimer(signal.ITIMER_REAL, 30 * patience, 30 * patience)
     return method(subject, *arguments)
@@ -188,6 +195,9 @@ def _protect_files() -> None:
     allowed = {os.devnull}
 
     def check(event: str, arguments: tuple[Any, ...]) -> None:
+        if event == "sqlite3.connect" and _may_write_database(arguments[0], allowed):
+            name = os.path.basename(os.fsdecode(arguments[0]))
+            raise Impossible(f"your code opens the database {name}")
         flags = arguments[2] if event == "open" else os.O_WRONLY
         if flags & os.O_ACCMODE == os.O_RDONLY:
             return
@@ -213,6 +223,16 @@ def _protect_files() -> None:
             save(obj, f, *arguments, **keywords)
 
         vars(torch)["save"] = checked_save
+
+
+def _may_write_database(database: Any, allowed: set[str]) -> bool:
+    """Whether SQLite could change a file of the user's through this name or URI."""
+    name = os.fsdecode(database)
+    options = name.partition("?")[2].split("&") if name.startswith("file:") else []
+    is_harmless = {"mode=ro", "mode=memory", "immutable=1"} & set(options)
+    return not (
+        name in ("", ":memory:") or is_harmless or os.path.abspath(name) in allowed
+    )
 
 
 def _outcome(

@@ -44,6 +44,23 @@ def current(packages: set[str]) -> list[Callable[[], object]]:
     return calls
 
 
+def thread_counts() -> dict[str, int]:
+    """The threads of each BLAS and OpenMP library. Their number changes how sums round."""
+    # Without this package, only the environment has set them, and a process inherits it.
+    pools = sys.modules.get("threadpoolctl")
+    found = pools.threadpool_info() if pools else []
+    return {pool["filepath"]: pool["num_threads"] for pool in found}
+
+
+def set_thread_counts(counts: dict[str, int]) -> None:
+    """Call this after the user's libraries have been loaded."""
+    if counts:
+        from threadpoolctl import ThreadpoolController
+
+        for pool in ThreadpoolController().lib_controllers:
+            pool.set_num_threads(counts.get(pool.filepath, pool.num_threads))
+
+
 def _set_arguments(arguments: list[str]) -> None:
     sys.argv = arguments
 

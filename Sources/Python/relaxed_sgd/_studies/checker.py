@@ -21,7 +21,9 @@ class Verdict(NamedTuple):
 
 
 class Checker:
-    def __init__(self, trials: Trials) -> None:
+    def __init__(self, trials: Trials, *, is_enabled: bool = True) -> None:
+        """Unless it `is_enabled`, the checker calls no code and finds no fault."""
+        self._is_enabled = is_enabled
         self._sandbox = Sandbox(trials)
         # Cached verdicts. The key is the compared trail, or for first steps the series
         # and the call.
@@ -38,6 +40,8 @@ class Checker:
         The first steps are checked for only one seed of each series and `call`.
         """
         found, series = Verdict(), planned["series"]
+        if not self._is_enabled:
+            return found
         # Another version may have saved the record, with other fingerprints.
         identity = {**planned["identity"], "seed": record["identity"]["seed"]}
         record = {**record, "identity": identity}
@@ -53,6 +57,8 @@ class Checker:
 
     def verdict_when_repeated(self) -> Verdict:
         """Checks that a second run in the same process gives the same results."""
+        if not self._is_enabled:
+            return Verdict()
         try:
             pairs = self._sandbox.call(0, Trials.survey, 2)
         except Impossible as reason:

@@ -90,10 +90,13 @@ def shares(
 
 @contextlib.contextmanager
 def one_thread() -> Iterator[None]:
-    """Limits PyTorch to one thread, so that its sums do not depend on `jobs`."""
+    """Limits BLAS, OpenMP and PyTorch to one thread, so that no sum depends on `jobs`."""
+    from threadpoolctl import threadpool_limits
+
     torch = sys.modules.get("torch")
     with contextlib.ExitStack() as stack:
         if torch is not None:
             stack.callback(torch.set_num_threads, torch.get_num_threads())
             torch.set_num_threads(1)
+        stack.enter_context(threadpool_limits(1))
         yield

@@ -27,10 +27,12 @@ class Study:
         archive: Archive | None = None,
         *,
         overrules: bool = False,
+        checks_code: bool = True,
         share: Share | None = None,
     ) -> None:
         self.archive = archive
         self.overrules = overrules
+        self.checks_code = checks_code
         self._share = share
         self.code = Code()
         # `watch` is None unless witnesses are recorded. `checker` is None before the
