@@ -245,7 +245,8 @@ public struct PreparedRun: Sendable {
     /// in the result, nil means `auto`.
     private func firstStepSize(piloted: Double?) -> Double? {
         guard let pilotStepFactor else { return piloted ?? safeStepSize }
-        return StepSize.rounded(pilotStepFactor * (piloted ?? needs.stepSize))
+        let size = pilotStepFactor * (piloted ?? needs.stepSize)
+        return StepSize.rounded(min(size, options.attached.anchor?.mostStepSize ?? size))
     }
 
     mutating func use(_ result: PilotResult) {
@@ -342,6 +343,8 @@ public struct PreparedRun: Sendable {
             "\($0.0) \($0.1)"
         }
         if let momentum = pilot?.momentum { repeating.append("\(Setting.momentum) \(momentum) \(Setting.nesterov)") }
+        // With a given step size, the run would lack its anchor.
+        if options.attached.anchor != nil { repeating = [] }
         let figures = [
             workerChoice?.figure, tuning?.figure,
             pilot?.figure(repeatedBy: repeating.joined(separator: " "), share: pilotStepFactor ?? 1),

@@ -105,6 +105,20 @@ extension LoadedVariant {
                 + "\(Setting.stepSize) '\(next)' continues a run of \(epochs) epochs that began with this step size")
     }
 
+    /// A warning if a saved model may have forgotten its earlier rows, because no penalty kept it close to them.
+    package func forgettingWarning(_ record: RunRecord) -> Note? {
+        guard pilotedContinuation?.isRepeated == false, anchor == nil, record.status != .diverged else { return nil }
+        let remedy = "to weight all rows equally, train on the joined files"
+        if rows.networkRecord?.hidden.isEmpty == false {
+            return Note(warning: "a network can forget its earlier rows when it trains on new ones; \(remedy)")
+        }
+        // On rows like the earlier ones, a trained model has little left to gain.
+        let losses = [record.points[0], record.points[record.points.count - 1]].map { $0.trainLoss ?? $0.loss }
+        guard losses[1] < 0.8 * losses[0] else { return nil }
+        return Note(
+            warning: "the model has changed much for the new rows, and may now fit the earlier ones worse; \(remedy)")
+    }
+
     /// Notes on `--partition`: mixed or missing column values, and runs that cannot weight workers by their row counts.
     private func partitionNotes(on runs: [PreparedRun]) -> [String] {
         guard let rule = request.data.partition, let first = runs.first else { return [] }

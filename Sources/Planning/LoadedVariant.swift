@@ -135,6 +135,9 @@ package struct LoadedVariant {
     /// How a saved model is continued, if a pilot search chooses its step size by default; nil otherwise.
     var pilotedContinuation: Continuation? { hasPilot && request.stepSizeChoice == nil ? rows.continuation : nil }
 
+    /// The penalty that keeps what a saved model knew.
+    var anchor: Anchor? { pilotedContinuation?.anchor }
+
     /// Whether the pilot search also tries momentum, which helps some neural networks and makes others overfit.
     /// Regression is excluded, because with the squared loss momentum brings the step size `auto` close to divergence.
     private var pilotsMomentum: Bool {
@@ -237,6 +240,7 @@ package struct LoadedVariant {
         run.pilotsMomentum = pilotsMomentum
         run.survey = request.usesTheoreticalStepSize ? survey : nil
         run.pilotStepFactor = pilotedContinuation?.stepShare
+        run.options.attached.anchor = anchor
         if let start { run.startParameters = { start.parameters(for: rows, seed: $0) } }
         run.label = request.names.label
         run.swept = request.names.swept

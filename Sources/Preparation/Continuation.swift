@@ -1,15 +1,17 @@
-// Chooses the step size for continuing to train a saved model.
+// Chooses the penalty and the step size for continuing to train a saved model.
 
 internal import Datasets
 internal import Objectives
 internal import Platform
 internal import Reporting
+package import Training
 
 /// How the training rows relate to the rows that a saved model was trained on, and the step size that follows.
 ///
 /// With the step size of a new model, a small file would overwrite what the model has learned. With the small final
 /// step size of the last run, a large file would have no effect. So the step size is proportional to the file's share
-/// of all rows so far, like the weight of a new term in a running mean.
+/// of all rows so far, like the weight of a new term in a running mean. That only slows the forgetting. A linear model
+/// on dense rows also gets an `Anchor`, which stops it.
 package struct Continuation: Sendable {
     /// The number of rows that a model without a history is assumed to have been trained on. If the new file has more
     /// rows, its row count is assumed instead.
@@ -24,6 +26,8 @@ package struct Continuation: Sendable {
     package let stepShare: Double
     /// Whether the model was trained on these rows before.
     package let isRepeated: Bool
+    /// The penalty that stands in for the earlier rows; nil if the model has no saved curvature, or has seen the file.
+    package let anchor: Anchor?
     private let reason: String
 
     /// - Parameters:
@@ -32,8 +36,13 @@ package struct Continuation: Sendable {
     ///   parameters start untrained, so they need large steps however much the model has seen.
     ///   - isFactorisation: Whether the model is a matrix factorisation. Its factors overfit a file much sooner than
     ///   weights do, so they get half the step size.
-    init(on file: TrainingHistory, after earlier: TrainingHistory?, newShare: Double, isFactorisation: Bool) {
+    ///   - moments: The curvature that the earlier rows gave the model.
+    init(
+        on file: TrainingHistory, after earlier: TrainingHistory?, newShare: Double, isFactorisation: Bool,
+        moments: InputMoments? = nil
+    ) {
         isRepeated = earlier?.contains(file) ?? false
+        anchor = isRepeated ? nil : moments.map { Anchor($0, rowCount: file.rows) }
         if isRepeated {
             stepShare = Self.shareForRepeatedFile
             reason = "the model was trained on these rows before"
@@ -42,7 +51,9 @@ package struct Continuation: Sendable {
         let isCounted = earlier != nil && earlier?.isPartial != true
         let uncounted = max(Self.assumedRows, earlier == nil ? file.rows : 0)
         let seen = (earlier?.rows ?? 0) + (isCounted ? 0 : uncounted)
-        let byRows = min(1, (isFactorisation ? 1 : 2) * Double(file.rows) / (Double(seen) + Double(file.rows)))
+        // An anchor raises the curvature by the inverse of the file's share, so twice that share would be unstable.
+        let byRows = min(
+            1, (isFactorisation || anchor != nil ? 1 : 2) * Double(file.rows) / (Double(seen) + Double(file.rows)))
         stepShare = max(byRows, newShare, Self.leastShare)
         let added = "the file adds \(Quantity.grouped(file.rows)) \(file.rows == 1 ? "row" : "rows")"
         reason =
@@ -57,7 +68,11 @@ package struct Continuation: Sendable {
 
     /// A sentence for the user that gives `stepShare` and the reason for it.
     package var stepNote: String {
-        stepShare == 1
+        if anchor != nil {
+            return
+                "\(reason); a penalty keeps the model fitted to the earlier rows, and \(Setting.stepSize) trains without that penalty"
+        }
+        return stepShare == 1
             ? "\(reason), so the step size is that of a new model"
             : "\(reason), so the step size is \(Quantity.number(stepShare, digits: 2)) times that of a new model; "
                 + "\(Setting.stepSize) sets another"

@@ -116,8 +116,8 @@ package final class DataReader {
             // Counting the whole file from 0 would let one row change the predictions of all others.
             throw InputError(
                 at: input.path, found: "a feature 0",
-                expected:
-                    "features from 1, as in the training data (\(Setting.zeroBased) says that all rows count from 0)")
+                expected: "features from 1, as in the training data; if those counted from 0, too, train again "
+                    + "with \(Setting.zeroBased), and if only this file does, add that option here")
         }
         var columns = ColumnMap.features(fromZero: rows.countsFromZero)
         switch known ?? (plan.hidden == nil ? columns : .denseFeatures(fromZero: rows.countsFromZero, count: nil)) {

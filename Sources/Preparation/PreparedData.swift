@@ -29,6 +29,7 @@ public struct PreparedData {
     let holdOut: HoldOut?
     /// The scales of a saved model that were widened for these rows.
     let scaleChanges: [ScaleChange]
+    private let knowledge: EarlierKnowledge?
 
     /// Reads with the threads of `team`. Throws `InputError` if the plan does not suit the data, and for ratings.
     public init(_ plan: DataPlan, team: WorkerTeam) throws {
@@ -62,9 +63,9 @@ public struct PreparedData {
         if let holdOut { (train, test) = try train.split(holdOut, seed: plan.seed, groups: &file.groups) }
         if start == nil { try (union.map { try labels.applied(to: $0.rows) } ?? train).refuseOneClass() }
         if start != nil, union == nil, let note = train.absentClassesNote { reader.notes.append(note) }
-        if let rows = train.dense {
-            reader.notes += [rows.categoryNote, test?.dense.flatMap(rows.classMismatch)].compactMap(\.self)
-        }
+        let mismatch = train.dense.flatMap { test?.dense.flatMap($0.classMismatch) }
+        let split = labels.loss == .squared ? nil : holdOut.flatMap { test?.note(onClassesHeldOutBy: $0, from: train) }
+        reader.notes += [train.dense?.categoryNote, mismatch ?? split].compactMap(\.self)
         // Find the groups before scaling, because they are named after the original values.
         if file.groups == nil, let column = plan.partition?.groupColumn, let rows = train.sparse {
             file.groups = try RowGroups(column: column, floats: rows.values(ofColumn: column))
@@ -79,15 +80,22 @@ public struct PreparedData {
             reading.scaling = ofTable ?? (scales.scaling == .unscaled ? nil : scales.scaling)
         }
         let own = try files.history(of: train)
-        continuation = start.map {
-            Continuation(on: own, after: known?.history, newShare: $0.newShare(of: train), isFactorisation: false)
-        }
         let preparation = DataPreparation(
             columns: file.columns, labels: labels, scales: scales,
             history: start == nil ? own : own.following(known?.history), reading: reading)
         self.preparation = preparation
         scaleChanges = known.map(preparation.scaleChanges) ?? []
-        if let note = preparation.note(on: scaleChanges, of: train) { reader.notes.append(note) }
+        let moments = plan.hasVersion05Defaults ? nil : start?.moments(after: scaleChanges, for: train)
+        continuation = start.map {
+            Continuation(
+                on: own, after: known?.history, newShare: $0.newShare(of: train), isFactorisation: false,
+                moments: moments)
+        }
+        // The rows of one process do not show what all rows have taught the model.
+        let unused = start?.unusedInputs
+        knowledge = plan.hasOwnFile ? nil : EarlierKnowledge(moments: moments, unusedInputs: unused)
+        let used = scaleChanges.filter { unused?.contains($0.feature) != true }
+        if let note = preparation.note(on: used, of: train) { reader.notes.append(note) }
         self.train = try scales.applied(to: train)
         self.test = try test.map(scales.applied)
         problem = try Self.problem(self.train, self.test, preparation, plan, like: start)
@@ -171,8 +179,10 @@ public struct PreparedData {
                 parameters: parameters, hasIntercept: problem.objective.intercept, scales: scales)
         case let problem as SoftmaxProblem: file = try ModelFile(problem.model(parameters), scales: scales)
         case let problem as DenseProblem:
-            return try preparation.model(problem.network, parameters, data: baseName(train.name)).write(
-                to: path, option: option)
+            var model = preparation.model(problem.network, parameters, data: baseName(train.name))
+            try knowledge?.complete(
+                &model, trainedOn: problem, allRows: preparation.history?.rows, isRepeated: continuation?.isRepeated)
+            return try model.write(to: path, option: option)
         default: preconditionFailure("\(problem) has no model")
         }
         var trailer = preparation.trailer

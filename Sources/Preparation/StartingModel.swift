@@ -52,6 +52,25 @@ package struct StartingModel {
     var unusedInputs: Set<Int> { if case .dense(let model) = model { model.unusedInputs } else { [] } }
     var ratings: RatingsModel? { if case .ratings(let model) = model { model } else { nil } }
 
+    /// The curvature that its rows gave a linear model on dense rows, for inputs whose scales have had these `changes`
+    /// to suit the next `rows`.
+    func moments(after changes: [ScaleChange], for rows: StoredRows) -> InputMoments? {
+        guard case .dense(let model) = model, model.network.hidden.isEmpty,
+            var moments = InputMoments(
+                json: model.notes[InputMoments.key], inputs: model.network.inputs, outputs: model.network.outputs)
+        else { return nil }
+        for change in changes { moments.rescale(change.feature, shift: change.shift, stretch: change.stretch) }
+        guard case let unused = unusedInputs, !unused.isEmpty, let statistics = rows.dense?.columnStatistics(),
+            statistics.count == model.network.inputs
+        else { return moments }
+        // An input that is still constant must stay without effect. If one begins to vary, the earlier rows lie at its
+        // old value. A value far from all new ones probably was a placeholder, as in an empty column.
+        for input in unused where statistics[input].deviation == 0 || !(abs(moments.mean(of: input)) <= 6) {
+            moments.clear(input)
+        }
+        return moments
+    }
+
     /// Returns the initial parameters, in the order of the training problem. `seed` initialises the users and items
     /// that the model does not have.
     package func parameters(for rows: any TrainingRows, seed: UInt64) -> [Float] {

@@ -47,6 +47,37 @@ public enum StoredRows: Sendable {
             "\(name): the rows have only \(own.count) of the model's \(all) classes, so it will predict the others less often"
     }
 
+    /// A note if these held-out rows do not represent the classes of `train`; otherwise nil.
+    func note(onClassesHeldOutBy holdOut: HoldOut, from train: StoredRows) -> String? {
+        guard let held = rowsByLabel, let rest = train.rowsByLabel else { return nil }
+        let all = held.merging(rest, uniquingKeysWith: +)
+        let share = Double(held.values.reduce(0, +)) / Double(all.values.reduce(0, +))
+        // Chance hardly ever moves a count by five standard deviations.
+        let uneven = all.count { label, rows in
+            abs(Double(held[label] ?? 0) - share * Double(rows)) > 5 * (share * (1 - share) * Double(rows)).squareRoot()
+        }
+        let ofAll = "of the \(all.count) classes"
+        let effect: String
+        if all.count > rest.count {
+            effect = "takes all rows of \(all.count - rest.count) \(ofAll), so the model cannot learn them"
+        } else if all.count > held.count {
+            effect = "takes no row of \(all.count - held.count) \(ofAll), so the test leaves them out"
+        } else if uneven > 0 {
+            effect = "takes far too many or too few rows of \(uneven) \(ofAll), so the test is biased"
+        } else {
+            return nil
+        }
+        // A random choice would not help a class with very few rows.
+        let remedy =
+            if case .every = holdOut, uneven > 0 { "; \(Setting.holdOut) 20% holds out rows at random" } else { "" }
+        return "\(name): \(Setting.holdOut) \(effect)\(remedy)"
+    }
+
+    private var rowsByLabel: [String: Int]? {
+        guard case .distinct(let counts) = sparse?.labelSummary() ?? dense?.labelSummary() else { return nil }
+        return Dictionary(counts.map { ($0.label.text, $0.rows) }, uniquingKeysWith: +)
+    }
+
     /// Throws if the labels are classes, and all rows have the same one.
     func refuseOneClass() throws(InputError) {
         if let dense, dense.classNames != nil { try dense.refuseOneClass() }

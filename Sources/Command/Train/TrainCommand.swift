@@ -70,6 +70,7 @@ struct TrainCommand: VerbCommand {
         display.end(making.experiment)
         let restarts = making.experiment.series.lazy.compactMap { index, records in
             series[index].loaded.restartNote(series[index].runs[0], records[0])
+                ?? series[index].loaded.forgettingWarning(records[0])
         }
         if let note = restarts.first { output.note([note]) }
         for error in failures.dropLast() { Relaxed.say(error) }

@@ -135,7 +135,8 @@ package struct TextFile: ~Copyable {
         if let other = FileCompression.unknown(head: head) {
             throw InputError(
                 at: name, found: "\(other) data",
-                expected: "uncompressed data, or data compressed by gzip, bzip2, xz or zstd; \(ForeignFormat.remedy)"
+                expected: "uncompressed data, or data compressed by gzip, bzip2, xz or zstd; "
+                    + ForeignFormat.remedy(for: other)
             )
         }
         if skipped && !head.isEmpty { throw blocks.broken("other data follow a skippable zstd frame") }

@@ -72,7 +72,7 @@ public final class DataInput {
         let mark = try ByteOrderMark.length(in: head.head, name: file.name)
         if format == nil, let other = ForeignFormat.name(head: head.head.dropFirst(mark)) {
             throw InputError(
-                at: file.name, found: other, expected: "CSV, LIBSVM or NumPy data; \(ForeignFormat.remedy)")
+                at: file.name, found: other, expected: "CSV, LIBSVM or NumPy data; \(ForeignFormat.remedy(for: other))")
         }
         if isSparseMatrix || format != nil && earlier == nil {
             let known = format ?? .libsvm

@@ -207,8 +207,8 @@ extension Standardisation {
 
     /// Returns a copy with wider scales for the numeric columns whose values in `dataset` are out of range.
     ///
-    /// The `unused` columns do not affect the model, because they were constant or empty so far. They are fitted anew
-    /// as soon as they vary.
+    /// The `unused` columns do not affect the model, because they were constant or empty so far. They are fitted anew,
+    /// so a column that is still constant becomes 0, and its weights stay 0.
     package func widened(to dataset: DenseDataset, unused: Set<Int>) throws(InputError) -> Standardisation {
         guard dataset.columnCount == scales.count else { return self }
         var offsets = offsets
@@ -218,7 +218,7 @@ extension Standardisation {
         for (c, own) in statistics.enumerated() where dataset.columns[c].kind == .numeric {
             let mean = (own.mean - offsets[c]) / scales[c]
             let deviation = own.deviation / scales[c]
-            if unused.contains(c) && own.deviation > 0 {
+            if unused.contains(c) && own.missing < dataset.rowCount {
                 offsets[c] = own.mean
                 scales[c] = own.scale
                 fills[c] = own.mean

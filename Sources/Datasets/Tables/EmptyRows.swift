@@ -17,18 +17,10 @@ enum EmptyRows {
             && line.allSatisfy { $0 == UInt8(ascii: "\r") || $0 == UInt8(ascii: "\n") }
     }
 
-    /// Finds the end of the last row that has a value, and returns it with a note on the empty rows after it.
-    /// Spreadsheets write such rows for cells that have formatting but no content.
-    static func trimming(
-        _ rows: Range<Int>, of text: UnsafeBufferPointer<UInt8>, separator: UInt8
-    ) -> (end: Int, note: String?) {
-        func isValue(_ byte: UInt8) -> Bool { byte != separator && byte != UInt8(ascii: "\n") && !isSpace(byte) }
-        let last = unsafe text[rows].lastIndex(where: isValue)
-        let end = last.map { unsafe min(rows.upperBound, endOfLine(in: text, from: $0)) } ?? rows.lowerBound
-        let count = unsafe text[end...].split(separator: UInt8(ascii: "\n")).count { line in
-            unsafe line.contains(separator) && !line.contains(where: isValue)
-        }
-        if count == 0 { return (end, nil) }
-        return (end, "left out: \(count) empty row\(count == 1 ? "" : "s") at the end")
+    /// Finds the end of the last row. Blank lines after it are not rows, even in a table of one column.
+    static func end(of rows: Range<Int>, in text: UnsafeBufferPointer<UInt8>, separator: UInt8) -> Int {
+        func isOfRow(_ byte: UInt8) -> Bool { byte == separator || byte != UInt8(ascii: "\n") && !isSpace(byte) }
+        let last = unsafe text[rows].lastIndex(where: isOfRow)
+        return last.map { unsafe min(rows.upperBound, endOfLine(in: text, from: $0)) } ?? rows.lowerBound
     }
 }

@@ -50,14 +50,13 @@ internal import Platform
         }
         let (lastLine, endNote) = head.end()
         var end = lastLine
-        var emptyNote: String?
         if options.keepsEmptyRows {
             head.includeEmptyRows(of: form.sample)
             let rows = min(head.dataStart, end)..<end
-            (end, emptyNote) = unsafe EmptyRows.trimming(rows, of: whole, separator: form.syntax.separator)
+            end = unsafe EmptyRows.end(of: rows, in: whole, separator: form.syntax.separator)
         }
         unsafe text = unsafe UnsafeBufferPointer(rebasing: whole[..<end])
-        notes = head.notes + [emptyNote, endNote].compactMap(\.self)
+        notes = head.notes + [endNote].compactMap(\.self)
         self.form = form
         self.head = head
         self.name = name

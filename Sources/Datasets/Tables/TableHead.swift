@@ -316,10 +316,12 @@ extension TextSample.Line {
 }
 
 extension TableHead {
-    /// The end of the rows. Comments below them and a last line with totals are left out.
+    /// The end of the rows. Comments below them and a last line with totals are left out. Lines without values
+    /// directly below the last values are included only if the options keep empty rows.
     func end() -> (end: Int, note: String?) {
         let text = unsafe text
         var end = text.count
+        var firstComment = text.count
         while end > dataStart {
             let last = unsafe text[end - 1]
             if isSpace(last) || last == 10 || last == syntax.separator {
@@ -333,6 +335,7 @@ extension TableHead {
             else { break }
             if unsafe fields.count == 1 && fieldCount > 1 && line.first == UInt8(ascii: "#") {
                 end = start
+                firstComment = start
                 continue
             }
             let name = first.lowercased().trimmed
@@ -341,6 +344,7 @@ extension TableHead {
             {
                 return (start, "the last line is left out: \"\(name)\" means that it sums up the rows above it")
             }
+            if options.keepsEmptyRows { return (firstComment, nil) }
             return (end == text.count ? end : unsafe endOfLine(in: text, from: end), nil)
         }
         return (text.count, nil)

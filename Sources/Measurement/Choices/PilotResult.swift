@@ -64,7 +64,7 @@ package struct PilotResult: Codable, Sendable, Equatable {
             if momentum != nil { text += " and added momentum" }
             text += " in \(.seconds(seconds))"
             if share != 1 { text += " for a new model; the saved model continues with \(times) times that step size" }
-            text += "; to repeat: \(options)"
+            if !options.isEmpty { text += "; to repeat: \(options)" }
         }
         return AlgorithmFigure(Self.key, self, text: warning == nil ? text : nil, isRemark: true)
             .summarised(

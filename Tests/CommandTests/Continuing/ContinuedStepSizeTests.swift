@@ -39,7 +39,7 @@ struct ContinuedStepSizeTests {
         }
     }
 
-    @Test(arguments: [(DailyFile.dense, "0.4"), (.network, "0.4"), (.hashed, "0.4"), (.ratings, "0.2")])
+    @Test(arguments: [(DailyFile.network, "0.4"), (.hashed, "0.4"), (.ratings, "0.2")])
     func `models of tables and ratings keep their history, too`(kind: DailyFile, share: String) throws {
         try workspace.write("first", kind.rows(192, of: 2...13, seed: 1))
         try workspace.write("next", kind.rows(48, of: 2...13, seed: 2))

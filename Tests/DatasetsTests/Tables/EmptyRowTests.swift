@@ -21,18 +21,18 @@ import Testing
     }
 
     @Test(arguments: [3, 1 << 16], [",", ";", "\t"])
-    func `only the empty rows at the end are left out`(chunkBytes: Int, separator: String) throws {
+    func `an empty row counts wherever it stands`(chunkBytes: Int, separator: String) throws {
         let text = "n,c,m\n,,\n1,a,$5\n\n , ,\r\n,\n2,b,$6\n,,\n,,".replacing(",", with: separator)
         let found = try read(text.utf8, chunkBytes: chunkBytes)
-        #expect(found.rows == ["- - - -", "1 1 0 5", "- - - -", "- - - -", "2 0 1 6"])
-        #expect(found.notes.contains("left out: 2 empty rows at the end"))
-        #expect(found.notes.contains("kept: 3 rows have no values (first in line 2)"))
+        #expect(found.rows == ["- - - -", "1 1 0 5", "- - - -", "- - - -", "2 0 1 6", "- - - -", "- - - -"])
+        #expect(found.notes.contains("kept: 5 rows have no values (first in line 2)"))
         #expect(try read(text.utf8, needsEveryRow: false).rows == ["1 1 0 5", "2 0 1 6"])
     }
 
     @Test(arguments: [
         (",\n1,2\n3,4\n", ["- -", "1 2", "3 4"]), ("Report,\n,\na,b\n1,2\n3,4\n", ["1 2", "3 4"]),
-        ("a,b\n1,2\n,\n,\n", ["1 2"]), ("a,b\n1,2\n3,4\n,\nTotal,6\n", ["1 2", "3 4"]),
+        ("a,b\n1,2\n,\n,\n\n", ["1 2", "- -", "- -"]), ("a,b\n1,2\n3,4\n,\nTotal,6\n", ["1 2", "3 4", "- -"]),
+        ("a,b\n1,2\n3,4\n,\n# end\n", ["1 2", "3 4", "- -"]),
         ("a,b\n1,2\n,\na,b\n3,4\n", ["1 2", "- -", "3 4"]), ("a\n1\n\n3\r\n\r\n4\n\n", ["1", "-", "3", "-", "4"]),
     ]) func `empty rows count from the first row on, also in a single column`(text: String, rows: [String]) throws {
         #expect(try read(text.utf8).rows == rows)

@@ -25,8 +25,8 @@ struct FeatureScale: Equatable {
 /// A change of one feature's scale. The old scaled value is `shift` + `stretch` times the new one.
 package struct ScaleChange: Sendable {
     package let feature: Int
-    private let shift: Double
-    private let stretch: Double
+    package let shift: Double
+    package let stretch: Double
 
     /// Nil if the scales are equal.
     init?(feature: Int, from old: FeatureScale, to new: FeatureScale) {

@@ -1,0 +1,157 @@
+// Summarises how firmly some rows determine the weights of a linear model on dense rows.
+
+internal import DataRows
+internal import FoundationEssentials
+internal import Losses
+package import Platform
+
+/// The curvature of the summed loss of some rows.
+///
+/// For each output, a row has the weight c, the second derivative of its loss. If the output's weights change by dw and
+/// its bias by db, the loss grows by about
+///
+///     (total (db + means . dw)^2 + dw . S dw) / 2,
+///
+/// where S is the inputs' scatter matrix around their means. For the squared loss that is exact. A model with many
+/// inputs keeps only the diagonal of S, as if they were uncorrelated.
+package struct InputMoments: Sendable, Equatable {
+    /// The key in the metadata of a model's file.
+    package static let key = "curvature"
+    /// Larger models get no moments, which take at least two numbers in the metadata for each weight.
+    private static let mostParameters = 100_000
+    /// The most entries of all whole matrices S together.
+    private static let mostEntries = 16_384
+    /// The products that may be spent on measuring. Beyond that, a sample of the rows is used.
+    private static let mostProducts = 50_000_000
+
+    struct Output: Codable, Sendable, Equatable {
+        /// The sum of c over the rows.
+        var total: Double
+        /// The mean of each input, weighted by c.
+        var means: [Double]
+        /// S row by row, or its diagonal.
+        var scatter: [Double]
+
+        /// The inputs k for which row j of S has an entry, and the place of the first in `scatter`.
+        @inline(__always) func row(_ j: Int) -> (inputs: Range<Int>, first: Int) {
+            scatter.count == means.count ? (j..<j + 1, j) : (means.indices, j * means.count)
+        }
+
+        /// Adds rows of this `weight`, all at one `point` (Chan, Golub and LeVeque 1979). It overwrites the point.
+        fileprivate mutating func add(_ weight: Double, at point: inout [Double]) {
+            guard weight > 0 else { return }
+            let share = weight / (total + weight)
+            for j in means.indices {
+                point[j] -= means[j]
+                means[j] += share * point[j]
+            }
+            for j in means.indices {
+                let (inputs, first) = row(j)
+                let factor = total * share * point[j]
+                for k in inputs { scatter[first + k - inputs.lowerBound] += factor * point[k] }
+            }
+            total += weight
+        }
+
+        /// Multiplies the row and the column of an input in S by `factor`.
+        fileprivate mutating func scale(_ input: Int, by factor: Double) {
+            let (inputs, first) = row(input)
+            for k in inputs {
+                scatter[first + k - inputs.lowerBound] *= factor
+                let other = row(k)
+                scatter[other.first + input - other.inputs.lowerBound] *= factor
+            }
+        }
+    }
+
+    private(set) var outputs: [Output]
+
+    private static func scatterCount(inputs: Int, outputs: Int) -> Int {
+        inputs * inputs * outputs <= mostEntries ? inputs * inputs : inputs
+    }
+
+    /// The moments of the rows of `problem` at these `parameters`, as if there were `rowCount` such rows. Nil unless
+    /// the model is linear.
+    package init?(of problem: DenseProblem, at parameters: [Float], rowCount: Int) throws(InputError) {
+        guard let rows = problem.capabilities.linearRows, parameters.count <= Self.mostParameters else { return nil }
+        let entries = Self.scatterCount(inputs: rows.features, outputs: rows.outputs)
+        let sample = min(rows.count, max(2_000, Self.mostProducts / max(1, entries * rows.outputs)))
+        let reader = try RowReader(rows)
+        var point = [Double](repeating: 0, count: rows.features)
+        let empty = Output(total: 0, means: point, scatter: Array(repeating: 0, count: entries))
+        outputs = Array(repeating: empty, count: rows.outputs)
+        for index in (0..<sample).lazy.map({ $0 * rows.count / sample }) {
+            let row = reader.load(index)
+            guard reader.differentiate(index, row, at: parameters.span) else { return nil }
+            for k in outputs.indices {
+                for j in point.indices { point[j] = row.value(j) }
+                let weight = Self.curvature(reader, row: index, output: k) * Double(rowCount) / Double(sample)
+                outputs[k].add(weight, at: &point)
+            }
+        }
+    }
+
+    /// The second derivative of a row's loss, whose first derivatives the reader has just computed.
+    private static func curvature(_ reader: RowReader, row: Int, output k: Int) -> Double {
+        guard reader.rows.loss == nil else { return 1 }
+        let classes = Double(reader.rows.outputs)
+        let probability = reader.outputs[k] + (Int(reader.label(row)) == k ? 1 : 0)
+        // The factor makes up for the terms between two classes. It is exact for two, and for equal probabilities.
+        return max(0, probability * (1 - probability)) * classes / max(1, classes - 1)
+    }
+
+    /// The moments of these rows and of `other` rows together.
+    package func adding(_ other: InputMoments) -> InputMoments {
+        var sum = self
+        for (k, theirs) in other.outputs.enumerated() {
+            var means = theirs.means
+            sum.outputs[k].add(theirs.total, at: &means)
+            sum.outputs[k].scatter = zip(sum.outputs[k].scatter, theirs.scatter).map(+)
+        }
+        return sum
+    }
+
+    /// Follows a new scale of an input, whose old value is `shift` + `stretch` times the new one.
+    package mutating func rescale(_ input: Int, shift: Double, stretch: Double) {
+        for k in outputs.indices {
+            outputs[k].means[input] = (outputs[k].means[input] - shift) / stretch
+            outputs[k].scale(input, by: 1 / stretch)
+        }
+    }
+
+    /// The mean of an input, as the first output weights the rows.
+    package func mean(of input: Int) -> Double { outputs[0].means[input] }
+
+    /// Treats an input as if it had been 0 in all rows.
+    package mutating func clear(_ input: Int) {
+        for k in outputs.indices {
+            outputs[k].means[input] = 0
+            outputs[k].scale(input, by: 0)
+        }
+    }
+
+    // MARK: In a model's file
+
+    /// Nil if `json` is nil or damaged, or does not fit the model.
+    package init?(json: String?, inputs: Int, outputs count: Int) {
+        guard let json, let found = try? JSONDecoder().decode([Output].self, from: Data(json.utf8)) else { return nil }
+        let fits = found.allSatisfy { own in
+            own.means.count == inputs && own.scatter.count == Self.scatterCount(inputs: inputs, outputs: count)
+                && (0..<1e30).contains(own.total) && (own.means + own.scatter).allSatisfy { abs($0) < 1e30 }
+        }
+        guard fits, found.count == count else { return nil }
+        outputs = found
+    }
+
+    /// The moments with the precision of floats, which halves the text. Nil if one is not finite.
+    package var json: String? {
+        func text(_ numbers: [Double]) -> String { "[" + numbers.map { "\(Float($0))" }.joined(separator: ",") + "]" }
+        guard outputs.allSatisfy({ ([$0.total] + $0.means + $0.scatter).allSatisfy { Float($0).isFinite } }) else {
+            return nil
+        }
+        let objects = outputs.map {
+            #"{"means":\#(text($0.means)),"scatter":\#(text($0.scatter)),"total":\#(Float($0.total))}"#
+        }
+        return "[" + objects.joined(separator: ",") + "]"
+    }
+}
