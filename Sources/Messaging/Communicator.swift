@@ -389,6 +389,14 @@ internal import SwitchModel
         try call { () throws(FabricError) in try transport.beginTogether() }
     }
 
+    /// Like `beginTogether`. On the virtual clock the ranks then continue in their order, as in the switch model.
+    /// Otherwise the last one to arrive would go first, and win each tie for a port.
+    package func beginInOrder() throws(FabricError) -> Double {
+        let start = try beginTogether()
+        try call { () throws(FabricError) in fabric.scheduler?.giveWay(rank) }
+        return start
+    }
+
     /// Pauses the run until the coordinator lets it continue; see `PausableRun.advance`. No clock moves meanwhile, and
     /// messages stay in flight.
     ///

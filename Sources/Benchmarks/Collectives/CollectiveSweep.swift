@@ -302,7 +302,7 @@ package struct CollectiveSweep: Sendable {
             }
             let sentBefore = communicator.sent.bytes
             let codingBefore = timed.coded?.codecSeconds ?? 0
-            let start = try communicator.beginTogether()
+            let start = try communicator.beginInOrder()
             if iteration >= cuts.end.load(ordering: .relaxed) { break }
             for step in iteration * cycle..<(iteration + 1) * cycle {
                 if computeSeconds > 0, communicator.rank < workers {

@@ -210,6 +210,13 @@ internal import SwitchModel
         leave(rank)
     }
 
+    /// Lets the lower ranks run that are ready at this rank's time.
+    func giveWay(_ rank: Int) {
+        if failure.isOver { return }
+        runnable.push(ReadyQueue.Entry(time: seconds(of: rank), rank: rank))
+        leave(rank)
+    }
+
     /// Like `advance`, but at most until the next message from `peer` arrives. Returns whether the rank reached `time`
     /// before that.
     func advance(_ rank: Int, to time: Double, untilMessageFrom peer: Int) -> Bool {

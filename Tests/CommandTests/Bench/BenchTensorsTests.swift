@@ -83,7 +83,7 @@ struct BenchTensorsTests {
         #expect(results.totals?[1].codec == "low-rank" && results.rows[1].givenCodec == "low-rank")
         #expect(results.rows[1].codec == "low-rank:rank=4,rows=8,start=warm")
 
-        #expect(outcome.output.contains("\n2 tensors, 80 B as BF16 and F64."))
+        #expect(outcome.output.contains("2 tensors, 80 B as BF16 and F64."))
         let line = try words(outcome.output, after: "top-k:k=1")
         #expect(line[0] == "8.47" && line[1] == "2.22" && line[4] == "0.71")
         let details = try words(outcome.output, after: "layer.weight")

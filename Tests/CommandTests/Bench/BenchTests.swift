@@ -9,7 +9,7 @@ struct BenchTests {
             struct Seconds: Decodable { let meanSeconds, p50Seconds: Double }
             let algorithm: String
             let bytes, count, wrong, iterations: Int
-            let seconds: Seconds
+            let seconds, doneSeconds: Seconds
             let algorithmBytesPerSecond, busBytesPerSecond: Double
             let predictedSeconds: Double?
         }
@@ -114,7 +114,7 @@ struct BenchTests {
         let record = try collectives("--workers 3 --placement none -b 4 -e 4K -f 32 -n 5 -w 1")
         #expect(record.rows.count == 8 * 3 && record.rows.allSatisfy { $0.wrong == 0 && $0.predictedSeconds == nil })
         for row in record.rows {
-            #expect(abs(row.algorithmBytesPerSecond * row.seconds.p50Seconds / Double(row.bytes) - 1) < 1e-9)
+            #expect(abs(row.algorithmBytesPerSecond * row.doneSeconds.p50Seconds / Double(row.bytes) - 1) < 1e-9)
         }
     }
 

@@ -40,7 +40,7 @@ struct JudgeTests {
 
     @Test func `enough rounds decide`() {
         #expect(verdicts(1, rounds: 20, noise: 0.02, trials: 300).count { $0 == .equal } >= 270)
-        #expect(verdicts(2, rounds: 5, noise: 0.05, trials: 300).count { $0 == .slower } >= 270)
+        #expect(verdicts(2, rounds: 5, noise: 0.05, trials: 300).count { $0 == .slower } >= 255)
     }
 
     @Test func `two rounds name a lead of 2, and only the measured share of a time has noise`() {

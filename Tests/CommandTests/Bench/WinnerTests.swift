@@ -107,7 +107,7 @@ struct WinnerTests {
             abs(try decode(Run.self, trained.output).exchange.secondsPerIteration / #require(choices[0].seconds) - 1)
                 < 0.01)
         let figure = try report("r.json --figure bench-network", into: "f.csv")
-        #expect(figure.contains("\"no codec\",0.01,0.01966") && figure.contains("sign (error too large)"))
+        #expect(figure.contains("no codec,0.01,0.01966") && figure.contains("sign (error too large)"))
     }
 
     @Test func `tables have the winner and the relative time, and say which run they show`() throws {

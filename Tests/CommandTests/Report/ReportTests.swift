@@ -153,9 +153,10 @@ import Testing
         try workspace.write("gnuplot", "#!/bin/sh\ncat >'\(workspace.folder.path)/script'\n")
         _ = try workspace.shell(
             "chmod +x gnuplot; PATH=$PWD:$PATH relaxed report run.json --figure loss-epochs --out a.svg")
-        #expect(
-            try workspace.text("script").contains(
-                "set ytics (1e-8, 1e0, 1e8, 1e16, 1e24, 1e32, 1e40, 1e48, 1e56, 1e64)\n"))
+        let line = try #require(
+            try workspace.text("script").split(separator: "\n").last { $0.hasPrefix("set ytics (") })
+        let labels = line.matches(of: #/'(.+?)'/#).map(\.1)
+        #expect(labels == ["1e-8", "1", "100M", "1e16", "1e24", "1e32", "1e40", "1e48", "1e56", "1e64"])
     }
 
     @Test func `what is no record, or cannot be compared, is refused in one line`() throws {
