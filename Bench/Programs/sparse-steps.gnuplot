@@ -1,9 +1,10 @@
 # Draws the table of `sparse-steps --simulate`, which is in the file `rates`.
 set terminal svg size 600,380 font "sans-serif,13" background "white" noenhanced
+stats "rates" using "cores" nooutput
 set logscale xy
 set xtics (1, 2, 4, 8, 16, 32, 64, 128, 256) nomirror
 set ytics (0.5, 1, 2, 5, 10, 20, 50, 100, 200, 500) nomirror
-set autoscale xfix
+set xrange [STATS_min / 1.05:STATS_max * 1.05]
 set border 3
 set grid linecolor "#dddddd" dashtype solid
 set xlabel "simulated cores"

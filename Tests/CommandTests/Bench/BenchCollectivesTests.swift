@@ -152,11 +152,15 @@ struct BenchCollectivesTests {
         var sweep = try plan(["workers": "3", "placement": "none", "e": "16", "algorithm": "direct"]).parts[0].sweep
         (sweep.secondsPerSize, sweep.warmupSeconds) = (0, 0)
         let round = try sweep.run(placement: .unpinned(workers: 3), isChecked: true).round
-        let found = round.map { CollectiveRow([$0], of: CollectivePart(sweep: sweep, placement: nil), predictedSeconds: nil) }
+        let found = round.map {
+            CollectiveRow([$0], of: CollectivePart(sweep: sweep, placement: nil), predictedSeconds: nil)
+        }
         #expect(found.map(\.iterations) == [1, 1] && found.map(\.wrong) == [0, 0])
     }
 
-    @Test(arguments: [("100MB", 100_000_000), ("1MiB", 1 << 20), ("1.5M", 3 << 19), ("16k", 16_384), ("4kB", 4_000), ("64B", 64)])
+    @Test(arguments: [
+        ("100MB", 100_000_000), ("1MiB", 1 << 20), ("1.5M", 3 << 19), ("16k", 16_384), ("4kB", 4_000), ("64B", 64),
+    ])
     func `sizes are read as people write them`(text: String, bytes: Int) throws {
         #expect(try plan(["workers": "1", "b": text, "e": text, "algorithm": "barrier"]).sizes == [bytes])
     }

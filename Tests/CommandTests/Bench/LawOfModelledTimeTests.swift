@@ -46,9 +46,9 @@ struct LawOfModelledTimeTests {
         return try decode(Benchmark.self, outcome.output)
     }
 
-    private func train(_ options: String, rows: String = "rows") throws -> Training.Exchange {
+    private func train(_ options: String, rows: String = "rows", compute: String = "0") throws -> Training.Exchange {
         let outcome = try workspace.relaxed(
-            "train \(rows) --step-size 1e-6 --compute 0 --clock virtual --evaluations-per-epoch 0 \(network) --json - \(options)"
+            "train \(rows) --step-size 1e-6 --compute \(compute) --clock virtual --evaluations-per-epoch 0 \(network) --json - \(options)"
         )
         try #require(outcome.code == 0, "\(options): \(outcome.errors)")
         return try decode(Training.self, outcome.output).exchange
@@ -76,8 +76,10 @@ struct LawOfModelledTimeTests {
             #expect(try agree(row.time, decode(Simulation.self, simulated.output).makespan), "N = \(row.workers)")
             #expect(agree(row.time, row.predictedSeconds), "N = \(row.workers)")
             if row.workers == 1 { continue }
+            // Any computation makes the ranks send in their order. Without one, another rank may win a tie for a port.
             let trained = try train(
-                "--algorithm gradient-aggregation --dense-messages --batch-size 1 --steps 1 --collective \(name) --workers \(row.workers)"
+                "--algorithm gradient-aggregation --dense-messages --batch-size 1 --steps 1 --collective \(name) --workers \(row.workers)",
+                compute: "1e-13"
             )
             #expect(
                 agree(row.sentBytes, trained.bytesPerIteration) && agree(row.time, trained.secondsPerIteration),

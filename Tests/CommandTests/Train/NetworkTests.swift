@@ -168,6 +168,6 @@ struct NetworkTests {
         ("", true), ("--collective multi-server", true), ("--collective parameter-server", false),
     ]) func `the output says if top-k chooses within chunks`(collective: String, hasChunks: Bool) throws {
         let outcome = try workspace.relaxed("\(train) ec-sgd --workers 4 --codec top-k:fraction=0.5 \(collective)")
-        #expect(outcome.code == 0 && (outcome.output + outcome.errors).contains("chunks") == hasChunks)
+        #expect(outcome.code == 0 && outcome.output.contains("choosesWithinChunks") == hasChunks)
     }
 }

@@ -83,6 +83,8 @@ struct WithDenseSteps: MinibatchProblem {
         let note: Comment = "\(options.algorithm), N = \(workers)"
         #expect(runs.map(\.computesSparseGradients) == [true, false], note)
         expectClose(results[0].parameters, results[1].parameters, note)
+        // With importance sampling, the dense run also sends dense messages.
+        if case .importance = options.orderVariant { return Array(runs[0].replicas.prefix(workers)) }
         if case .virtual = options.clock.kind {
             let exchanges = results.map(\.record.exchange)
             #expect(exchanges[0]?.bytesPerIteration == exchanges[1]?.bytesPerIteration, note)
