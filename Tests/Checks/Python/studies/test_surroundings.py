@@ -98,8 +98,12 @@ def test_check_code_false_calls_no_function(monkeypatch):
 def test_a_check_has_the_callers_threads(count):
     def threads():
         found = threadpoolctl.threadpool_info()
-        return {pool["num_threads"] for pool in found if "numpy" in pool["filepath"]}
+        blas = [pool for pool in found if pool["user_api"] == "blas"]
+        return {(pool["filepath"], pool["num_threads"]) for pool in blas}
 
     sandbox = Sandbox(threads)
     with threadpoolctl.threadpool_limits(count), contextlib.closing(sandbox):
-        assert sandbox.call(0, operator.call) == threads() == {count}
+        # The caller may have loaded more libraries, and MKL takes at most all cores.
+        found = sandbox.call(0, operator.call)
+        assert found
+        assert found <= threads()
