@@ -36,7 +36,7 @@ import Testing
         // A file must have a row with a value, and NA is one.
         let alone = try new.flatMap { try predictions("x,c,day", [$0 == ",," ? "NA,," : $0]) }
         #expect(alone.count == 13 && Set(alone).count > 5)
-        #expect(try areClose(predictions("x,c,day", new + [",,"], workers: 2), alone))
+        #expect(try areClose(predictions("x,c,day", new + [",,"], workers: 2), alone + [alone[0]]))
     }
 
     @Test func `each pair of a user and an item gets the rating that it gets alone`() throws {
@@ -44,7 +44,7 @@ import Testing
         try train("user,item,rating\n" + rows.joined(), "--factors 2 --epochs 5")
         let alone = try ["u0,i1", "new,new", "u4,new", "u3,i2"].flatMap { try predictions("user,item", [$0]) }
         #expect(Set(alone).count == 4)
-        #expect(try areClose(predictions("user,item", ["u0,i1", ",", "u4,", "u3,i2", ","]), alone))
+        #expect(try areClose(predictions("user,item", ["u0,i1", ",", "u4,", "u3,i2", ","]), alone + [alone[1]]))
         #expect(try areClose(predictions("user,item,rating", ["u0,i1,1", ",,", "u4,,", "u3,i2,4"]), alone))
     }
 
