@@ -1,0 +1,102 @@
+// Reads and updates windows for one rank. Only the rank's own thread uses this code.
+
+extension Communicator {
+    /// The window that `Fabric.openWindow` opened as `name` on rank `owner`.
+    public func window(_ name: WindowName, on owner: Int) -> Window {
+        Window(memory: fabric.windowMemory(name, on: owner), communicator: self)
+    }
+
+    /// Counts an update of a model that is spread over several windows. Returns the number of updates that all ranks
+    /// had counted before.
+    ///
+    /// This takes no modelled time, because the algorithm does not use the count. The count only decides when the run
+    /// ends. Across processes the call takes a round trip.
+    @discardableResult
+    public func countUpdate() -> UInt64 {
+        // Ignores an error here, because after a failure the rank's next call throws anyway.
+        let t = processes.map { (try? $0.countUpdate()) ?? newestVersion } ?? fabric.countUpdate()
+        newestVersion = max(newestVersion, t + 1)
+        return t
+    }
+
+    func noteRead() {
+        if isModel { lastReadSeconds = transport.now }
+    }
+
+    /// Waits until the condition holds, then calls `read` with the window's vector. Returns the window's version at
+    /// that time.
+    func pull(
+        _ window: WindowMemory, byteCount: Int, beforePorts: Bool, when condition: ((WindowState) -> Bool)?,
+        _ read: (Vector) -> Void
+    ) throws(FabricError) -> UInt64 {
+        if window.owner != rank { count(&traffic.pulled, byteCount) }
+        var version: UInt64 = 0
+        if condition == nil, let nativeWindows = unsafe nativeWindows, !signals.isOver {
+            version = unsafe nativeWindows._withUnsafeGuaranteedRef { $0.pull(window, read) }
+        } else {
+            try call { () throws(FabricError) in
+                try transport.pull(window, byteCount: byteCount, beforePorts: beforePorts, when: condition) {
+                    noteRead()
+                    version = window.version
+                    read(window.vector)
+                }
+            }
+            if condition != nil { noteLeavers() }
+        }
+        note(version: version, of: window)
+        return version
+    }
+
+    /// Lowers this rank's `endsBefore` to that of the ranks that have ended. Call this after waiting for a window's
+    /// condition. The condition may have become true only because those ranks stopped, and then this rank must stop
+    /// too.
+    func noteLeavers() { end(before: signals.endKnownToLeavers) }
+
+    /// Calls `apply`, which may change the window's vector and returns whether it made an update. Returns the window's
+    /// version before the call of `apply`, and whether there was an update.
+    @inline(__always) func push(
+        _ window: WindowMemory, byteCount: Int, _ apply: (Vector, UInt64) -> Bool
+    ) throws(FabricError) -> (t: UInt64, isUpdate: Bool) {
+        if window.owner != rank { count(&traffic.pushed, byteCount) }
+        var t = UInt64(0)
+        var isUpdate = false
+        var isClosed = false
+        if let nativeWindows = unsafe nativeWindows, !signals.isOver {
+            (t, isUpdate) = unsafe nativeWindows._withUnsafeGuaranteedRef {
+                $0.push(window) { x, t in
+                    isClosed = window.isClosed
+                    return !isClosed && apply(x, t)
+                }
+            }
+        } else {
+            try call { () throws(FabricError) in
+                try transport.push(window, byteCount: byteCount) {
+                    t = window.version
+                    isClosed = window.isClosed
+                    isUpdate = !isClosed && apply(window.vector, t)
+                    if isUpdate { window.advanceVersion(updatedBy: rank) }
+                    return isUpdate
+                }
+            }
+        }
+        note(version: isUpdate ? t + 1 : t, of: window)
+        if isClosed { throw .windowClosed }
+        return (t, isUpdate)
+    }
+
+    func countPulled(_ bytes: Int) { count(&traffic.pulled, bytes) }
+    func countPushed(_ bytes: Int) { count(&traffic.pushed, bytes) }
+    @inline(__always) func note(version: UInt64, of window: WindowMemory) {
+        if window.isCounted { newestVersion = max(newestVersion, version) }
+    }
+
+    func exchange(
+        _ window: WindowMemory, with own: WindowMemory, byteCount: Int, _ apply: () -> Void
+    ) throws(FabricError) {
+        count(&traffic.pushed, byteCount)
+        count(&traffic.pulled, byteCount)
+        try call { () throws(FabricError) in
+            try transport.exchange(window, with: own, byteCount: byteCount, apply)
+        }
+    }
+}
