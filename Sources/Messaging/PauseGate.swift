@@ -12,6 +12,8 @@ internal import Synchronization
         var ended = 0
         /// The number of ranks that are waiting for another rank. A pause can begin without them.
         var waiting = 0
+        /// When the latest rank arrived, on the monotonic clock.
+        var arrived: UInt64 = 0
         /// When the gate closed, on the monotonic clock.
         var since: UInt64 = 0
         /// When the gate last opened. It is used to measure how long the ranks take to wake up.
@@ -119,10 +121,13 @@ internal import Synchronization
     }
 
     private func note(_ change: (inout State) -> Void) {
+        // The wait for the lock is part of the pause. With many ranks it takes longer than several steps.
+        let now = monotonicNanoseconds()
         let isLast = state.withLock { state in
             change(&state)
+            state.arrived = max(state.arrived, now)
             guard isClosed(state) else { return false }
-            state.since = monotonicNanoseconds()
+            state.since = state.arrived
             return true
         }
         // The lock has made the other ranks' writes visible to this rank. `callBack` then publishes those writes to the

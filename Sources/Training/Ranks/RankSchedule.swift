@@ -56,7 +56,10 @@ final class RankSchedule: Sendable {
     /// The number of segments at whose ends the run has already paused.
     private let evaluated = Atomic(0)
     private let serverHasEnded = Atomic(false)
-    private let seconds = Locked((reached: 0.0, modelled: 0.0))
+    /// The bit patterns of the longest times that any rank has reached. They have no lock, because all ranks report at
+    /// the same instant, and would wake each other one by one.
+    private let reached = PaddedCounter()
+    private let modelled = PaddedCounter()
 
     init(_ plan: RankPlan, segments: Int, computeSeconds: Double?, stop: StopRequest, workerRows: [Int]) {
         self.workerRows = workerRows
@@ -139,13 +142,14 @@ final class RankSchedule: Sendable {
     }
 
     /// Seconds of training until the last pause or the end of the run.
-    var reachedSeconds: Double { seconds.withLock { $0.reached } }
+    var reachedSeconds: Double { reached.longestSeconds }
     /// The seconds of training according to the model alone, as if this machine had always kept up with the `wall`
     /// clock.
-    var modelledSeconds: Double { seconds.withLock { $0.modelled } }
+    var modelledSeconds: Double { modelled.longestSeconds }
 
     func note(reached: Double, modelled: Double) {
-        seconds.withLock { $0 = (max($0.reached, reached), max($0.modelled, modelled)) }
+        self.reached.note(seconds: reached)
+        self.modelled.note(seconds: modelled)
     }
 
     /// The step size schedule of the epoch that contains step t, and the first step after that epoch.
@@ -170,6 +174,16 @@ final class RankSchedule: Sendable {
         if let hosted { share *= Double(hosted.factors[Int(Double(t) / hosted.steps + 1e-9)]) }
         let size = schedule.value(t) * Float(share)
         return countsUpdates ? size : min(max(size, .leastNormalMagnitude), .greatestFiniteMagnitude)
+    }
+}
+
+// Relaxed: the pause or the end of the run publishes the times to the coordinator.
+extension PaddedCounter {
+    fileprivate var longestSeconds: Double { Double(bitPattern: value.load(ordering: .relaxed)) }
+
+    /// Positive numbers have the same order as their bit patterns.
+    fileprivate func note(seconds: Double) {
+        if seconds > longestSeconds { value.max(seconds.bitPattern, ordering: .relaxed) }
     }
 }
 

@@ -34,8 +34,6 @@ public struct GradientAggregation: StatefulAlgorithm {
     public func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
         let stages = IterationStages(plan, worker, communicator)
         let share = reducer.share
-        // Owners make short steps, and setting up many of them takes as long as several. Wait for all.
-        if reducer.exchange.sharesModel { worker.restartClock(at: try communicator.beginTogether()) }
         while let step = try worker.nextStep() {
             try state.mean.computeAndReduce(worker, step, stages, over: communicator)
             try stages.update { worker.descend(step.size, share: share) }

@@ -60,7 +60,10 @@ final class EvaluationPauses: @unchecked Sendable {
     /// Pauses at the end of each segment that step `t` has reached. Returns false if the last segment has ended.
     /// `seconds`, if given, overrides the time on this rank's clock.
     func pass(_ t: UInt64, in run: RunHandle, now seconds: Double? = nil) throws -> Bool {
-        let schedule = run.schedule
+        try run.withSchedule { try pass(t, of: $0, in: run, now: seconds) }
+    }
+
+    private func pass(_ t: UInt64, of schedule: RankSchedule, in run: RunHandle, now seconds: Double?) throws -> Bool {
         while t >= next {
             let isEnd = segment + 1 == schedule.segmentCount
             if isEnd && !schedule.isCutShort { return false }

@@ -41,20 +41,23 @@ internal import Synchronization
     var schedule: RankSchedule { unsafe unmanagedSchedule.takeUnretainedValue() }
     var communicator: Communicator { unsafe unmanagedCommunicator.takeUnretainedValue() }
 
+    /// Use this where all ranks arrive together, or they would contend for the schedule's reference count.
+    @inline(__always) func withSchedule<Result>(_ body: (RankSchedule) throws -> Result) rethrows -> Result {
+        try unsafe unmanagedSchedule._withUnsafeGuaranteedRef(body)
+    }
+
     var newestVersion: UInt64 { unsafe unmanagedCommunicator._withUnsafeGuaranteedRef { $0.newestVersion } }
     var hasEndedWallWaits: Bool { unsafe unmanagedCommunicator._withUnsafeGuaranteedRef { $0.hasEndedWallWaits } }
     func note(staleness tau: UInt64) { communicator.note(staleness: tau) }
 
     /// Shows the number of steps made so far. Relaxed: for display.
-    func show(done: UInt64) {
-        unsafe unmanagedSchedule._withUnsafeGuaranteedRef { $0.done.value.store(done, ordering: .relaxed) }
-    }
+    func show(done: UInt64) { withSchedule { $0.done.value.store(done, ordering: .relaxed) } }
 
     /// Records the training time of this rank so far. `seconds`, if given, overrides the time on its clock.
     func noteTime(_ seconds: Double? = nil) {
-        schedule.note(
-            reached: (seconds ?? communicator.now) - beginSeconds, modelled: communicator.modelledSeconds - beginSeconds
-        )
+        let reached = (seconds ?? communicator.now) - beginSeconds
+        let modelled = communicator.modelledSeconds - beginSeconds
+        withSchedule { $0.note(reached: reached, modelled: modelled) }
     }
 
     // MARK: The end
