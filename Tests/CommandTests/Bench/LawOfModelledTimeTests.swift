@@ -76,10 +76,8 @@ struct LawOfModelledTimeTests {
             #expect(try agree(row.time, decode(Simulation.self, simulated.output).makespan), "N = \(row.workers)")
             #expect(agree(row.time, row.predictedSeconds), "N = \(row.workers)")
             if row.workers == 1 { continue }
-            // Any computation makes the ranks send in their order. Without one, another rank may win a tie for a port.
             let trained = try train(
-                "--algorithm gradient-aggregation --dense-messages --batch-size 1 --steps 1 --collective \(name) --workers \(row.workers)",
-                compute: "1e-13"
+                "--algorithm gradient-aggregation --dense-messages --batch-size 1 --steps 1 --collective \(name) --workers \(row.workers)"
             )
             #expect(
                 agree(row.sentBytes, trained.bytesPerIteration) && agree(row.time, trained.secondsPerIteration),

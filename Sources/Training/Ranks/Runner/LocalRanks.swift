@@ -85,12 +85,14 @@ final class LocalRanks: RankGroup {
         let schedule = RankSchedule(
             plan, segments: segments, computeSeconds: compute.seconds, stop: stop, workerRows: workerRows)
         try prepare(schedule)
+        // Any computation puts the ranks in their order. Without one, the start decides who wins a tie for a port.
+        let needsOrder = compute.seconds == 0 && !plan.exchange.isAsynchronous
         run = try PausableRun(fabric, on: threads) {
             [algorithm = plan.algorithm, workers] communicator in
             let worker = workers[communicator.rank]
             for sampler in worker.minibatches.samplers { sampler.prepareFirstOrder() }
             if communicator.sharesMemory { worker.sparse?.allocateLists() }
-            let begin = try communicator.beginTogether()
+            let begin = try needsOrder ? communicator.beginInOrder() : communicator.beginTogether()
             // A passive server runs no program.
             if worker.isPassive { return }
             worker.begin(schedule, over: communicator, at: begin)
