@@ -89,6 +89,16 @@ internal import Platform
         }
     }
 
+    /// Asks for the parameters of minibatch `slot` in a vector that is laid out like the model.
+    func prefetch(_ slot: Int, in floats: UnsafePointer<Float>) {
+        let runs = unsafe runs(of: slot)
+        for i in 0..<runs.count {
+            let run = unsafe runs[i]
+            unsafe prefetchForReading(floats + run.first)
+            if run.count > 1 { unsafe prefetchForReading(floats + (run.first &+ run.count &- 1)) }
+        }
+    }
+
     /// Copies the parameters that minibatch `slot` touches from `x`. `own` is a whole vector that may hold the copy.
     func copy(_ slot: Int = 0, from x: Vector, to own: Vector) {
         let source = unsafe x.floats.baseAddress!

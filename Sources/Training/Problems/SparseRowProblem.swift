@@ -12,7 +12,7 @@ struct ParameterRun: BitwiseCopyable {
 }
 
 /// A problem in which the gradient of a row is 0 except at a few coordinates.
-protocol SparseRowProblem: InPlaceProblem {
+protocol SparseRowProblem: InPlaceProblem, AnyObject {
     /// The maximum number of `ParameterRun`s in a row, and the maximum number of parameters.
     var largestRow: (runs: Int, parameters: Int) { get }
     /// Writes the parameters of a row to `runs`, and returns the number of runs.
@@ -33,7 +33,7 @@ extension SparseRowProblem {
 
 /// A problem that can compute a row's gradient in short vectors, which stay in the first-level cache. All runs of a row
 /// have the same length.
-protocol GatheringProblem {
+protocol GatheringProblem: AnyObject {
     /// Like `SparseRowProblem.addGradient` for one row, with the same bits. `x` and `gradient` have only the row's
     /// parameters, in the order of `findParameters`.
     func addGradient(
@@ -53,15 +53,19 @@ protocol GatheringProblem {
         for k in 0..<mostFeatures { unsafe positions.pointer[k] = UInt32(k) }
     }
 
-    /// The data set of `row`, which is valid until the next call, and the number of its features.
-    @inline(__always) fileprivate func take(_ row: Int, of all: CSRRows) -> (rows: CSRRows, features: Int) {
+    /// Does the work of `GatheringProblem.addGradient`. `step` makes a step on the renumbered row and its features.
+    @inline(__always) fileprivate func addGradient<Step: RowStep>(
+        of row: Int, in all: CSRRows, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
+        _ outputs: UnsafeMutablePointer<Float>, step: (CSRRows, _ features: Int, ParameterPointer) -> Step
+    ) -> Bool {
         let start = unsafe all.rowOffsets[row]
         let count = unsafe all.rowOffsets[row &+ 1] &- start
         unsafe offsets.pointer[1] = count
         let alone = unsafe CSRRows(
             rowOffsets: offsets.pointer, indices: positions.pointer, values: all.values + start,
             labels: all.labels + row, rowCount: 1)
-        return unsafe (alone, count)
+        let model = unsafe step(alone, count, parameterPointer(x))
+        return unsafe addRowGradient(0, model, to: step(alone, count, atomics(gradient)), outputs)
     }
 }
 
@@ -115,12 +119,9 @@ extension LinearProblem: GatheringProblem {
         of row: Int, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         _ renumbered: RenumberedRow, _ outputs: UnsafeMutablePointer<Float>
     ) -> Bool {
-        let (alone, features) = unsafe renumbered.take(row, of: train.rows)
-        func step(on model: ParameterPointer) -> LinearStep {
-            unsafe LinearStep(
-                objective: objective, features: features, rows: alone, model: model, penaltyWeights: nil)
+        unsafe renumbered.addGradient(of: row, in: train.rows, at: x, to: gradient, outputs) {
+            unsafe LinearStep(objective: objective, features: $1, rows: $0, model: $2, penaltyWeights: nil)
         }
-        return unsafe addRowGradient(0, step(on: parameterPointer(x)), to: step(on: atomics(gradient)), outputs)
     }
 }
 
@@ -131,12 +132,9 @@ extension SoftmaxProblem: GatheringProblem {
         of row: Int, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         _ renumbered: RenumberedRow, _ outputs: UnsafeMutablePointer<Float>
     ) -> Bool {
-        let (alone, features) = unsafe renumbered.take(row, of: train.rows)
-        func step(on model: ParameterPointer) -> SoftmaxStep {
-            unsafe SoftmaxStep(
-                alone, features: features, objective, on: model, isShared: false, penalty: nil, dither: nil)
+        unsafe renumbered.addGradient(of: row, in: train.rows, at: x, to: gradient, outputs) {
+            unsafe SoftmaxStep($0, features: $1, objective, on: $2, isShared: false, penalty: nil, dither: nil)
         }
-        return unsafe addRowGradient(0, step(on: parameterPointer(x)), to: step(on: atomics(gradient)), outputs)
     }
 }
 

@@ -19,7 +19,7 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         options: Set<AlgorithmOption>.optimizer.union([.recordOrder])
     ).with(rule: "x -= gamma (mean of the first `batch` gradients at the current x)")
 
-    /// The parameters at which the sum of sparse gradients may not be 0.
+    /// The parameters of the sparse gradients that wait in the sum.
     private final class Journal: @unchecked Sendable {
         // Sendable: only the thread that holds the server's lock uses it.
         var runs: [ParameterRun] = []
@@ -86,17 +86,21 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         unsafe rows.forEachRun(slot) { run, g in
             for k in 0..<run.count { unsafe sum[run.first &+ k] += g[k] }
         }
-        unsafe journal.runs.append(contentsOf: rows.runs(of: slot))
-        serverState[d] += 1
-        if serverState[d] < Float(batch) { return }
+        unsafe sum[d] += 1
+        if unsafe sum[d] < Float(batch) { return unsafe journal.runs.append(contentsOf: rows.runs(of: slot)) }
         let factor = -stepSize / Float(batch)
-        for run in journal.runs {
-            for j in run.first..<run.first &+ run.count {
-                unsafe model[j].addProduct(factor, sum[j])
-                unsafe sum[j] = 0
+        @inline(__always) func step(_ run: ParameterRun) {
+            for k in 0..<run.count {
+                unsafe model[run.first &+ k].addProduct(factor, sum[run.first &+ k])
+                unsafe sum[run.first &+ k] = 0
             }
         }
+        unsafe rows.forEachRun(slot) { run, _ in step(run) }
+        unsafe sum[d] = 0
+        if journal.runs.isEmpty { return }
+        for run in journal.runs {
+            if run.count == 1 { step(ParameterRun(first: run.first, count: 1)) } else { step(run) }
+        }
         journal.runs.removeAll(keepingCapacity: true)
-        serverState[d] = 0
     }
 }

@@ -1,6 +1,7 @@
 // Connects a worker to the server, or to the several servers, that hold the model. The worker's thread uses this code.
 
 internal import Messaging
+internal import Platform
 
 /// One worker's link to the parameter server. An algorithm calls `pull` to read the model, and `push` to apply a
 /// gradient.
@@ -12,7 +13,7 @@ internal import Messaging
 /// In shared memory, a push also reads the model for the next gradient, so an update takes the lock only once. If reads
 /// took the fair lock separately, all workers would read and then all would push, and worker r would always have tau =
 /// r.
-class ServerLink {
+@safe class ServerLink {
     final let worker: RankWorker
     final let algorithm: any GradientServerAlgorithm
     final let delayed: DelayedStep
@@ -27,6 +28,8 @@ class ServerLink {
     final let gradientProbe: GradientProbe?
     /// The gradients of sparse rows, for which only some coordinates are sent; nil if whole vectors are sent.
     private let sparse: SparseGradients?
+    /// The worker's x and gradient, and the server's state. Fetching them in each step would count references.
+    private let own, gradient, serverState: Vector
     /// The version D(t) of the model at which the current gradient is computed.
     final var readVersion: UInt64 = 0
     /// Whether the last push has read the model.
@@ -37,8 +40,12 @@ class ServerLink {
     private var messageFloats: Int
     /// The slot of `sparse` with the current minibatch.
     private var slot = 0
-    /// Whether the last push has already chosen the rows of the next minibatch.
+    /// Whether `computeGradient` has already chosen the rows of the next minibatch.
     private var hasChosenRows = false
+    /// The number of floats that those rows read.
+    private var nextFloats = 0
+    /// The model and the server's sum of gradients, if they exceed the cache. The addresses serve only to prefetch.
+    private var prefetched: (model: UnsafePointer<Float>?, sum: UnsafePointer<Float>?)
     /// Whether the next `pull` should tell the recorder that all later reads come right after this worker's own
     /// updates.
     private var readsFollowUpdates: Bool
@@ -57,8 +64,12 @@ class ServerLink {
         readsFollowUpdates = readsAhead && algorithm.layout.isSingleWindow && !algorithm.exchange.mayDrop
         gradientProbe = algorithm.plan.options.attached.gradientProbe
         sparse = gradients.rows
+        own = worker.x
+        gradient = worker.gradient
+        serverState = server.serverState
         pricesWholeVectors = !algorithm.plan.hasLockedWindows
         messageFloats = worker.gradient.count
+        unsafe prefetched = (nil, nil)
     }
 
     /// Reads the model, at version D(t), unless the last push has read it. Waits until `readCondition` holds.
@@ -72,11 +83,19 @@ class ServerLink {
             }
             readVersion = try server.pull(floats: messageFloats, beforePorts: beforePorts, when: readCondition) {
                 sparse.copy(slot, from: $0, to: worker.x)
+                if readsAhead && !hasChosenRows { noteAddresses(of: $0) }
             }
         } else {
             readVersion = try server.pull(into: worker.x, beforePorts: beforePorts, when: readCondition)
         }
         finishPull()
+    }
+
+    /// The caller holds the window's lock.
+    private func noteAddresses(of x: Vector) {
+        guard CoreCache.isExceeded(byParameters: x.count) else { return }
+        unsafe prefetched.model = UnsafePointer(x.floats.baseAddress)
+        if serverState.count >= x.count { unsafe prefetched.sum = UnsafePointer(serverState.floats.baseAddress) }
     }
 
     /// Call this after `pull` has read the model.
@@ -94,7 +113,14 @@ class ServerLink {
     /// Computes the gradient of the next minibatch at the model that was read, outside every lock.
     func computeGradient() throws {
         guard let sparse else { return try worker.computeGradient() }
-        try worker.computeTimed { sparse.computeAtCopy(slot, in: worker.x, worker.gradient) }
+        if readsAhead {
+            // The parameters of the next rows arrive from memory while this gradient is computed.
+            nextFloats = sparse.choose(worker.sampler, 1 - slot)
+            hasChosenRows = true
+            if let model = unsafe prefetched.model { unsafe sparse.prefetch(1 - slot, in: model) }
+            if let sum = unsafe prefetched.sum { unsafe sparse.prefetch(slot, in: sum) }
+        }
+        try worker.computeTimed { sparse.computeAtCopy(slot, in: own, gradient) }
     }
 
     /// Applies the gradient under the server's lock, as update t of the model, and records its staleness tau = t -
@@ -102,33 +128,27 @@ class ServerLink {
     func push(below bound: UInt64 = .max) throws {
         var part = 0
         var readsNow = false
-        var nextSlot = slot
-        var nextFloats = messageFloats
-        if readsAhead, let sparse {
-            nextSlot = 1 - slot
-            nextFloats = sparse.choose(worker.sampler, nextSlot)
-        }
+        let nextSlot = hasChosenRows ? 1 - slot : slot
         let waitStamp = worker.beginWait(for: server)
         let (t, isUpdate) = try server.post(byteCount: 4 * messageFloats) { x, t in
             worker.endWait(waitStamp)
             let isAccepted = t - readVersion < bound
             if isAccepted {
                 if gradientProbe != nil { compareGradients(at: x, t: t) }
-                if gradientsPerUpdate > 1 { part = algorithm.collectedGradients(in: server.serverState) }
-                descend(x, along: worker.gradient, worker.stepSize(ofUpdate: t), tau: t - readVersion)
+                if gradientsPerUpdate > 1 { part = algorithm.collectedGradients(in: serverState) }
+                descend(x, along: gradient, worker.stepSize(ofUpdate: t), tau: t - readVersion)
             }
             readsNow = pushMayRead
             if readsNow, let sparse {
-                sparse.copy(nextSlot, from: x, to: worker.x)
+                sparse.copy(nextSlot, from: x, to: own)
             } else if readsNow {
-                worker.x.copy(from: x)
+                own.copy(from: x)
             }
             return isAccepted && part == gradientsPerUpdate - 1
         }
         record(part: part, of: t, isUpdate, below: bound)
         slot = nextSlot
-        messageFloats = nextFloats
-        hasChosenRows = readsAhead
+        if hasChosenRows { messageFloats = nextFloats }
         hasReadModel = readsNow
         readVersion = isUpdate ? t + 1 : t
     }
@@ -155,9 +175,9 @@ class ServerLink {
     /// The server's part of an update. The caller holds the window's lock.
     @inline(__always) final func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, tau: UInt64) {
         if let sparse {
-            algorithm.apply(sparse, slot, of: worker.x, to: x, serverState: server.serverState, stepSize, tau: tau)
+            algorithm.apply(sparse, slot, of: own, to: x, serverState: serverState, stepSize, tau: tau)
         } else {
-            algorithm.apply(gradient, of: worker.x, to: x, serverState: server.serverState, stepSize, tau: tau)
+            algorithm.apply(gradient, of: own, to: x, serverState: serverState, stepSize, tau: tau)
         }
     }
 
