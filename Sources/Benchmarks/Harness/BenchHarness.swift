@@ -83,8 +83,8 @@ package struct BenchHarness {
     package func measureFurther<Case>(
         _ undecided: () -> [Case], _ body: (_ cases: [Case], _ round: Int) throws -> Void
     ) throws {
-        guard addsRounds else { return }
         let spent = Double(monotonicNanoseconds() - start) / 1e9
+        guard addsRounds, monotonicNanoseconds(in: spent / Double(fewestRounds)) < deadline else { return }
         let end = min(deadline, monotonicNanoseconds(in: max(1, Self.shareOfFurtherRounds * spent)))
         var expected: UInt64 = 0
         for round in rounds..<max(rounds, Self.mostRounds) {

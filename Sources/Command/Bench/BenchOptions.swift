@@ -63,7 +63,7 @@ extension GivenOptions {
         }
         var harness = BenchHarness(
             rounds: self.rounds ?? (self.n == nil ? usual : 1),
-            mostSeconds: self.rounds == nil ? min(40, (self.maxSeconds ?? .infinity) * 0.9) : .infinity,
+            mostSeconds: min(self.rounds == nil ? 40 : .infinity, (self.maxSeconds ?? .infinity) * 0.9),
             // With several processes there is no early stop, because they would have to agree on where to stop.
             stop: processes == nil ? console.stopRequest() : StopRequest())
         harness.addsRounds = isNoisy && self.rounds == nil && self.n == nil

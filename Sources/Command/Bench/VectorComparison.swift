@@ -24,8 +24,12 @@ struct VectorComparison {
         let isSweep = plan.hasSizes || given.details != nil || given.json != nil || given.csv != nil
         let usual = isSweep ? ("1K", "64M") : ("4M", "4M")
         let asked = try given.sizes(unit: 4, smallest: recorded ?? usual.0, largest: recorded ?? usual.1)
-        let sizes = given.sizesInTime(asked, contestants: plan.configurations.count)
-        leavesOutSizes = sizes.count < asked.count
+        // If time is short, a smaller size takes the place of the single default.
+        let isSingle = !isSweep && recorded == nil
+        let candidates = isSingle ? [256, 64, 16, 4].map { asked[0] / $0 } + asked : asked
+        let fitting = given.sizesInTime(candidates, contestants: plan.configurations.count)
+        let sizes = isSingle ? Array(fitting.suffix(1)) : fitting
+        leavesOutSizes = sizes.last != asked.last
         let largest = sizes.last ?? 0
         guard largest / 4 <= UInt32.max else {
             throw InputError(

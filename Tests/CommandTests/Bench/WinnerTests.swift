@@ -137,4 +137,14 @@ struct WinnerTests {
         ).output
         #expect(output.contains("fp8") && output.contains("eden") && !output.contains("top-k"), "\(output)")
     }
+
+    @Test func `only a time limit makes the default vector smaller, and it ends given rounds`() throws {
+        func said(_ options: String) throws -> String {
+            let outcome = try workspace.relaxed("bench codecs --codec identity --draws 2 \(options)")
+            return outcome.output + outcome.errors
+        }
+        #expect(try said("-f 10 -n 1 -w 0").contains("vectors of 4.00 MiB"))
+        let short = try said("--max-seconds 1us --rounds 9")
+        #expect(short.contains("vectors of 16.0 KiB") && short.contains("after 1 of 9 rounds"), "\(short)")
+    }
 }
