@@ -115,8 +115,9 @@ extension Figure {
         let right = max(1, points.map(\.x).max() ?? 1)
         let bottom = points.map(\.y).min() ?? 1
         let least = y.scale == .linear ? 0 : Axis.decade(above: bottom) / 10
+        let most = max(1, points.map(\.y).max() ?? 1)
         return "set xrange [0:\(x.scale == .linear ? right : Axis.decade(above: right))]\n"
-            + "set yrange [\(least):\(max(1, points.map(\.y).max() ?? 1))]\n"
+            + "set yrange [\(least):\(most)]\n" + (y.scale == .logarithmic ? y.decadeTics(from: least, to: most) : "")
     }
 
     /// The commands that plot some curves. Their coordinates are divided by `units`.

@@ -36,13 +36,33 @@ extension Figure.Axis {
 
     /// The gnuplot commands for the range and the labels of a horizontal axis.
     func horizontalLogarithmicTics(from low: Double, to high: Double, marks: Int) -> String {
+        // Times have units, and so need more room.
+        let marks = isTime ? max(2, marks - 1) : marks
         let values = Self.roundNumbers(from: max(1e-100, min(low, least ?? low)), to: high, marks: marks)
         return
             "set xrange [\(values[0] * 0.999):\(values[values.count - 1] * 1.001)]\nset xtics (\(list(of: values)))\n"
     }
 
-    /// Labels for these values, in gnuplot's list syntax.
-    func list(of values: [Double]) -> String { values.map { "'\(name(of: $0))' \($0)" }.joined(separator: ", ") }
+    /// The gnuplot command that labels a short vertical axis with at most four powers of ten, counted from the top.
+    func decadeTics(from low: Double, to high: Double) -> String {
+        guard low > 1e-100, high < 1e100 else { return "" }
+        let (first, last) = (Int(ceil(log10(low) - 1e-9)), Int(floor(log10(high) + 1e-9)))
+        let powers = stride(from: last, through: first, by: -max(1, (last - first + 2) / 3))
+        return "set ytics (\(list(of: powers.map { pow(10, Double($0)) })))\n"
+    }
+
+    /// Labels for these values, in gnuplot's list syntax. If one is too large for a letter, none gets a letter.
+    func list(of values: [Double]) -> String {
+        let isHuge = !isTime && values.contains { $0 >= 1e12 }
+        return values.map { value in
+            "'\(isHuge && value >= 1e4 ? Self.scientific(value) : name(of: value))' \(value)"
+        }.joined(separator: ", ")
+    }
+
+    private static func scientific(_ value: Double) -> String {
+        let power = floor(log10(value) + 1e-9)
+        return "\(Quantity.shortest(value / pow(10, power), digits: 4))e\(Int(power))"
+    }
 
     /// The label of a value, such as `10 us` or `100k`.
     func name(of value: Double) -> String {

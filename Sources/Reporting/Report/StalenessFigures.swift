@@ -13,7 +13,9 @@ extension ReportFigures {
     /// Mean tau against N, with a curve for each algorithm. Empty if no run had more than one worker.
     var stalenessByWorkers: Figure {
         let groups = tauGroups
-        let counts = Set(groups.map(\.workers)).sorted()
+        // An axis needs two numbers, so for a single N it begins at one worker.
+        let measured = Set(groups.map(\.workers))
+        let counts = (measured.count == 1 ? measured.union([1]) : measured).sorted()
         // Leaves out synchronous algorithms, whose tau is always 0, unless there are no others.
         let stale = Set(groups.filter { $0.runs.contains { $0.staleness.all.mean > 0 } }.map(\.algorithm))
         var curves: [Figure.Curve] = []

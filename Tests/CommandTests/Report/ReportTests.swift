@@ -156,7 +156,7 @@ import Testing
         let line = try #require(
             try workspace.text("script").split(separator: "\n").last { $0.hasPrefix("set ytics (") })
         let labels = line.matches(of: #/'(.+?)'/#).map(\.1)
-        #expect(labels == ["1e-8", "1", "100M", "1e16", "1e24", "1e32", "1e40", "1e48", "1e56", "1e64"])
+        #expect(labels == ["1e-8", "1", "1e8", "1e16", "1e24", "1e32", "1e40", "1e48", "1e56", "1e64"])
     }
 
     @Test func `what is no record, or cannot be compared, is refused in one line`() throws {
