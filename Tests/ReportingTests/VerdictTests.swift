@@ -45,11 +45,12 @@ import Testing
         #expect(expected.contains(winners.count) && (errors == 0 || !winners.contains("a")))
     }
 
-    @Test func `one seed names no winner, and a tie is named`() throws {
-        let (one, tie) = try (verdict([[0.1], [0.5]]), verdict([[0.1, 0.3], [0.2, 0.25]]))
-        #expect(
-            one.winner == nil && one.text.contains("one seed") && tie.winner == nil && tie.text.contains("a tie with b")
-        )
+    @Test(arguments: [
+        ([[0.1], [0.5]], "one seed"), ([[0.1, 0.3], [0.2, 0.25]], "undecided against b"),
+        ([[0.1, 0.3], [0.1, 0.300001]], "a tie with b"),
+    ]) func `without a lead there is no winner, and only equal results tie`(losses: [[Double]], words: String) throws {
+        let found = try verdict(losses)
+        #expect(found.winner == nil && found.text.contains(words))
     }
 
     @Test func `interrupted runs are not blamed on their loss`() throws {

@@ -61,16 +61,27 @@ package struct RunVerdict: Encodable, Sendable {
             text = result + "; no winner, because " + work.text
         } else if whole.contains(where: { $0.summary.runs.count < 2 }) {
             text = result + "; one seed shows no winner, so try \(Setting.seeds) 3" + remark
-        } else if case let tied = scores.filter({ !Self.leads(best.values, $0.least) }), !tied.isEmpty {
-            let names = tied.prefix(3).map(\.label) + (tied.count > 3 ? ["\(tied.count - 3) more"] : [])
-            let noise =
-                "the noise of the seeds" + (tied.contains(where: \.isBound) ? " and the gaps between evaluations" : "")
-            text = result + "; a tie with \(names.joined(separator: " and ")), within \(noise)" + remark
+        } else if case let close = scores.filter({ !Self.leads(best.values, $0.least) }), !close.isEmpty {
+            text = result + "; " + Self.doubt(about: best, against: close) + remark
         } else {
             let reason = scores.isEmpty ? "as the only one to get there" : "by more than the noise of the seeds"
             text = result + "; it wins " + reason + remark
             winner = best.label
         }
+    }
+
+    /// Names the rivals that `best` does not clearly lead. A test that finds no lead has not shown a tie, so that word is
+    /// for rivals that have the same result with every seed.
+    private static func doubt(about best: Score, against rivals: [Score]) -> String {
+        let shown = rivals.prefix(3).map(\.label) + (rivals.count > 3 ? ["\(rivals.count - 3) more"] : [])
+        let names = shown.joined(separator: " and ")
+        let isBound = rivals.contains(where: \.isBound)
+        let areEqual = rivals.allSatisfy { rival in
+            rival.canWin && rival.values.elementsEqual(best.values) { abs($0 - $1) <= 1e-4 * abs($1) }
+        }
+        if areEqual && !isBound { return "a tie with \(names), seed by seed" }
+        return "undecided against \(names), within the noise of the seeds"
+            + (isBound ? " and the gaps between evaluations" : "")
     }
 
     /// Warns if one contestant computed gradients for over 25% more rows than another. Gradients that a server dropped
