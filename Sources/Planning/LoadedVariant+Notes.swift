@@ -105,9 +105,12 @@ extension LoadedVariant {
                 + "\(Setting.stepSize) '\(next)' continues a run of \(epochs) epochs that began with this step size")
     }
 
-    /// A warning if a saved model may have forgotten its earlier rows, because no penalty kept it close to them.
+    /// A warning if a saved model may be worse than one that was trained on all its rows together.
+    ///
+    /// Even a penalty is not enough if the files differ much. The first file has chosen the categories, the logarithms
+    /// and the values for gaps, and the shrinking steps may not have converged.
     package func forgettingWarning(_ record: RunRecord) -> Note? {
-        guard pilotedContinuation?.isRepeated == false, anchor == nil, record.status != .diverged else { return nil }
+        guard pilotedContinuation?.isRepeated == false, record.status != .diverged else { return nil }
         let remedy = "to weight all rows equally, train on the joined files"
         if rows.networkRecord?.hidden.isEmpty == false {
             return Note(warning: "a network can forget its earlier rows when it trains on new ones; \(remedy)")
@@ -115,8 +118,10 @@ extension LoadedVariant {
         // On rows like the earlier ones, a trained model has little left to gain.
         let losses = [record.points[0], record.points[record.points.count - 1]].map { $0.trainLoss ?? $0.loss }
         guard losses[1] < 0.8 * losses[0] else { return nil }
-        return Note(
-            warning: "the model has changed much for the new rows, and may now fit the earlier ones worse; \(remedy)")
+        let risk =
+            anchor == nil
+            ? "and may now fit the earlier ones worse; \(remedy)" : "so the joined files may give a better model"
+        return Note(warning: "the model has changed much for the new rows, \(risk)")
     }
 
     /// Notes on `--partition`: mixed or missing column values, and runs that cannot weight workers by their row counts.

@@ -94,6 +94,15 @@ import Testing
         #expect(try workspace.relaxed("predict m asked.csv --out - --quiet").output == "yes\nno\n")
     }
 
+    @Test func `with the penalty, only a file that differs much gets a warning`() throws {
+        try write("a.csv", rows: 600, slope: 1, seed: 1)
+        try write("like.csv", rows: 600, slope: 1, seed: 2)
+        try write("unlike.csv", rows: 600, slope: -1, seed: 3)
+        try train("a.csv --label y --model-out m")
+        #expect(try train("unlike.csv --model-in m").contains("the joined files may give a better model"))
+        #expect(try !train("like.csv --model-in m").contains("warning"))
+    }
+
     @Test func `models without a penalty warn that they may forget`() throws {
         try write("a.csv", rows: 600, slope: 1, seed: 1)
         try write("like.csv", rows: 600, slope: 1, seed: 2)
