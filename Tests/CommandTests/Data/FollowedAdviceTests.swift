@@ -15,7 +15,7 @@ import Testing
     }
 
     /// A file with a flaw, the words that suggest a remedy, and the options that follow them. In each file, one column
-    /// determines the class.
+    /// determines the label.
     struct Case: CustomTestStringConvertible, Sendable {
         let advice: String
         var first = "--label y"
@@ -23,10 +23,51 @@ import Testing
         var header = "x,y"
         let row: @Sendable (_ i: Int, _ isYes: Bool) -> String
 
-        var testDescription: String { advice }
+        var testDescription: String { "\(advice): \(followed)" }
     }
 
     private static func name(_ isYes: Bool) -> String { isYes ? "yes" : "no" }
+
+    /// The remedies for one odd field in a column of units or of dates.
+    private static let oddFields: [Case] = [("--missing", "odd"), ("--category", "x")].flatMap { option, value in
+        [
+            Case(advice: option, followed: "--label y \(option) \(value == "odd" ? "3%" : value)") {
+                "\($0 == 150 ? "3%" : "$\(($1 ? 50 : 10) + $0 % 29)"),\(name($1))"
+            },
+            Case(advice: option, followed: "--label y \(option) \(value)") {
+                "\($0 == 150 ? "odd" : "2024-\($1 ? "09" : "01")-\(10 + $0 % 17)"),\(name($1))"
+            },
+        ]
+    }
+
+    private static let kindsOfColumns: [Case] = [
+        Case(advice: "or use --category", followed: "--label y --category x") { "2024-0\(1 + $0 % 8),\(name($1))" },
+        Case(advice: "--category keeps it", followed: "--label y --category x", header: "x,z,y") {
+            "id\($0)x,\($1 ? 1 : 0).5,\(name($1))"
+        },
+        Case(advice: "--category zip", followed: "--label y --category zip", header: "zip,y") {
+            "\(10_000 + $0 % 8 * 977),\(name($1))"
+        },
+        Case(advice: "--ignore leaves", followed: "--label y --ignore x", header: "x,z,y") {
+            "c\($0 % 31),\($1 ? 1 : 0).5,\(name($1))"
+        },
+        Case(advice: "--decimal . for 5100", followed: "--label y --decimal .", header: "x;y") {
+            "\($1 ? "5,\(100 + $0)" : "\(100 + $0)");\(name($1))"
+        },
+    ]
+
+    private static let realLabels: [Case] = [
+        Case(advice: "--factors 16", first: "", followed: "--factors 16", header: "user,item,rating") {
+            "u\($0 % 20),i\($0 / 20),\($1 ? 4 : 2)"
+        },
+        Case(advice: "--columns chooses", first: "--factors 2", followed: "--factors 2 --columns 1,2,4", header: "") {
+            "u\($0 % 20),i\($0 / 20),seen,\($1 ? 4 : 2)"
+        },
+        Case(
+            advice: "--standardise none starts", first: "--objective squared",
+            followed: "--objective squared --standardise none", header: ""
+        ) { i, _ in "\(50 + Double(i) / 100) 1:\(Double(i) / 300)" },
+    ]
 
     private static let cases: [Case] = [
         Case(advice: "--missing WORD", followed: "--label y --missing lost") {
@@ -58,14 +99,17 @@ import Testing
         ) { "\($1 ? 1 : -1) 1:\(($1 ? 3 : 1) * 100_000 + $0) 2:0.\($0 % 7 + 1)" },
     ]
 
-    @Test(arguments: cases) func `the suggested option lets the model learn the rows`(_ own: Case) throws {
+    @Test(arguments: cases + oddFields + kindsOfColumns + realLabels)
+    func `the suggested option lets the model learn the rows`(_ own: Case) throws {
         let rows = (0..<300).map { own.row($0, $0.isMultiple(of: 2)) + "\n" }
         try workspace.write("rows", (own.header.isEmpty ? "" : own.header + "\n") + rows.joined())
         let advice = try said("train rows --workers 1 --epochs 1 \(own.first)")
         #expect(advice.contains(own.advice), "\(advice)")
         let trained = try workspace.relaxed("train rows --workers 1 --epochs 20 \(own.followed) --json -")
         let record = try #require(JSONSerialization.jsonObject(with: Data(trained.output.utf8)) as? [String: Any])
-        #expect((record["points"] as? [[String: Any]])?.last?["accuracy"] as? Double ?? 0 > 0.98)
+        let last = try #require((record["points"] as? [[String: Any]])?.last)
+        let score = last["accuracy"] as? Double ?? last["r2"] as? Double
+        #expect(try #require(score) > 0.98)
     }
 
     @Test func `both remedies for a feature 0 give the right classes`() throws {
