@@ -19,7 +19,7 @@ from ._torch_problem import TorchProblem
 
 
 def results(job: Job, session: Session, study: Study, folder: str) -> Runs:
-    """Collects the runs of a job. The temporary `folder` is hidden in the table."""
+    """Collects the runs of a job. The temporary `folder` is hidden in table and notes."""
     finished = defaultdict(list)
     for _, run in sorted(study.runs.items()):
         finished[key_of(run.record["identity"])].append(run)
@@ -34,6 +34,9 @@ def results(job: Job, session: Session, study: Study, folder: str) -> Runs:
     records = [run.record for run in runs]
     content = json.loads(job.text(c.RECORDS) or "{}")
     amend([*records, *runs_in(content)], made)
+    for record in [*records, *runs_in(content)]:
+        for note in record.get("notes") or ():
+            note["text"] = note["text"].replace(folder, "")
     tables = [respell(job.text(c.OUTPUT).replace(folder, ""))]
     if runs and runs[-1].status == "interrupted":
         # The command ended before it printed its table, so make one from the records.

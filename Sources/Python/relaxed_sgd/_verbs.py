@@ -6,6 +6,7 @@ import contextlib
 import functools
 import math
 import os
+import re
 import tempfile
 import threading
 from collections.abc import Iterator, Mapping
@@ -277,6 +278,18 @@ def _data_files(
         )
 
 
+def _without_temporary_files(message: str, folder: str) -> str:
+    """A command that names such a file cannot be run, so only its option is suggested."""
+
+    def keyword(found: re.Match[str]) -> str:
+        return f"{found[1]}={found[2] if found[2].isdigit() else repr(found[2])}"
+
+    if folder:
+        command = rf"relaxed train '?{re.escape(folder)}data'? (\w+) (\S+)"
+        message = re.sub(command, keyword, message)
+    return message.replace(folder, "")
+
+
 def _runs_of(
     words: list[str],
     session: Session,
@@ -300,7 +313,7 @@ def _runs_of(
             while not job.has_ended():
                 show_progress()
         except ValueError as error:
-            message = str(error).replace(folder, "")
+            message = _without_temporary_files(str(error), folder)
             is_on_clients = job.text(c.ERROR_PLACE).startswith(
                 ("--partition", "--workers")
             )

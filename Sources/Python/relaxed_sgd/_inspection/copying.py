@@ -19,7 +19,8 @@ from typing import IO, Any
 import cloudpickle
 import numpy as np
 
-from . import bytecode, memory, patches
+from . import bytecode, patches
+from .memory import available_bytes as _available_bytes
 from .packages import is_own
 
 _OF_INTERPRETER = ("__builtins__", "__loader__", "__spec__")
@@ -93,7 +94,7 @@ class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         # The copies of the user's modules, by the id of their globals.
         self._modules: dict[int, _Call] = {}
         # The file and the other process each hold one copy.
-        self._free_bytes = memory.available_bytes() // 3
+        self._free_bytes = _available_bytes() // 3
 
     def reducer_override(self, value: Any) -> Any:
         if isinstance(value, types.ModuleType) and self._is_copied(value.__name__):

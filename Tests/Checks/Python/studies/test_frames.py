@@ -45,8 +45,13 @@ def test_numbered_columns_are_not_a_row():
     assert run.record["train"]["rows"] == 300
 
 
+def test_notes_name_no_temporary_file():
+    (run,) = rs.train(table(1), label="rich", **OPTIONS)
+    assert any(note.startswith("data: ") for note in run.notes)
+
+
 def test_a_frame_without_labels_is_refused():
-    with pytest.raises(ValueError, match="label with one of the columns"):
+    with pytest.raises(ValueError, match="one of the columns.*try: label='rich'$"):
         rs.train(table(1), **OPTIONS)
     with pytest.raises(ValueError, match="one label for each row"):
         rs.train((table(1), [0, 1]), **OPTIONS)

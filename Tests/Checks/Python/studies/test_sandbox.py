@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 import relaxed_sgd as rs
 import torch
-from relaxed_sgd._inspection import copying, memory
+from relaxed_sgd._inspection import copying
 from support import Logistic, script, train
 
 LOGISTIC = Logistic()
@@ -68,7 +68,7 @@ def test_a_check_that_cannot_start_warns_and_does_not_count_as_passed(monkeypatc
 
 def test_data_that_would_not_fit_twice_are_not_copied(monkeypatch):
     resume(LOGISTIC.problem())
-    monkeypatch.setattr(memory, "available_bytes", lambda: LOGISTIC.a.nbytes)
+    monkeypatch.setattr(copying, "_available_bytes", lambda: LOGISTIC.a.nbytes)
     with pytest.warns(UserWarning, match="too little memory"):
         assert "resuming: 1 of 1" in resume(LOGISTIC.problem())
 
