@@ -84,6 +84,7 @@ package struct BenchHarness {
         _ undecided: () -> [Case], _ body: (_ cases: [Case], _ round: Int) throws -> Void
     ) throws {
         let spent = Double(monotonicNanoseconds() - start) / 1e9
+        // A further round may take as long as a planned one.
         guard addsRounds, monotonicNanoseconds(in: spent / Double(fewestRounds)) < deadline else { return }
         let end = min(deadline, monotonicNanoseconds(in: max(1, Self.shareOfFurtherRounds * spent)))
         var expected: UInt64 = 0

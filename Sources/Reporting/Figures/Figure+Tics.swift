@@ -46,7 +46,8 @@ extension Figure.Axis {
     /// The gnuplot command that labels a short vertical axis with at most four powers of ten, counted from the top.
     func decadeTics(from low: Double, to high: Double) -> String {
         guard low > 1e-100, high < 1e100 else { return "" }
-        let (first, last) = (Int(ceil(log10(low) - 1e-9)), Int(floor(log10(high) + 1e-9)))
+        let first = Int(ceil(log10(low) - 1e-9))
+        let last = Int(floor(log10(high) + 1e-9))
         let powers = stride(from: last, through: first, by: -max(1, (last - first + 2) / 3))
         return "set ytics (\(list(of: powers.map { pow(10, Double($0)) })))\n"
     }

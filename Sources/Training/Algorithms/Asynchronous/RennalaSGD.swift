@@ -99,6 +99,7 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         unsafe sum[d] = 0
         if journal.runs.isEmpty { return }
         for run in journal.runs {
+            // Two calls, so that the compiler removes the loop over a single parameter.
             if run.count == 1 { step(ParameterRun(first: run.first, count: 1)) } else { step(run) }
         }
         journal.runs.removeAll(keepingCapacity: true)

@@ -91,7 +91,7 @@ internal import Platform
         finishPull()
     }
 
-    /// The caller holds the window's lock.
+    /// Remembers where to prefetch, because x is only handed out under the window's lock.
     private func noteAddresses(of x: Vector) {
         guard CoreCache.isExceeded(byParameters: x.count) else { return }
         unsafe prefetched.model = UnsafePointer(x.floats.baseAddress)
