@@ -130,7 +130,7 @@ private struct ScoreBuckets {
             }
             ends.append(next)
         }
-        let words = unsafe [UInt64](unsafeUninitializedCapacity: next) { buffer, initialised in
+        let words = unsafe [UInt64](uninitialised: next) { buffer, initialised in
             let words = unsafe buffer
             Blocks.forEach(of: parts.count, length: length) { [starts] own in
                 let task = own.lowerBound / length

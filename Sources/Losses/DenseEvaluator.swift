@@ -70,7 +70,7 @@ public import Platform
         let slices = figures.contains(.sample) ? slices().map(SampledRows.head) : slices()
         let starts = slices.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1.count) }
         let count = starts[slices.count]
-        let pairs = unsafe [Float](unsafeUninitializedCapacity: 2 * count) { buffer, initialised in
+        let pairs = unsafe [Float](uninitialised: 2 * count) { buffer, initialised in
             let target = unsafe SendablePointer(buffer.baseAddress!)
             unsafe forEachSlice(slices, parameters) { slice, x, workspace, rows in
                 let own = unsafe target.pointer + 2 * starts[slice]

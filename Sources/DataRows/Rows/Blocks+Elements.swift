@@ -45,7 +45,7 @@ extension Blocks {
     @inlinable package static func concatenated<Element>(_ parts: [[Element]]) -> [Element] {
         if parts.count == 1 { return parts[0] }
         let places = consecutiveRanges(parts.map(\.count))
-        return unsafe [Element](unsafeUninitializedCapacity: places.last?.upperBound ?? 0) { buffer, initialised in
+        return unsafe [Element](uninitialised: places.last?.upperBound ?? 0) { buffer, initialised in
             let all = unsafe buffer
             forEach(in: places) { k in _ = unsafe all[places[k]].initialize(fromContentsOf: parts[k]) }
             initialised = places.last?.upperBound ?? 0

@@ -1,5 +1,7 @@
 // Encodes the messages between coordinators. A coordinator is the thread that sets up and evaluates runs in a process.
 
+internal import Platform
+
 /// A sequence of values. The receiver must take them in the order and with the types in which the sender added them.
 ///
 /// Values are copied as raw bytes. So all processes must run the same build on the same kind of processor.
@@ -42,10 +44,7 @@ package struct ControlMessage: Sendable {
     package mutating func takeAll<Value: BitwiseCopyable>(_ type: Value.Type = Value.self) -> [Value] {
         let count = take(Int.self)
         let range = skip(count * MemoryLayout<Value>.stride)..<next
-        // Returns early, because all empty arrays share one buffer. The initialiser below would write that buffer's
-        // count, which is a data race.
-        if count == 0 { return [] }
-        return unsafe Array(unsafeUninitializedCapacity: count) { values, filled in
+        return unsafe Array(uninitialised: count) { values, filled in
             unsafe UnsafeMutableRawBufferPointer(values).copyBytes(from: bytes[range])
             filled = count
         }

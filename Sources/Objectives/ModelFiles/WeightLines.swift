@@ -21,7 +21,7 @@ enum WeightLines {
             }
             let lines = min(firstLines[firstLines.count - 1], most / columns)
             var end = 0
-            let weights = unsafe [Float](unsafeUninitializedCapacity: most) { buffer, initialised in
+            let weights = unsafe [Float](uninitialised: most) { buffer, initialised in
                 guard let target = buffer.baseAddress else { return }
                 unsafe Page.adviseHuge(within: UnsafeMutableRawBufferPointer(buffer))
                 let chunks = Blocks.map(of: text.count, length: chunkBytes) { share in

@@ -34,7 +34,7 @@ internal import Synchronization
         of count: Int, length: Int = usualLength, _ body: (Range<Int>) -> Result
     ) -> [Result] {
         let blocks = (count + length - 1) / length
-        return unsafe [Result](unsafeUninitializedCapacity: blocks) { buffer, initialised in
+        return unsafe [Result](uninitialised: blocks) { buffer, initialised in
             let results = unsafe buffer
             forEach(of: count, length: length) { block in
                 unsafe results.initializeElement(at: block.lowerBound / length, to: body(block))
@@ -92,7 +92,7 @@ internal import Synchronization
     @usableFromInline package static func array<Element>(
         of count: Int, length: Int = usualLength, _ fill: (Range<Int>, UnsafeMutablePointer<Element>) -> Void
     ) -> [Element] {
-        unsafe [Element](unsafeUninitializedCapacity: count) { buffer, initialised in
+        unsafe [Element](uninitialised: count) { buffer, initialised in
             guard let start = buffer.baseAddress else { return }
             unsafe Page.adviseHuge(within: UnsafeMutableRawBufferPointer(buffer))
             forEach(of: count, length: length) { unsafe fill($0, start) }

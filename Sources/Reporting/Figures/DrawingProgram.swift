@@ -81,7 +81,7 @@ struct DrawingProgram {
         unsafe fseek(file, 0, SEEK_END)
         let size = unsafe max(0, ftell(file))
         unsafe rewind(file)
-        return unsafe [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
+        return unsafe [UInt8](uninitialised: size) { buffer, count in
             count = unsafe fread(buffer.baseAddress, 1, size, file)
         }
     }

@@ -30,6 +30,17 @@ import Testing
         #expect(wrong.load(ordering: .relaxed) == 0)
     }
 
+    /// All empty arrays share one buffer, so ThreadSanitizer reports a loop that writes to an empty result.
+    @Test func `several threads may make empty arrays at once`() throws {
+        let elements = Atomic(0)
+        try WorkerTeam(placement: .unpinned(workers: 3)).run { _ in
+            let mapped = Blocks.map(of: 0) { $0.count }
+            let filled: [Int] = unsafe Blocks.array(of: 0) { _, _ in }
+            elements.add(mapped.count + filled.count, ordering: .relaxed)
+        }
+        #expect(elements.load(ordering: .relaxed) == 0)
+    }
+
     @Test(arguments: [1, 3, 20]) func `a team of any size visits each block once`(workers: Int) throws {
         let seen = Locked<[Range<Int>]>([])
         try WorkerTeam(placement: .unpinned(workers: workers)).forEachBlock(of: 25, length: 10) { block in
