@@ -13,6 +13,8 @@ package struct ModelTrailer: Sendable, Equatable {
         package var scales: FeatureScales?
         /// See `ModelFile.interceptRemainders`.
         package var interceptRemainders: [Double]?
+        /// The features that have never varied, with their scaled values. Their weights are 0.
+        package var constants: ConstantFeatures?
         /// True if the features are the columns of an array.
         package var isArray: Bool?
         /// The data that the model was trained on; nil for models of other programs and of earlier versions.

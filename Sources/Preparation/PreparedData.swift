@@ -93,7 +93,9 @@ public struct PreparedData {
         }
         // The rows of one process do not show what all rows have taught the model.
         let unused = start?.unusedInputs
-        knowledge = plan.hasOwnFile ? nil : EarlierKnowledge(moments: moments, unusedInputs: unused)
+        knowledge =
+            plan.hasOwnFile
+            ? nil : EarlierKnowledge(moments: moments, unusedInputs: unused, constants: start?.constants)
         let used = scaleChanges.filter { unused?.contains($0.feature) != true }
         if let note = preparation.note(on: used, of: train) { reader.notes.append(note) }
         self.train = try scales.applied(to: train)
@@ -171,13 +173,22 @@ public struct PreparedData {
     /// Saves the model with these parameters of `problem`, and its preparation. `option` names the file in errors.
     public func write(_ parameters: [Float], to path: String, option: String = "the model") throws {
         let scales = preparation.scales.features
+        var parameters = parameters
+        var trailer = preparation.trailer
+        func removeConstants(outputs: Int) {
+            guard let rows = train.sparse else { return }
+            trailer.details.constants = knowledge?.removeConstants(of: rows, from: &parameters, outputs: outputs)
+        }
         let file: ModelFile
         switch problem {
         case let problem as LinearProblem:
+            if problem.objective.intercept { removeConstants(outputs: 1) }
             file = try ModelFile(
                 loss: problem.objective.loss, labels: train.sparse?.classes?.modelLabels ?? (1, -1),
                 parameters: parameters, hasIntercept: problem.objective.intercept, scales: scales)
-        case let problem as SoftmaxProblem: file = try ModelFile(problem.model(parameters), scales: scales)
+        case let problem as SoftmaxProblem:
+            if problem.objective.intercept { removeConstants(outputs: problem.objective.classes) }
+            file = try ModelFile(problem.model(parameters), scales: scales)
         case let problem as DenseProblem:
             var model = preparation.model(problem.network, parameters, data: baseName(train.name))
             try knowledge?.complete(
@@ -185,7 +196,6 @@ public struct PreparedData {
             return try model.write(to: path, option: option)
         default: preconditionFailure("\(problem) has no model")
         }
-        var trailer = preparation.trailer
         trailer.details.interceptRemainders = file.interceptRemainders
         var text = file.text
         text.tail = try trailer.text()

@@ -50,6 +50,7 @@ package struct StartingModel {
 
     var network: MultilayerPerceptron? { if case .dense(let model) = model { model.network } else { nil } }
     var unusedInputs: Set<Int> { if case .dense(let model) = model { model.unusedInputs } else { [] } }
+    var constants: ConstantFeatures? { model.trailer?.details.constants }
     var ratings: RatingsModel? { if case .ratings(let model) = model { model } else { nil } }
 
     /// The curvature that its rows gave a linear model on dense rows, for inputs whose scales have had these `changes`
@@ -184,7 +185,9 @@ package struct StartingModel {
     /// The share of the nonzeros that belong to features which the model lacks or has never trained, such as the hashes
     /// of new ids.
     func newShare(of rows: StoredRows) -> Double {
-        guard let rows = rows.sparse, let (weights, features, outputs) = sparseWeights else { return 0 }
+        guard let rows = rows.sparse, case (var weights, let features, let outputs)? = sparseWeights else { return 0 }
+        // Constant features have weights of 0, but are not new.
+        for feature in constants?.features ?? [] where feature < features { weights[feature * outputs] = 1 }
         // Another program may have set trained weights to 0, as an L1 penalty does.
         let isOwn = preparation?.history != nil && preparation?.history?.isPartial != true
         let count = rows.nonzeroCount(beyond: features, orZeroIn: isOwn ? weights : nil, outputs: outputs)

@@ -1,0 +1,68 @@
+// Finds the features that never varied in sparse rows, and removes their effect. The coordinator calls it when it saves
+// a model.
+
+internal import Platform
+
+/// The features that have had one value in all training rows so far, such as the month of a monthly file.
+///
+/// The rows cannot tell such a feature from the intercept, so training gives it a part of the intercept. That part would
+/// act on later values.
+package struct ConstantFeatures: Codable, Sendable, Equatable {
+    private struct Entry: Codable, Hashable {
+        let feature: UInt32
+        let value: Float
+    }
+
+    /// In ascending order of feature.
+    private let entries: [Entry]
+
+    package var features: [Int] { entries.map { Int($0.feature) } }
+
+    /// The constant features of a model's first rows; nil if there are none.
+    package init?(of data: SparseDataset) {
+        let first = data.rowCount == 0 ? [] : data.features(ofRow: 0)
+        self.init(first.map { Entry(feature: $0.index, value: $0.value) }, in: data)
+    }
+
+    /// The features that keep their values in later rows; nil if there are none.
+    package func remaining(in data: SparseDataset) -> ConstantFeatures? { ConstantFeatures(entries, in: data) }
+
+    private init?(_ candidates: [Entry], in data: SparseDataset) {
+        let ofBlocks = Blocks.map(of: data.rowCount, length: data.blockRows) { block in
+            var constant = candidates
+            for row in block where !constant.isEmpty { Self.remove(from: &constant, unlessIn: row, of: data) }
+            return constant
+        }
+        let everywhere = ofBlocks.reduce(Set(ofBlocks.first ?? [])) { $0.intersection($1) }
+        if everywhere.isEmpty { return nil }
+        entries = everywhere.sorted { $0.feature < $1.feature }
+    }
+
+    private static func remove(from entries: inout [Entry], unlessIn row: Int, of data: SparseDataset) {
+        let rows = unsafe data.rows
+        let end = unsafe rows.rowOffsets[row + 1]
+        var k = unsafe rows.rowOffsets[row]
+        var kept = 0
+        for place in entries.indices {
+            let entry = entries[place]
+            while unsafe k < end && rows.indices[k] < entry.feature { k += 1 }
+            guard unsafe k < end && rows.indices[k] == entry.feature && rows.values[k] == entry.value else { continue }
+            entries[kept] = entry
+            kept += 1
+        }
+        entries.removeLast(entries.count - kept)
+    }
+
+    /// Sets the weights of these features to 0. The intercepts take over what they added, so no prediction for the
+    /// training rows changes. Each feature has `outputs` consecutive weights, and the intercepts come last.
+    package func moveIntoIntercepts(of parameters: inout [Float], outputs: Int) {
+        let intercepts = parameters.count - outputs
+        for entry in entries {
+            for output in 0..<outputs {
+                let weight = Int(entry.feature) * outputs + output
+                parameters[intercepts + output] += parameters[weight] * entry.value
+                parameters[weight] = 0
+            }
+        }
+    }
+}
