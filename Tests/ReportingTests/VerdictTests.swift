@@ -23,6 +23,7 @@ import Testing
                 run.settings.seed = UInt64(seed)
                 run.points[2].loss = losses[place][seed]
                 run.secondsToTarget = seconds?[place][seed]
+                run.updatesToTarget = run.secondsToTarget.map { UInt64(1_000 * $0) }
                 return run
             }
             return (label: ["a", "b"][place], summary: RunSummary(ofAll: runs))
@@ -64,5 +65,12 @@ import Testing
         let losses = [[0.1, 0.1], [0.2, 0.2]]
         #expect(try verdict(losses, seconds: [[0.9, 0.91], [0.1, 0.11]]).winner == "b")
         #expect(try verdict(losses, seconds: [[0.9, 0.91], [0.1, nil]]).winner != "b")
+    }
+
+    @Test func `a target that is met before the first update shows neither a winner nor a tie`() throws {
+        let losses = [[0.1, 0.1], [0.2, 0.2]]
+        let found = try verdict(losses, seconds: [[0, 0], [0, 0]])
+        #expect(found.text == "no winner: the starting model already meets the target" && found.winner == nil)
+        #expect(try verdict(losses, seconds: [[0.9, 0.91], [0, 0]]).winner == "b")
     }
 }

@@ -37,6 +37,10 @@ package struct RunVerdict: Encodable, Sendable {
             text = "no winner: the runs have different targets"
             return
         }
+        if isByTime && runs.allSatisfy({ $0.updatesToTarget == 0 }) {
+            text = "no winner: the starting model already meets the target"
+            return
+        }
         let loss = RunColumn.loss(of: first)
         var scores = usable.compactMap { isByTime ? Self.time(of: $0) : Self.score(of: $0, in: loss) }
             .sorted { $0.mean < $1.mean }
