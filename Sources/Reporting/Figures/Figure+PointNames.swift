@@ -3,11 +3,9 @@
 internal import Glibc
 
 extension Figure {
-    /// The figure without the point labels that do not fit into a plot of this size. If the labels are needed to
-    /// interpret the values (`hasMarksInTable`), all are kept.
+    /// The figure without the point labels that do not fit into a plot of this size.
     func withRoomForNames(plot: (width: Double, height: Double)) -> Figure {
-        guard case .curves(var curves, let marks) = content, !hasMarksInTable,
-            curves.contains(where: { !$0.pointNames.isEmpty })
+        guard case .curves(var curves, let marks) = content, curves.contains(where: { !$0.pointNames.isEmpty })
         else { return self }
         Self.dropCrowdedNames(of: &curves, plot: plot)
         var figure = self
@@ -15,8 +13,8 @@ extension Figure {
         return figure
     }
 
-    /// Removes each point label that would cover an earlier label or another point. The plot has logarithmic axes, and
-    /// its size is in pixels.
+    /// Removes each point label that would cover an earlier label, another point or a line. The plot has logarithmic
+    /// axes, and its size is in pixels.
     static func dropCrowdedNames(of curves: inout [Curve], plot: (width: Double, height: Double) = (440, 300)) {
         // The size of one character, as fractions of the plot's width and height.
         let letter = 7.5 / plot.width
@@ -27,15 +25,22 @@ extension Figure {
         let height = 1.4 * span(points.map(\.y))
         func place(_ point: Point) -> (x: Double, y: Double) { (log(point.x) / width, log(point.y) / height) }
         var taken = points.map(place).map { (x: $0.x - letter / 2..<$0.x + letter / 2, y: $0.y) }
+        let segments = curves.filter { !$0.isMinor }.flatMap { zip($0.points, $0.points.dropFirst()) }
+        let onLines = segments.flatMap { first, second in
+            let (a, b) = (place(first), place(second))
+            return stride(from: 0, to: 1, by: 0.02).map { (x: a.x + $0 * (b.x - a.x), y: a.y + $0 * (b.y - a.y)) }
+        }
         let edge = Curve.rightEdge(of: curves)
         for curve in curves.indices {
             for (index, name) in curves[curve].pointNames.enumerated() where !name.isEmpty {
                 let point = curves[curve].points[index]
                 let (x, y) = place(point)
                 let length = letter * Double(name.count)
-                let start = point.x < edge ? x + letter : x - letter - length
-                let box = (x: start..<start + length, y: y + line / 2)
-                if taken.contains(where: { $0.x.overlaps(box.x) && abs($0.y - box.y) < 0.8 * line }) {
+                // Curves fall, so a label has room above the point at its right, or below the point at its left.
+                let (start, middle) = point.x < edge ? (x + letter, y + line / 2) : (x - letter - length, y - line / 2)
+                let box = (x: start..<start + length, y: middle)
+                let isCrossed = onLines.contains { box.x.contains($0.x) && abs($0.y - box.y) < 0.4 * line }
+                if isCrossed || taken.contains(where: { $0.x.overlaps(box.x) && abs($0.y - box.y) < 0.8 * line }) {
                     curves[curve].pointNames[index] = ""
                 } else {
                     taken.append(box)

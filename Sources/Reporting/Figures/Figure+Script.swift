@@ -142,7 +142,7 @@ extension Figure {
             let color = "linecolor rgb '\(curve.shadedColor(in: colors))'"
             for (point, name) in zip(curve.points, curve.pointNames) where isDrawn(point) && !name.isEmpty {
                 script += "set label \(Gnuplot.text(name)) at first \(point.x / units.x), first \(point.y / units.y) "
-                script += point.x < edge ? "offset 0.7,0.4" : "right offset -0.7,0.4"
+                script += point.x < edge ? "offset 0.7,0.4" : "right offset -0.7,-0.4"
                 script += " noenhanced front textcolor rgb '\(curve.color(in: colors))'\n"
             }
             if let target {

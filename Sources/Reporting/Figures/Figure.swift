@@ -152,9 +152,6 @@ public struct Figure: Sendable {
     public internal(set) var content: Content
     /// The figure's numbers as CSV; nil for the standard columns of `csv`.
     var table: String?
-    /// Whether the point labels are needed to interpret the values, for example to mark a value as a lower bound. The
-    /// CSV then includes the labels.
-    var hasMarksInTable = false
     /// The heading above the drawing when it is saved as a file; nil for none.
     package var heading: String?
     /// The value of y that the runs should reach. Drawings have a line there; the CSV does not.
@@ -221,12 +218,11 @@ extension Figure {
         switch content {
         case .curves(let curves, _):
             let hasSamples = curves.contains { $0.points.contains(where: \.isSampled) }
-            var text = "series,x,y,low,high" + (hasMarksInTable ? ",marks" : "") + (hasSamples ? ",sampled\n" : "\n")
+            var text = "series,x,y,low,high" + (hasSamples ? ",sampled\n" : "\n")
             for curve in curves {
                 let label = curve.label.withoutFormula.quotedField
-                for (index, point) in curve.points.enumerated() {
+                for point in curve.points {
                     text += "\(label),\(number(point.x)),\(number(point.y)),\(number(point.low)),\(number(point.high))"
-                    if hasMarksInTable { text += "," + (curve.pointNames.dropFirst(index).first ?? "").asField }
                     text += hasSamples ? ",\(point.isSampled)\n" : "\n"
                 }
             }

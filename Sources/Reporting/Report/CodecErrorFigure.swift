@@ -26,7 +26,6 @@ extension ReportFigures {
                 points.contains { $0.x <= 1.02 * own.x && $0.y < 0.98 * own.y } || own.y > 1
             }
         }
-        Figure.dropCrowdedNames(of: &curves)
         let bits = curves.flatMap(\.points).map(\.x)
         let x = Figure.Axis("bits per value", .logarithmic)
         if let least = bits.min(), let most = bits.max(), let lowest = curves.flatMap(\.points).map(\.y).min() {
@@ -39,6 +38,7 @@ extension ReportFigures {
                 Figure.Curve(
                     "limit 2^(-2 bits)", limit.map { Figure.Point($0, exp2(-2 * $0)) }, color: 7, isDashed: true))
         }
+        Figure.dropCrowdedNames(of: &curves)
         return Figure(
             "codec-error", title: "Error against bits per value",
             caption:

@@ -39,6 +39,16 @@ import Testing
         #expect(curves.map(\.pointNames) == [["", "bits=8"], ["bits=1", "bits=8"]])
     }
 
+    @Test(arguments: [true, false]) func `the name of a point gives way to a line that is not grey`(isGrey: Bool) {
+        var curves = [[(1.0, 1.0), (16, 1e-6)], [(1.2, 1e3), (1.2, 1e-3)]].map { points in
+            Figure.Curve("codec", points.map { Figure.Point($0, $1) }, color: 0)
+        }
+        curves[0].pointNames = ["bits=1", ""]
+        curves[1].isMinor = isGrey
+        Figure.dropCrowdedNames(of: &curves)
+        #expect(curves[0].pointNames == [isGrey ? "bits=1" : "", ""])
+    }
+
     @Test func `labels have only what tells curves apart`() throws {
         for (all, labels, shared) in [
             (runs(["asgd", "dsgd"]), ["asgd", "dsgd"], "N = 40"),
