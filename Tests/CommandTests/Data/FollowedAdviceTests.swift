@@ -14,6 +14,11 @@ import Testing
         try workspace.relaxed("predict \(model) \(file) --out - --quiet").output.split(separator: "\n")
     }
 
+    private func lastPoint(of json: String) throws -> [String: Any] {
+        let record = try #require(JSONSerialization.jsonObject(with: Data(json.utf8)) as? [String: Any])
+        return try #require((record["points"] as? [[String: Any]])?.last)
+    }
+
     /// A file with a flaw, the words that suggest a remedy, and the options that follow them. In each file, one column
     /// determines the label.
     struct Case: CustomTestStringConvertible, Sendable {
@@ -67,6 +72,11 @@ import Testing
             advice: "--standardise none starts", first: "--objective squared",
             followed: "--objective squared --standardise none", header: ""
         ) { i, _ in "\(50 + Double(i) / 100) 1:\(Double(i) / 300)" },
+        Case(
+            advice: "--objective squared fits", first: "--objective hinge", followed: "--objective squared", header: ""
+        ) { i, _ in
+            "\(Double(i) / 100) 1:\(Double(i) / 300)"
+        },
     ]
 
     private static let cases: [Case] = [
@@ -106,8 +116,7 @@ import Testing
         let advice = try said("train rows --workers 1 --epochs 1 \(own.first)")
         #expect(advice.contains(own.advice), "\(advice)")
         let trained = try workspace.relaxed("train rows --workers 1 --epochs 20 \(own.followed) --json -")
-        let record = try #require(JSONSerialization.jsonObject(with: Data(trained.output.utf8)) as? [String: Any])
-        let last = try #require((record["points"] as? [[String: Any]])?.last)
+        let last = try lastPoint(of: trained.output)
         let score = last["accuracy"] as? Double ?? last["r2"] as? Double
         #expect(try #require(score) > 0.98)
     }
@@ -125,6 +134,37 @@ import Testing
         #expect(try predictions("again", "later") == expected + ["1"])
         try workspace.write("shifted", rows(from: 0))
         #expect(try predictions("m", "shifted --zero-based") == expected)
+    }
+
+    @Test(arguments: ["--objective softmax", "--positive 1"])
+    func `the remedy for too many classes fits real values`(options: String) throws {
+        try workspace.write("rows", (0..<1_100).map { "\(Double($0) / 100) 1:\(Double($0) / 1_100)\n" }.joined())
+        #expect(try said("train rows --workers 1 \(options)").contains("--objective squared fits real values"))
+        let record = try workspace.relaxed("train rows --workers 1 --epochs 10 --objective squared --json -").output
+        #expect(try #require(lastPoint(of: record)["r2"] as? Double) > 0.98)
+    }
+
+    @Test func `the remedy for a feature 0 in a test file counts both files from 0`() throws {
+        let rows = (0..<60).map { "\($0 % 2 * 2 - 1) \(1 + $0 % 4):1\n" }.joined()
+        try workspace.write("train", rows)
+        try workspace.write("test", rows + "1 0:1 2:1\n")
+        #expect(try said("train train --test test --workers 1").contains("--zero-based counts both from 0"))
+        let record = try workspace.relaxed("train train --test test --workers 1 --zero-based --json -").output
+        #expect(try lastPoint(of: record)["accuracy"] as? Double == 1)
+    }
+
+    @Test(arguments: ["", "--sparse"]) func `a new model with hashing learns new categories`(model: String) throws {
+        func table(_ prefix: String) -> String {
+            "x,y\n" + (0..<200).map { "\(prefix)\($0 % 4),\(Self.name($0.isMultiple(of: 2)))\n" }.joined()
+        }
+        try workspace.write("first", table("a"))
+        try workspace.write("next", table("b"))
+        _ = try said("train first --label y --workers 1 \(model) --model-out m")
+        #expect(try said("train next --workers 1 --model-in m").contains("a new model with --hash can learn new ones"))
+        _ = try said("train first --label y --workers 1 --hash 1000 --model-out m")
+        _ = try said("train next --workers 1 --model-in m --model-out m")
+        let expected = (0..<200).map { Substring(Self.name($0.isMultiple(of: 2))) }
+        #expect(try predictions("m", "next") == expected && predictions("m", "first") == expected)
     }
 
     @Test(arguments: [0, 40], ["", "--hidden 8"])
