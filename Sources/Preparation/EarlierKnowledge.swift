@@ -1,27 +1,15 @@
-// Adds to a model what further training needs to know about its rows. One thread uses it after a run.
+// Adds to a dense model what further training needs to know about its rows. One thread uses it after a run.
 
-internal import Datasets
 internal import Objectives
 internal import Platform
 internal import Training
 
-/// What a model had learned before this run.
+/// What a dense model had learned before this run.
 struct EarlierKnowledge {
-    /// The curvature from the earlier dense rows; nil for a new model, and if the saved one has none.
+    /// The curvature from the earlier rows; nil for a new model, and if the saved one has none.
     let moments: InputMoments?
     /// The inputs that had no effect so far; nil for a new model, in which none has.
     let unusedInputs: Set<Int>?
-    /// The features of sparse rows that have not varied so far; nil for a new model, too.
-    let constants: ConstantFeatures?
-
-    /// Removes the features that have never varied from the `parameters` of a sparse model with intercepts, and returns
-    /// these features.
-    func removeConstants(of rows: SparseDataset, from parameters: inout [Float], outputs: Int) -> ConstantFeatures? {
-        let isNew = unusedInputs == nil
-        let found = isNew ? ConstantFeatures(of: rows) : constants?.remaining(in: rows)
-        found?.moveIntoIntercepts(of: &parameters, outputs: outputs)
-        return found
-    }
 
     /// Removes the inputs that have never varied from `model`, and adds the curvature from all its rows so far.
     func complete(_ model: inout DenseModel, trainedOn problem: DenseProblem, allRows: Int?, isRepeated: Bool?)

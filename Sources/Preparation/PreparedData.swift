@@ -30,6 +30,8 @@ public struct PreparedData {
     /// The scales of a saved model that were widened for these rows.
     let scaleChanges: [ScaleChange]
     private let knowledge: EarlierKnowledge?
+    /// The features of sparse rows that have never varied. A model with intercepts is saved without them.
+    private let constants: ConstantFeatures?
 
     /// Reads with the threads of `team`. Throws `InputError` if the plan does not suit the data, and for ratings.
     public init(_ plan: DataPlan, team: WorkerTeam) throws {
@@ -93,13 +95,21 @@ public struct PreparedData {
         }
         // The rows of one process do not show what all rows have taught the model.
         let unused = start?.unusedInputs
-        knowledge =
-            plan.hasOwnFile
-            ? nil : EarlierKnowledge(moments: moments, unusedInputs: unused, constants: start?.constants)
+        knowledge = plan.hasOwnFile ? nil : EarlierKnowledge(moments: moments, unusedInputs: unused)
         let used = scaleChanges.filter { unused?.contains($0.feature) != true }
         if let note = preparation.note(on: used, of: train) { reader.notes.append(note) }
-        self.train = try scales.applied(to: train)
-        self.test = try test.map(scales.applied)
+        train = try scales.applied(to: train)
+        test = try test.map(scales.applied)
+        if !plan.hasOwnFile, let rows = train.sparse {
+            constants = start == nil ? ConstantFeatures(of: rows) : start?.constants?.remaining(in: rows)
+        } else {
+            constants = nil
+        }
+        if let constants, let rows = test?.sparse, plan.intercept ?? start?.hasIntercept ?? true {
+            test = .sparse(try constants.imposed(on: rows))
+        }
+        self.train = train
+        self.test = test
         problem = try Self.problem(self.train, self.test, preparation, plan, like: start)
         notes = try files.notes()
         format = input.format
@@ -176,8 +186,8 @@ public struct PreparedData {
         var parameters = parameters
         var trailer = preparation.trailer
         func removeConstants(outputs: Int) {
-            guard let rows = train.sparse else { return }
-            trailer.details.constants = knowledge?.removeConstants(of: rows, from: &parameters, outputs: outputs)
+            constants?.moveIntoIntercepts(of: &parameters, outputs: outputs)
+            trailer.details.constants = constants
         }
         let file: ModelFile
         switch problem {

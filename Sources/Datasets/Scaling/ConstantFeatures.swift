@@ -1,7 +1,7 @@
-// Finds the features that never varied in sparse rows, and removes their effect. The coordinator calls it when it saves
-// a model.
+// Finds the features that never varied in sparse rows, and removes their effect. The coordinator calls it before and
+// after a run.
 
-internal import Platform
+package import Platform
 
 /// The features that have had one value in all training rows so far, such as the month of a monthly file.
 ///
@@ -51,6 +51,39 @@ package struct ConstantFeatures: Codable, Sendable, Equatable {
             kept += 1
         }
         entries.removeLast(entries.count - kept)
+    }
+
+    /// Returns test rows in which these features have their training values. A run then evaluates on them what its saved
+    /// model will predict for `data`.
+    package func imposed(on data: SparseDataset) throws(InputError) -> SparseDataset {
+        if remaining(in: data) == self { return data }
+        let constant = Set(entries.map(\.feature))
+        func row(_ index: Int) -> [Entry] {
+            let varying = data.features(ofRow: index).filter { !constant.contains($0.index) }
+            return (entries + varying.map { Entry(feature: $0.index, value: $0.value) }).sorted {
+                $0.feature < $1.feature
+            }
+        }
+        let length = data.blockRows
+        let starts = Blocks.starts(of: data.rowCount, length: length) { $0.reduce(0) { $0 + row($1).count } }
+        let rowOffsets = try PageBuffer<Int>(count: data.rowCount + 1)
+        let indices = try PageBuffer<UInt32>(count: starts[starts.count - 1], hugePages: true)
+        let values = try PageBuffer<Float>(count: indices.count, hugePages: true)
+        Blocks.forEach(of: data.rowCount, length: length) { block in
+            var next = starts[block.lowerBound / length]
+            for index in block {
+                for entry in row(index) {
+                    unsafe indices.pointer[next] = entry.feature
+                    unsafe values.pointer[next] = entry.value
+                    next += 1
+                }
+                unsafe rowOffsets.pointer[index + 1] = next
+            }
+        }
+        return SparseDataset(
+            name: data.name, featureCount: max(data.featureCount, features[entries.count - 1] + 1),
+            countsFromZero: data.countsFromZero, classes: data.classes, classLabels: data.classLabels,
+            nonzeros: NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values), labels: data.labels)
     }
 
     /// Sets the weights of these features to 0. The intercepts take over what they added, so no prediction for the

@@ -42,9 +42,9 @@ import Testing
         try write("a.\(format)") { _ in first }
         try write("later.\(format)") { _ in later }
         try write("b.\(format)", rows: 60, seed: 2, shift: 1) { _ in first }
-        let record = try decode(Record.self, train("a.\(format) \(options) --json -").output)
-        let trained = try #require(record.points.last?.loss)
-        #expect(try abs(loss("a.\(format)") - trained) < 1e-5)
+        let record = try decode(Record.self, train("a.\(format) \(options) --test later.\(format) --json -").output)
+        let tested = try #require(record.points.last?.loss)
+        #expect(try abs(loss("a.\(format)") - tested) < 1e-5)
         #expect(try loss("later.\(format)") == loss("a.\(format)"))
         let notes = try train("b.\(format) --model-in m").errors
         #expect(notes.contains("adds 60 rows"), "\(notes)")
