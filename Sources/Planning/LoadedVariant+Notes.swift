@@ -115,13 +115,26 @@ extension LoadedVariant {
         if rows.networkRecord?.hidden.isEmpty == false {
             return Note(warning: "a network can forget its earlier rows when it trains on new ones; \(remedy)")
         }
-        // On rows like the earlier ones, a trained model has little left to gain.
-        let losses = [record.points[0], record.points[record.points.count - 1]].map { $0.trainLoss ?? $0.loss }
-        guard losses[1] < 0.8 * losses[0] else { return nil }
+        guard hasChangedMuch(record) else { return nil }
         let risk =
             anchor == nil
             ? "and may now fit the earlier ones worse; \(remedy)" : "so the joined files may give a better model"
         return Note(warning: "the model has changed much for the new rows, \(risk)")
+    }
+
+    /// Whether the run has gained much on its rows. On rows like the earlier ones, a trained model has little left to gain.
+    ///
+    /// Noisy labels keep the loss high, so no run lowers it by a large share. A model without a penalty is therefore also
+    /// judged by its lead over a constant prediction. Random parts of a table gave up to a quarter of that lead, and the
+    /// months of a year over half.
+    private func hasChangedMuch(_ record: RunRecord) -> Bool {
+        let losses = [record.points[0], record.points[record.points.count - 1]].map { $0.trainLoss ?? $0.loss }
+        let gain = losses[0] - losses[1]
+        if gain > 0.2 * losses[0] { return true }
+        guard anchor == nil, gain > 0.02 * losses[0],
+            let constant = (rows.problem as? any SampledProblem)?.constantTrainingLoss
+        else { return false }
+        return gain > 0.4 * (constant - losses[1])
     }
 
     /// Notes on `--partition`: mixed or missing column values, and runs that cannot weight workers by their row counts.

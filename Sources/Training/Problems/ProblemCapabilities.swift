@@ -30,8 +30,8 @@ internal import SwitchModel
     var withoutIntercept: (@Sendable () throws(InputError) -> any MinibatchProblem)?
     /// Frees the memory of training rows, which must never be read again.
     var releaseRows: (@Sendable (Range<Int>) -> Void)?
-    /// Computes the loss of the best constant prediction, on the rows that evaluations report.
-    var constantLoss: (@Sendable () -> Double)?
+    /// Computes the loss of the best constant prediction, on the training rows or on those that evaluations report.
+    var constantLoss: (@Sendable (_ isOnTrainingRows: Bool) -> Double)?
     /// The probabilities with which rows are drawn, if they are not equal.
     var rowDistribution: AliasTable?
     /// The problem, if a host program computes the gradients. The work per row is then unknown, and is assumed to be
@@ -53,7 +53,7 @@ extension LinearProblem {
             flippingLabels: { [self] () throws(InputError) in
                 LinearProblem(objective: objective, train: try train.relabelled { -$0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
-            constantLoss: { [self] in train.constantLoss(objective.loss, on: test) })
+            constantLoss: { [self] in train.constantLoss(objective.loss, on: $0 ? nil : test) })
         if objective.loss != .squared {
             capabilities.checkLabels = { [self] () throws(InputError) in
                 try train.requireSigns()
@@ -80,7 +80,7 @@ extension SoftmaxProblem {
                 try SoftmaxProblem(
                     l2: objective.l2, intercept: objective.intercept, train: train.relabelled { last - $0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
-            constantLoss: { [self] in train.constantLoss(nil, classes: objective.classes, on: test) })
+            constantLoss: { [self] in train.constantLoss(nil, classes: objective.classes, on: $0 ? nil : test) })
         if objective.intercept {
             capabilities.withoutIntercept = { [self] () throws(InputError) in
                 try SoftmaxProblem(l2: objective.l2, intercept: false, train: train)
@@ -106,7 +106,8 @@ extension DenseProblem {
             flippingLabels: { [self] () throws(InputError) in
                 try DenseProblem(network: network, train: train.relabelled { last - $0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
-            constantLoss: { [self] in train.constantLoss(isSoftmax ? nil : .squared, classes: network.outputs, on: test)
+            constantLoss: { [self] in
+                train.constantLoss(isSoftmax ? nil : .squared, classes: network.outputs, on: $0 ? nil : test)
             })
         capabilities.steepestRow = capabilities.linearRows.flatMap(steepestRow.of)
         if !isSoftmax && !network.hidden.isEmpty {
@@ -123,7 +124,7 @@ extension RatingsProblem {
         ProblemCapabilities(
             inPlace: self, sparseRows: self, listedRows: self, steepestRow: { [self] in steepestRating },
             releaseRows: { [self] in train.release(rows: $0) },
-            constantLoss: { [self] in train.constantLoss(.squared, on: test) })
+            constantLoss: { [self] in train.constantLoss(.squared, on: $0 ? nil : test) })
     }
 }
 

@@ -17,7 +17,9 @@ package protocol SampledProblem: MinibatchProblem {
 extension SampledProblem {
     /// The test loss of the best constant prediction. It is infinite if the training rows lack a class of the test
     /// rows.
-    package var constantLoss: Double { capabilities.constantLoss?() ?? .infinity }
+    package var constantLoss: Double { capabilities.constantLoss?(false) ?? .infinity }
+    /// The loss of the best constant prediction on the training rows.
+    package var constantTrainingLoss: Double? { capabilities.constantLoss?(true) }
 }
 
 /// A problem in which each row uses few of the parameters.

@@ -274,7 +274,7 @@ public final class TrainingRun {
             record.add(AlgorithmFigure(TimeShares.key, Array(shares.prefix(result.workers))))
         }
         // If each process has its own file, no process knows all labels, so there is no constant baseline.
-        if options.attached.files == nil, let loss = plan.run.capabilities.constantLoss?(), loss.isFinite {
+        if options.attached.files == nil, let loss = plan.run.capabilities.constantLoss?(false), loss.isFinite {
             record.add(AlgorithmFigure("constantLoss", loss))
         }
         record.estimatedMemoryBytes = estimatedMemoryBytes

@@ -114,6 +114,21 @@ import Testing
         #expect(try !train("like.csv --model-in sparse").contains("warning"))
     }
 
+    /// The labels are so noisy that no file lowers the loss by a fifth.
+    @Test(arguments: ["", "--test a.csv"]) func `a weak model without a penalty warns, too`(test: String) throws {
+        for (name, seed, base) in [("a.csv", UInt64(1), 0.3), ("like.csv", 2, 0.3), ("unlike.csv", 3, 0.5)] {
+            var random = SplitMix(seed: seed)
+            let lines = (0..<2_000).map { _ in
+                let x = Double.random(in: -1...1, using: &random)
+                return "\(Float(x)),\(Double.random(in: 0...1, using: &random) < base + 0.2 * x ? "yes" : "no")\n"
+            }
+            try workspace.write(name, "x,y\n" + lines.joined())
+        }
+        try train("a.csv --label y --sparse --model-out m")
+        #expect(try train("unlike.csv --model-in m \(test)").contains("may now fit the earlier ones worse"))
+        #expect(try !train("like.csv --model-in m \(test)").contains("changed much"))
+    }
+
     @Test(arguments: ["--hidden 4", "", "--hidden 4 --standardise none"], ["7", "2024-03-01", ""])
     func `an input that never varied has no effect`(model: String, value: String) throws {
         let later = value.contains("-") ? "2024-04-01" : "500"

@@ -33,7 +33,7 @@ import Testing
         codes: Int, classes: Int, layout: String, workers: Int
     ) throws {
         let problem = try clicks(codes: codes, classes: classes)
-        let constant = try #require(problem.capabilities.constantLoss?())
+        let constant = try #require(problem.capabilities.constantLoss?(false))
         let alone = try constant - takingTurns(problem, workers: 1, "layout=shared").loss
         let many = try constant - takingTurns(problem, workers: workers, "layout=\(layout)").loss
         #expect(alone > 0.03 * constant && many > 0.97 * alone, "\(constant), \(alone), \(many)")
