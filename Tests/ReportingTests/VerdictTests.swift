@@ -16,11 +16,13 @@ import Testing
         }
     }
 
-    private func verdict(_ losses: [[Double]], seconds: [[Double?]]? = nil) throws -> RunVerdict {
+    private func verdict(_ losses: [[Double]], seconds: [[Double?]]? = nil, target: Double? = nil) throws -> RunVerdict
+    {
         let all = losses.indices.map { place in
             let runs = losses[place].indices.map { seed in
                 var run = known
                 run.settings.seed = UInt64(seed)
+                run.settings.targetLoss = target
                 run.points[2].loss = losses[place][seed]
                 run.secondsToTarget = seconds?[place][seed]
                 run.updatesToTarget = run.secondsToTarget.map { UInt64(1_000 * $0) }
@@ -65,6 +67,11 @@ import Testing
         let losses = [[0.1, 0.1], [0.2, 0.2]]
         #expect(try verdict(losses, seconds: [[0.9, 0.91], [0.1, 0.11]]).winner == "b")
         #expect(try verdict(losses, seconds: [[0.9, 0.91], [0.1, nil]]).winner != "b")
+    }
+
+    @Test(arguments: [0.05, nil]) func `a target that all runs miss is named`(target: Double?) throws {
+        let found = try verdict([[0.1, 0.1], [0.2, 0.2]], target: target)
+        #expect(found.winner == "a" && found.text.hasSuffix("; no run reached the target") == (target != nil))
     }
 
     @Test func `a target that is met before the first update shows neither a winner nor a tie`() throws {

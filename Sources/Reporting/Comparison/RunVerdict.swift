@@ -58,7 +58,8 @@ package struct RunVerdict: Encodable, Sendable {
             ? "first at the target: \(boundMark)\(Quantity.seconds(best.mean)) with \(best.label)"
             : "lowest \(loss.header(for: first)): \(loss.format(best.mean)) with \(best.label)"
         let work = isByTime ? nil : Self.unequalWork(of: usable, best: best.label)
-        let remark = work.map { "; " + $0.text } ?? ""
+        let isMissed = !isByTime && (first.settings.targetLoss != nil || first.targetAccuracy != nil)
+        let remark = (work.map { "; " + $0.text } ?? "") + (isMissed ? "; no run reached the target" : "")
         if whole.count < all.count {
             text = result + "; no winner, because runs were interrupted"
         } else if let work, work.favoursBest {
