@@ -74,12 +74,12 @@ extension ReportFigures {
         if groups.isEmpty { return nil }
         let columns = RunColumn.all.filter { column in groups.contains { $0.summary[column] != nil } }
         let hasOwnTarget = groups.contains { $0.runs[0].hasTarget }
-        let head =
-            ["series", "workers", "runs", "diverged", "interrupted"]
-            + (columns.map(\.key) + (targetLoss == nil ? [] : ["secondsToLoss"])).flatMap {
-                [$0, $0 + "StandardError"]
-            } + (targetLoss == nil ? [] : ["secondsToLossRuns", "secondsToLossIsBound"])
-            + (hasOwnTarget ? ["secondsToTargetRuns", "secondsToTargetIsBound"] : [])
+        var head = ["series", "workers", "runs", "diverged", "interrupted"]
+        for column in columns { head += [column.key, column.key + "StandardError"] }
+        if targetLoss != nil {
+            head += ["secondsToLoss", "secondsToLossStandardError", "secondsToLossRuns", "secondsToLossIsBound"]
+        }
+        if hasOwnTarget { head += ["secondsToTargetRuns", "secondsToTargetIsBound"] }
         let lines = groups.map { group in
             let summary = group.summary
             let counts = [summary.workers, summary.runs.count, summary.divergedRuns, summary.interruptedRuns ?? 0]

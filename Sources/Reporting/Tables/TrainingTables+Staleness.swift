@@ -22,22 +22,26 @@ extension TrainingTables {
                 return "staleness: the run ended before an update was sampled (about one in \(staleness.every) is)\n"
             }
         }
-        let lines = [
+        let coverage: String =
+            staleness.method == .sampled
+            ? "about one update in \(staleness.every) was timed, and the others were counted"
+            : "every update was recorded"
+        let clock: String = staleness.clock.map { " (clock: \($0))" } ?? ""
+        let lines: [String?] = [
             causes(staleness), waitingForLock(staleness), staleness.fit.map { text($0) + staleness.remarkOnLaw },
             String(percentiles(of: staleness).dropLast()),
             staleness.perWorker.count > 16 ? "(the first 16 workers; the JSON record has all)" : nil,
-            (staleness.method == .sampled
-                ? "about one update in \(staleness.every) was timed, and the others were counted"
-                : "every update was recorded") + (staleness.clock.map { " (clock: \($0))" } ?? ""),
+            coverage + clock,
             staleness.whileAllWork == true ? "only updates that were made while all workers trained count" : nil,
             staleness.takesTurns == true ? "there were more workers than cores, so they took turns" : nil,
             shares(staleness), lostUpdates(staleness), staleness.measurementCost.map(text),
             countsMerges ? "merge delay: updates of other replicas that a replica had yet to merge" : nil,
             concurrency(staleness), neighbours(staleness), tornReads(staleness), lockWaits(staleness),
             overTime(staleness),
-        ].compactMap { $0.map { $0 + "\n" } }
+        ]
+        let summary: String = lines.compactMap { $0.map { "\($0)\n" } }.joined()
         let counts = staleness.all.histogram.map { (value: $0[0], count: $0[1]) }
-        return lines.joined() + "\n"
+        return summary + "\n"
             + TerminalHistogram(counts, valueHeader: countsMerges ? "merge delay" : "tau (updates)").rendered()
             + "\n" + TerminalECDF(counts, valueHeader: "updates missed").rendered() + delays(staleness)
             + groups(staleness.perCache, of: staleness, name: "L3")

@@ -114,7 +114,9 @@ final class SynchronousProgress: HostedProgress, @unchecked Sendable {
     private func estimate(at step: UInt64) -> UInt64 {
         let rates = workers.filter { $0.step > 0 }.map { Double($0.work) / Double($0.step) }
         if !rates.isEmpty {
-            latest = max(latest, UInt64((Double(step) * rates.reduce(0, +) / Double(rates.count)).rounded()))
+            let sum: Double = rates.reduce(0, +)
+            let work = Double(step) * sum / Double(rates.count)
+            latest = max(latest, UInt64(work.rounded()))
         }
         return latest
     }
