@@ -1,13 +1,15 @@
 // Estimates the time of all codec calls from the calls that were timed. The thread of one rank uses this code.
 
 /// The sample of codec calls that a `CodingClock` has timed.
-struct TimedCodecCalls {
+package struct TimedCodecCalls {
     private var timedFloats = 0
     private var timedSeconds = 0.0
     /// The timed call that took longest.
     private var slowest = (seconds: 0.0, floats: 0)
 
-    mutating func add(seconds: Double, floats: Int) {
+    package init() {}
+
+    package mutating func add(seconds: Double, floats: Int) {
         timedSeconds += seconds
         timedFloats &+= floats
         if seconds > slowest.seconds { slowest = (seconds, floats) }
@@ -17,7 +19,7 @@ struct TimedCodecCalls {
     /// take as long per float as the timed ones.
     ///
     /// The slowest call counts only once, because a cold start or an interruption does not repeat in the other calls.
-    func seconds(ofAll floats: Int) -> Double {
+    package func seconds(ofAll floats: Int) -> Double {
         guard timedFloats > 0 else { return timedSeconds }
         let secondsPerFloat =
             timedFloats > slowest.floats

@@ -58,7 +58,7 @@ public struct FileGraph: Graph {
     }
 
     /// Parses the graph from `text`. If there are more workers than nodes, the extra workers have no edges.
-    init(_ text: TextLines, workers: Int) throws(InputError) {
+    package init(_ text: TextLines, workers: Int) throws(InputError) {
         try self.init(EdgeList(text, workers: workers), name: text.name, workers: workers)
     }
 

@@ -21,7 +21,7 @@ func areaUnderROC(pairs: [Float], classes: [Float]) -> Double? {
 }
 
 /// The AUC of the rows `0..<rows`. `key` is called on several threads at once.
-func areaUnderROC(rows: Int, key: (Int) -> RankKey) -> Double? {
+package func areaUnderROC(rows: Int, key: (Int) -> RankKey) -> Double? {
     let count = max(1, min(256, rows / 4_096))
     return areaUnderROC(parts: (0..<count).map { rows * $0 / count..<rows * ($0 + 1) / count }, key: key)
 }
@@ -37,10 +37,10 @@ func areaUnderROC(parts: [Range<Int>], key: (Int) -> RankKey) -> Double? {
 }
 
 /// A sort key for a row: its score as an order-preserving integer, followed by one bit for its class.
-struct RankKey {
+package struct RankKey {
     let word: UInt64
 
-    @inline(__always) init(score: Float, label: Float) {
+    @inline(__always) package init(score: Float, label: Float) {
         let bits = (score + 0).bitPattern  // + 0: -0 becomes 0
         let ordered = bits ^ (UInt32(bitPattern: Int32(bitPattern: bits) &>> 31) | 0x8000_0000)
         word = UInt64(ordered) &<< 1 | (label > 0 ? 1 : 0)

@@ -50,7 +50,9 @@ public final class SparsePenalty: Sendable {
 
     /// Returns M / n_j for each feature; 0 for features that are in no row. The counts are integers, because counting
     /// in floats would stop at 2^24.
-    static func weights(counts: borrowing PageBuffer<UInt32>, rowCount: Int) throws(InputError) -> PageBuffer<Float> {
+    package static func weights(counts: borrowing PageBuffer<UInt32>, rowCount: Int) throws(InputError) -> PageBuffer<
+        Float
+    > {
         let buffer = try PageBuffer<Float>(count: counts.count)
         let rows = unsafe counts.pointer
         let weights = unsafe buffer.pointer

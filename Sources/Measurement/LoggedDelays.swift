@@ -3,26 +3,26 @@
 ///
 /// An absence is a time in which the operating system has paused the worker: see `UpdateProbe`. All updates count, with
 /// or without time stamps.
-struct LoggedDelays: Sendable {
+package struct LoggedDelays: Sendable {
     /// The number of this worker's own updates.
-    var updates: UInt64 = 0
+    package var updates: UInt64 = 0
     /// Updates by each rank between the first and the last entry of this worker's log.
-    var peerUpdates: [UInt64]
+    package var peerUpdates: [UInt64]
     /// The parts of `peerUpdates` that fell into this worker's absences. They are split by where the worker was paused:
     /// between a read and its write, between two updates, or at an unknown place.
-    var missedInUpdate: [UInt64]
-    var missedBetweenUpdates: [UInt64]
-    var missedAtUnknownPlace: [UInt64]
+    package var missedInUpdate: [UInt64]
+    package var missedBetweenUpdates: [UInt64]
+    package var missedAtUnknownPlace: [UInt64]
     /// The number of this worker's absences, and their total length in ticks.
-    var absences = 0
-    var absentTicks = 0.0
+    package var absences = 0
+    package var absentTicks = 0.0
     /// Sums of the squared number of updates missed in each absence, for the standard error.
-    var squaresAtKnownPlace = 0.0
-    var squaresAtUnknownPlace = 0.0
+    package var squaresAtKnownPlace = 0.0
+    package var squaresAtUnknownPlace = 0.0
     /// Histograms of the number of updates missed in one absence. For an absence between a read and its write, this
     /// number is the staleness of the interrupted update.
-    let stalenessInUpdate = StalenessRecorder()
-    let stalenessAtUnknownPlace = StalenessRecorder()
+    package let stalenessInUpdate = StalenessRecorder()
+    package let stalenessAtUnknownPlace = StalenessRecorder()
 
     init(workers: Int) {
         peerUpdates = Array(repeating: 0, count: workers)

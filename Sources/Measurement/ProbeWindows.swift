@@ -25,7 +25,7 @@ public struct ProbeWindows: Sendable, Equatable {
             start: start, period: period, length: length, counted: counted, updatesPerLook: updatesPerLook, seed: nil)
     }
 
-    init(
+    package init(
         start: UInt64, period: UInt64, length: UInt64, counted: Range<UInt64>?, updatesPerLook: Int, seed: UInt64?
     ) {
         precondition(length >= 1 && period >= length && updatesPerLook >= 1, "windows of \(length) in \(period)")
@@ -94,7 +94,7 @@ public struct ProbeWindows: Sendable, Equatable {
 
     /// A worker's mode at time `now`, and when that mode ends. A stamped update is evaluated if its read starts within
     /// `counted`.
-    func phase(at now: UInt64) -> (mode: UpdateProbe.Mode, until: UInt64, counted: Range<UInt64>) {
+    package func phase(at now: UInt64) -> (mode: UpdateProbe.Mode, until: UInt64, counted: Range<UInt64>) {
         if isAlwaysOpen { return (.stamping, .max, 0..<UInt64.max) }
         let (index, place) = (now &- min(start, now)).quotientAndRemainder(dividingBy: period)
         let periodStart = now &- place

@@ -15,7 +15,7 @@ public struct StalenessEstimate: Sendable {
     /// The share of absences that are assigned to the wrong side of the write. A worker reads its `InterruptionMark`
     /// some nanoseconds before it writes, and misses an absence between the two. With all updates stamped, this
     /// happened in 9 of 742 absences.
-    static let misplaced = 0.012
+    package static let misplaced = 0.012
     /// The systematic relative error of fe, which does not shrink with more windows. It was measured in runs that
     /// stamped all updates: the estimate from the windows was 1.0 to 1.4 percent too low on one virtual machine, and
     /// closer on others.

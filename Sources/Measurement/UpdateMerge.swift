@@ -17,13 +17,13 @@ public struct UpdateMerge {
         public var workTicks = 0.0
         public var togetherTicks = 0.0
         /// What the log says about all updates, stamped or not.
-        var logged: LoggedDelays
+        package var logged: LoggedDelays
         /// The number of stamped updates that were interrupted, and the sum of their staleness.
         public internal(set) var interrupted: (count: UInt64, sum: UInt64) = (0, 0)
         /// The usual ticks between the start of a read and the start of the write.
         fileprivate var usualInFlight = RunningMedian()
         /// The windows of the last stretch, in order.
-        var windows: [WindowSums] = []
+        package var windows: [WindowSums] = []
 
         public init(workers: Int) {
             delayedBy = Array(repeating: 0, count: workers)
@@ -131,7 +131,7 @@ extension UpdateMerge.Result {
 }
 
 /// Sums over the stamped updates of a window.
-struct WindowSums: Sendable {
+package struct WindowSums: Sendable {
     let index: UInt64
     /// Ticks from the start of a read to the write, and to the start of the next read.
     var ticks: (inFlight: Double, whole: Double)
@@ -140,7 +140,7 @@ struct WindowSums: Sendable {
 
     init(_ index: UInt64) { self.init(index: index, ticks: (0, 0), updates: (0, 0)) }
 
-    init(index: UInt64, ticks: (Double, Double), updates: (Double, Double)) {
+    package init(index: UInt64, ticks: (Double, Double), updates: (Double, Double)) {
         self.index = index
         self.ticks = ticks
         self.updates = updates
@@ -156,17 +156,17 @@ struct WindowSums: Sendable {
 ///
 /// The updates between two log entries are assumed to be evenly spread. If the worker was paused between them, the
 /// pause is assumed to be in the middle.
-struct UpdateCountCursor {
+package struct UpdateCountCursor {
     private let log: UpdateProbe
     private let updateTicks: Double
     private var index = 0
 
-    init(_ log: UpdateProbe) {
+    package init(_ log: UpdateProbe) {
         self.log = log
         updateTicks = log.usualUpdateTicks
     }
 
-    mutating func count(at time: UInt64) -> UInt64 {
+    package mutating func count(at time: UInt64) -> UInt64 {
         guard log.count > 0 else { return 0 }
         while index + 1 < log.count && log[index + 1].begin <= time { index += 1 }
         let entry = log[index]

@@ -97,7 +97,7 @@ public import Platform
     }
 
     /// The log entry at `index`.
-    subscript(index: Int) -> UpdateStamps {
+    package subscript(index: Int) -> UpdateStamps {
         precondition(index >= 0 && index < count, "stamps \(index) of \(count)")
         return unsafe stamps[index]
     }

@@ -45,7 +45,7 @@ public final class Fabric: Sendable {
     let gate: PauseGate
     private let isUsed = Atomic(false)
     private let counted = PaddedCounter()
-    let failure: FabricFailure
+    package let failure: FabricFailure
     let wall: WallClock?
     let scheduler: VirtualScheduler?
     let barrier: DisseminationBarrier

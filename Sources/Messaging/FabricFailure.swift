@@ -2,7 +2,7 @@ internal import Platform
 internal import Synchronization
 
 /// The first failure of a run.
-final class FabricFailure: Sendable {
+package final class FabricFailure: Sendable {
     private struct First: Sendable {
         let rank: Int
         let error: any Error
@@ -10,7 +10,7 @@ final class FabricFailure: Sendable {
 
     private let first = Locked<First?>(nil)
     private let flags: PageBuffer<UInt8>
-    let signals: FailureSignals
+    package let signals: FailureSignals
 
     private let gate: PauseGate
 
@@ -45,13 +45,13 @@ final class FabricFailure: Sendable {
 
 /// The flags that waiting ranks poll: whether the run is over, and which ranks have left it. This type wraps a plain
 /// pointer, because reference counting would make all ranks write to the same cache line.
-@safe struct FailureSignals: @unchecked Sendable {
+@safe package struct FailureSignals: @unchecked Sendable {
     // Sendable: the pointer never changes, its memory is only accessed atomically, and the fabric outlives its ranks.
 
     private let flags: UnsafeMutableRawPointer
     private let sleepers: RankSleepers
 
-    init(flags: UnsafeMutableRawPointer, sleepers: RankSleepers) {
+    package init(flags: UnsafeMutableRawPointer, sleepers: RankSleepers) {
         unsafe self.flags = flags
         self.sleepers = sleepers
     }
@@ -110,7 +110,7 @@ final class FabricFailure: Sendable {
     var leaverCount: Int { unsafe leavers.pointee.load(ordering: .relaxed) }
 
     /// Whether all of `count` ranks except `rank` have left.
-    func isAlone(_ rank: Int, of count: Int) -> Bool {
+    package func isAlone(_ rank: Int, of count: Int) -> Bool {
         leaverCount + 1 >= count && (0..<count).allSatisfy { $0 == rank || hasLeft($0) }
     }
 

@@ -52,12 +52,12 @@ internal import Synchronization
 
     /// The number of zeroed bytes that the rendezvous needs. Each rank has its private state, and either two places or
     /// its part of the tree.
-    static func byteCount(ranks: Int) -> Int { (sharedBytes + stateBytes) * ranks }
+    package static func byteCount(ranks: Int) -> Int { (sharedBytes + stateBytes) * ranks }
     private static let sharedBytes = max(2 * placeBytes, TreeRendezvous.bytesPerRank)
     private static let stateBytes = (unsafe MemoryLayout<State>.size + 127) & ~127
 
     /// The view that `rank` has of `memory`, which `count` ranks share.
-    init(
+    package init(
         seenBy rank: Int, of count: Int, memory: UnsafeMutableRawPointer, sleepers: RankSleepers,
         signals: FailureSignals, byTree: Bool = false
     ) {
@@ -106,7 +106,7 @@ internal import Synchronization
     }
 
     /// How a rendezvous ended.
-    enum Outcome: Equatable {
+    package enum Outcome: Equatable {
         /// All ranks came and showed the same number of bytes.
         case all
         /// All ranks came, but some showed another number of bytes.
@@ -119,7 +119,7 @@ internal import Synchronization
     ///
     /// Lowers `endsBefore` to the smallest value of all ranks. `isLost` says whether a rank will never come. By default
     /// the fabric's failure signals decide that. They are read only while a rank is missing.
-    @inline(__always) func show(
+    @inline(__always) package func show(
         _ memory: UnsafeMutableRawBufferPointer, asBytes: Bool, endsBefore: inout UInt64,
         or isLost: ((Int) -> Bool)? = nil
     ) -> Outcome {

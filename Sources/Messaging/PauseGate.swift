@@ -3,7 +3,7 @@ internal import SwitchModel
 internal import Synchronization
 
 /// Pauses the ranks of a run and lets them continue.
-@safe final class PauseGate: @unchecked Sendable {
+@safe package final class PauseGate: @unchecked Sendable {
     // Sendable: the pointer never changes, its memory is only accessed atomically, and everything else is atomic or
     // protected by a lock.
 
@@ -41,7 +41,7 @@ internal import Synchronization
     /// The team whose coordinator is told that all ranks have paused.
     private let bell = Locked<WorkerTeam?>(nil)
 
-    init(count: Int, oneStopsAll: Bool, resumesTogether: Bool = false) {
+    package init(count: Int, oneStopsAll: Bool, resumesTogether: Bool = false) {
         self.resumesTogether = resumesTogether
         self.count = count
         self.oneStopsAll = oneStopsAll
@@ -52,7 +52,7 @@ internal import Synchronization
     deinit { unsafe paused.deallocate() }
 
     /// The monotonic clock minus the time that pauses have taken.
-    var time: RunTime { unsafe RunTime(paused: paused) }
+    package var time: RunTime { unsafe RunTime(paused: paused) }
 
     /// Returns a clock for the ranks' activity logs. Like `time`, it excludes pauses.
     func makeLogClock() -> ThreadLog.Clock { unsafe ThreadLog.Clock(paused: paused) }
@@ -60,7 +60,7 @@ internal import Synchronization
     // MARK: The ranks' side
 
     /// Waits until the coordinator opens the gate, or the run is over.
-    func pause(unless isOver: () -> Bool) {
+    package func pause(unless isOver: () -> Bool) {
         var seen: UInt32 = 0
         note { state in
             // Relaxed: `generation` changes only under this lock.
@@ -141,13 +141,13 @@ internal import Synchronization
     func ring(_ team: WorkerTeam?) { bell.withLock { $0 = team } }
 
     /// Whether all ranks have paused.
-    var isClosed: Bool { state.withLock { isClosed($0) } }
+    package var isClosed: Bool { state.withLock { isClosed($0) } }
 
     /// How many times the gate has opened.
-    var openings: UInt32 { unsafe generation.word.pointee.load(ordering: .acquiring) }
+    package var openings: UInt32 { unsafe generation.word.pointee.load(ordering: .acquiring) }
 
     /// Lets the ranks continue.
-    func open() {
+    package func open() {
         state.withLock { state in
             // Relaxed: ranks read `paused` and `resuming` only after they have acquired `generation` or the lock.
             if state.paused > 0 && state.since > 0 {
@@ -165,12 +165,12 @@ internal import Synchronization
 }
 
 /// Real time without the pauses. It reads the gate's memory without counting a reference to the gate.
-@safe struct RunTime: @unchecked Sendable {
+@safe package struct RunTime: @unchecked Sendable {
     // Sendable: for the same reasons as the gate.
     fileprivate let paused: UnsafePointer<Atomic<UInt64>>
 
     fileprivate init(paused: UnsafeMutablePointer<Atomic<UInt64>>) { unsafe self.paused = UnsafePointer(paused) }
 
     /// Nanoseconds from an arbitrary zero.
-    var nanoseconds: UInt64 { unsafe monotonicNanoseconds() - paused.pointee.load(ordering: .relaxed) }
+    package var nanoseconds: UInt64 { unsafe monotonicNanoseconds() - paused.pointee.load(ordering: .relaxed) }
 }

@@ -1,16 +1,16 @@
-internal import Platform
+package import Platform
 
 /// Which ranks of a fabric have a core of their own, and therefore how they wait for each other.
-struct RankCores: Sendable {
+package struct RankCores: Sendable {
     /// How long each rank spins.
-    let spinning: [Spinning]
+    package let spinning: [Spinning]
 
-    init(_ spinning: [Spinning]) { self.spinning = spinning }
+    package init(_ spinning: [Spinning]) { self.spinning = spinning }
 
     /// - `placement`: where the ranks run; nil if they are not pinned.
     /// - `passive`: the number of ranks at the end that run no program, and so need no core.
     /// - `spansProcesses`: whether other processes may compete with the ranks for their cores.
-    init(count: Int, passive: Int, placement: Placement?, spansProcesses: Bool) {
+    package init(count: Int, passive: Int, placement: Placement?, spansProcesses: Bool) {
         let active = count - passive
         let cpus = placement?.workers.prefix(active).compactMap(\.cpu) ?? []
         let all = Spinning(threads: active)
@@ -25,9 +25,9 @@ struct RankCores: Sendable {
     }
 
     /// Whether every rank spins while it waits, so that ranks rarely sleep.
-    var allSpin: Bool { !spinning.contains(.never) }
+    package var allSpin: Bool { !spinning.contains(.never) }
 
     /// Whether more than half of the ranks have a core of their own. A majority is enough, so that one server on a
     /// shared core does not change the result.
-    var mostHaveOwn: Bool { 2 * spinning.count { $0 == .long } > spinning.count }
+    package var mostHaveOwn: Bool { 2 * spinning.count { $0 == .long } > spinning.count }
 }

@@ -6,7 +6,7 @@ internal import Synchronization
 /// sleeps, the word says which event it waits for, so that other events do not wake it.
 ///
 /// This is only a view. The fabric owns the memory, which outlives the view.
-@safe struct RankSleepers: @unchecked Sendable {
+@safe package struct RankSleepers: @unchecked Sendable {
     // Sendable: the pointer never changes, and its memory is only accessed atomically.
 
     /// The event that a sleeping rank waits for, encoded as a token that is never 0.
@@ -30,10 +30,10 @@ internal import Synchronization
     let order: AsymmetricFence
 
     /// Bytes of zeroed memory that the words need.
-    static func byteCount(ranks: Int) -> Int { 128 * ranks }
+    package static func byteCount(ranks: Int) -> Int { 128 * ranks }
 
     /// Pass true for `sleepsOften` if even ranks with a core of their own sleep regularly, as on the wall clock.
-    init(_ cores: RankCores, sleepsOften: Bool = false, memory: UnsafeMutableRawPointer) {
+    package init(_ cores: RankCores, sleepsOften: Bool = false, memory: UnsafeMutableRawPointer) {
         count = cores.spinning.count
         unsafe words = memory
         order = AsymmetricFence(sleepsRarely: cores.allSpin && !sleepsOften)

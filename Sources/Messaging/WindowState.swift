@@ -3,7 +3,7 @@
 public struct WindowState: Sendable {
     /// Updates applied so far.
     public internal(set) var version: UInt64 = 0
-    var updates: [UInt64]
+    package var updates: [UInt64]
     var ended: [Bool]
     /// The running rank with the fewest updates.
     var slowest: Int?
@@ -27,12 +27,12 @@ public struct WindowState: Sendable {
 }
 
 /// Keeps a `WindowState` up to date, in amortised constant time per update.
-struct TrackedState {
-    private(set) var state: WindowState
+package struct TrackedState {
+    package private(set) var state: WindowState
     /// The number of ranks that `state` knows to have ended.
-    private(set) var leavers = 0
+    package private(set) var leavers = 0
 
-    init(updates: [UInt64]) {
+    package init(updates: [UInt64]) {
         state = WindowState(updates: updates, ended: Array(repeating: false, count: updates.count))
         findSlowest()
     }
@@ -43,7 +43,7 @@ struct TrackedState {
     ///
     /// Counts only rise. So it is enough to search the higher ranks for one that still has the old minimum. A full
     /// search is needed only when no running rank has that count any more.
-    mutating func countUpdate(by rank: Int) {
+    package mutating func countUpdate(by rank: Int) {
         let before = state.updates[rank]
         state.updates[rank] = before + 1
         guard rank == state.slowest else { return }
@@ -51,7 +51,7 @@ struct TrackedState {
         if state.slowest == nil { findSlowest() }
     }
 
-    mutating func noteLeavers(_ hasLeft: (_ rank: Int) -> Bool) {
+    package mutating func noteLeavers(_ hasLeft: (_ rank: Int) -> Bool) {
         state.ended = state.ended.indices.map(hasLeft)
         leavers = state.ended.count { $0 }
         findSlowest()

@@ -1,19 +1,19 @@
 // Names the messages of a ring AllReduce, for its timeline.
 
-import SwitchModel
+package import SwitchModel
 
 /// In a ring of N ranks, the k-th message of rank r carries chunk r - k (mod N). The first N - 1 messages add up the
 /// chunks, and the other N - 1 pass on the sums.
-struct RingSteps {
-    enum Phase: String, CaseIterable {
+package struct RingSteps {
+    package enum Phase: String, CaseIterable {
         case reduceScatter = "reduce-scatter"
         case allGather = "all-gather"
     }
 
     /// The chunk and the phase of each message in `Timeline.passages`.
-    let steps: [(chunk: Int, phase: Phase)]
+    package let steps: [(chunk: Int, phase: Phase)]
 
-    init(of timeline: Timeline) {
+    package init(of timeline: Timeline) {
         let ranks = timeline.ranks
         var sent = [Int](repeating: 0, count: ranks)
         steps = timeline.passages.map { passage in

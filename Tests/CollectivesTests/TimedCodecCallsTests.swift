@@ -1,6 +1,5 @@
+import Collectives
 import Testing
-
-@testable import Collectives
 
 struct TimedCodecCallsTests {
     /// Two usual calls take 4 s for 16 floats. So the 80 floats that were not timed add 20 s.

@@ -1,6 +1,5 @@
+import Compression
 import Testing
-
-@testable import Compression
 
 @Suite struct CRC32Tests {
     @Test(arguments: [0, 9, 511, 512, 513, 1_024, 3_000])

@@ -1,8 +1,7 @@
+import Compression
 import Kernels
 import Platform
 import Testing
-
-@testable import Compression
 
 /// The container of encoded tensors, in memory.
 @Suite struct TensorContainerTests {

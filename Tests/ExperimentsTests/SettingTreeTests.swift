@@ -1,8 +1,8 @@
 import Compression
 import Kernels
+import Platform
 import Testing
 
-@testable import Platform
 @testable import Training
 
 @Suite struct SettingTreeTests {

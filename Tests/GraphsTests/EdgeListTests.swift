@@ -1,8 +1,7 @@
+import Graphs
 import Platform
 import TestSupport
 import Testing
-
-@testable import Graphs
 
 /// Files of edges, as other tools write them.
 @Suite struct EdgeListTests {

@@ -1,10 +1,9 @@
 import Foundation
+import Graphs
 import Kernels
 import Platform
 import TestSupport
 import Testing
-
-@testable import Graphs
 
 /// Compares graphs, their weights and their spectra with closed forms from the literature.
 @Suite struct GraphsTests {

@@ -1,7 +1,6 @@
+import Kernels
 import Platform
 import Testing
-
-@testable import Kernels
 
 @Suite struct RacingMergeTests {
     /// The share for 8 workers whose steps sum to 0.5. The loss has had 0.2 of its curvature, and the penalty has 0.25.

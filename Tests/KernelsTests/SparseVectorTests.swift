@@ -1,6 +1,5 @@
+import Kernels
 import Testing
-
-@testable import Kernels
 
 /// Lists of nonzeros, against dense vectors. All values are small whole numbers, so that every sum is exact.
 @Suite struct SparseVectorTests {

@@ -1,8 +1,7 @@
+import Measurement
 import Platform
 import TestSupport
 import Testing
-
-@testable import Measurement
 
 /// Logs with very many workers, and logs of programs that were killed.
 @Suite struct ForeignLogTests {

@@ -1,7 +1,6 @@
+import Measurement
 import Synchronization
 import TestSupport
-
-@testable import Measurement
 
 /// Workers on a simulated clock, whose updates take random times. They observe their updates as `hogwild` does.
 struct SimulatedWorkers {

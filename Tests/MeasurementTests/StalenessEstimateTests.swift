@@ -1,6 +1,5 @@
+import Measurement
 import Testing
-
-@testable import Measurement
 
 /// Tests the mean staleness of runs in which only a sample of the updates was stamped.
 @Suite struct StalenessEstimateTests {

@@ -1,6 +1,5 @@
+import Measurement
 import Testing
-
-@testable import Measurement
 
 /// Standard errors of inputs in which no two quantities are equal, and none is 0 or 1.
 @Suite struct StandardErrorTests {

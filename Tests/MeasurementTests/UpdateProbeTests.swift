@@ -1,6 +1,5 @@
+import Measurement
 import Testing
-
-@testable import Measurement
 
 /// Compares the staleness that follows from the stamps in windows with the true staleness.
 @Suite struct UpdateProbeTests {

@@ -1,9 +1,8 @@
 import Glibc
+import Messaging
 import Platform
 import TestSupport
 import Testing
-
-@testable import Messaging
 
 /// Ranks, their tasks and the service thread take turns at one link.
 @Suite struct LinkDriverConcurrencyTests {

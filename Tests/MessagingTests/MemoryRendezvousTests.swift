@@ -1,7 +1,6 @@
+import Messaging
 import Platform
 import Testing
-
-@testable import Messaging
 
 /// Tests how ranks exchange values through shared memory.
 @Suite struct MemoryRendezvousTests {

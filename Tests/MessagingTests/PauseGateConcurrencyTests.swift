@@ -1,9 +1,8 @@
 import Glibc
+import Messaging
 import Platform
 import Synchronization
 import Testing
-
-@testable import Messaging
 
 @Suite struct PauseGateConcurrencyTests {
     @Test func `ranks that resume together never see the clock go back`() throws {

@@ -1,9 +1,8 @@
+import Messaging
 import Platform
 import Synchronization
 import TestSupport
 import Testing
-
-@testable import Messaging
 
 /// Tests fabrics whose ranks are spread over processes. Threads with their own links stand in for the processes.
 @Suite struct ProcessConcurrencyTests {
@@ -167,7 +166,8 @@ import Testing
             try own.pull(into: x)
             return (x: x[0], counted: counted)
         }
-        #expect(found.map(\.x).reduce(0, +) == Float(10 << 20))
+        let sum: Float = found.map(\.x).reduce(0, +)
+        #expect(sum == Float(10 << 20))
         #expect(found[0].x > 0)
         #expect(found.flatMap(\.counted).sorted() == Array(0..<20))
     }

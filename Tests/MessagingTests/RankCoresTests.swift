@@ -1,8 +1,7 @@
+import Messaging
 import Platform
 import TestSupport
 import Testing
-
-@testable import Messaging
 
 @Suite struct RankCoresTests {
     /// The ranks on a described machine, and the number of its CPUs.

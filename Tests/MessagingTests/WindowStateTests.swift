@@ -1,7 +1,6 @@
 import Kernels
+import Messaging
 import Testing
-
-@testable import Messaging
 
 @Suite struct WindowStateTests {
     @Test(arguments: [1, 2, 7, 128]) func `the tracked state always knows the fewest updates of a running rank`(

@@ -1,10 +1,9 @@
 import Datasets
 import Kernels
+import Losses
+import Objectives
 import Platform
 import Testing
-
-@testable import Losses
-@testable import Objectives
 
 /// Tests the passes that are divided into blocks, at sizes that need several.
 @Suite struct LargeModelTests {
@@ -24,7 +23,7 @@ import Testing
     }
 
     @Test func `a long model reads back, and an error names its line`() throws {
-        let weights = (0..<30_000).map { $0 % 9 == 0 ? 0 : 1 / Float($0 - 70_001) }
+        let weights = (0..<30_000).map { (k: Int) -> Float in k.isMultiple(of: 9) ? 0 : 1 / Float(k - 70_001) }
         let model = LinearModel(loss: .logistic, weights: weights, intercept: 0.25)
         let text = try model.libLinearText()
         #expect(text.utf8.count > 256 << 10)

@@ -1,9 +1,8 @@
 import Datasets
+import Losses
+import Objectives
 import Platform
 import Testing
-
-@testable import Losses
-@testable import Objectives
 
 /// Tests counts and sums over more rows than a Float can count exactly.
 @Suite struct ManyRowsTests {

@@ -1,7 +1,6 @@
+import Platform
 import TestSupport
 import Testing
-
-@testable import Platform
 
 @Suite struct BusyCPUsTests {
     /// Threads of a described machine: process, thread, name, state and CPU.

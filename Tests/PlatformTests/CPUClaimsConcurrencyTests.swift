@@ -1,7 +1,6 @@
+import Platform
 import TestSupport
 import Testing
-
-@testable import Platform
 
 /// Each `CPUClaims` on the same file stands for a process.
 @Suite struct CPUClaimsConcurrencyTests {

@@ -1,7 +1,6 @@
+import Platform
 import TestSupport
 import Testing
-
-@testable import Platform
 
 /// Machines with fast and slow cores.
 @Suite struct CoreSpeedTests {

@@ -1,8 +1,7 @@
 import Glibc
+import Platform
 import Synchronization
 import Testing
-
-@testable import Platform
 
 @Suite struct FairLockConcurrencyTests {
     /// Data that the lock protects. If the lock fails, an update is lost or the sanitizer reports a race.

@@ -1,6 +1,5 @@
+import Platform
 import Testing
-
-@testable import Platform
 
 /// Tests how the memory of a run is counted before it is touched.
 @Suite struct MemoryCountTests {

@@ -1,6 +1,5 @@
+import Platform
 import Testing
-
-@testable import Platform
 
 @Suite struct PageBufferTests {
     @Test(arguments: [0, 1, 1023, 1024, 1025])

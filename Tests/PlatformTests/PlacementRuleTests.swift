@@ -1,7 +1,6 @@
+import Platform
 import TestSupport
 import Testing
-
-@testable import Platform
 
 @Suite struct PlacementRuleTests {
     private func cpus(_ name: String, workers: Int?, on topology: Topology) throws -> [Int] {

@@ -1,7 +1,6 @@
+import Platform
 import Synchronization
 import Testing
-
-@testable import Platform
 
 @Suite struct WaitingConcurrencyTests {
     /// A plain counter. If a lock fails, an update is lost or the sanitizer reports a race.

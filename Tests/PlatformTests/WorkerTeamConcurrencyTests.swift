@@ -1,8 +1,7 @@
+import Platform
 import Synchronization
 import TestSupport
 import Testing
-
-@testable import Platform
 
 @Suite struct WorkerTeamConcurrencyTests {
     @Test(arguments: [1, 2, 3, 64])

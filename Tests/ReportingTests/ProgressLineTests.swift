@@ -1,7 +1,7 @@
 import Glibc
+import Platform
 import Testing
 
-@testable import Platform
 @testable import Reporting
 
 @Suite struct ProgressLineTests {

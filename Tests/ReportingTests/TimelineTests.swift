@@ -4,12 +4,12 @@ import Foundation
 import Platform
 import SwitchModel
 import Testing
+import Writers
 
 @testable import Reporting
 
 #if canImport(FoundationXML)
     import FoundationXML
-    @testable import Writers
 #endif
 
 @Suite struct TimelineTests {

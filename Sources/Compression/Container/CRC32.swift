@@ -4,10 +4,12 @@ internal import CChecksum
 internal import CZlib
 
 /// The CRC-32 of gzip and PNG, which every language has a library for.
-struct CRC32 {
-    private(set) var value: UInt32 = 0
+package struct CRC32 {
+    package private(set) var value: UInt32 = 0
 
-    mutating func add(_ bytes: RawSpan) {
+    package init() {}
+
+    package mutating func add(_ bytes: RawSpan) {
         // zlib's CRC alone would take longer than most codecs. So a long input is first folded into 256 bytes that give
         // the same checksum.
         var folded = InlineArray<256, UInt8>(repeating: 0)

@@ -55,7 +55,7 @@ public import Platform
     }
 
     /// The distinct labels. They are counted once, since many decisions depend on them.
-    var summary: LabelSummary { counted.once { LabelSummary(of: self) } }
+    package var summary: LabelSummary { counted.once { LabelSummary(of: self) } }
 
     /// Returns new labels, with `change` applied to each. `change` is called on several threads at once.
     @inlinable @inline(__always) package func mapped(_ change: (Label) -> Float) throws(InputError) -> LabelPages {

@@ -14,7 +14,7 @@ package struct SparseSample {
     package let held: SparseDataset
     /// A histogram of the nonzeros of `held`. Entry k counts the nonzeros whose feature occurs in k training rows. The
     /// last entry covers `enoughRows` or more rows.
-    let nonzerosByRows: [Int]
+    package let nonzerosByRows: [Int]
 
     /// Samples about `share` of the rows, as `HashedRows.sample` does. Returns nil if the training or the held-out part
     /// would be empty.

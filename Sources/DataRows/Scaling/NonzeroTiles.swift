@@ -7,7 +7,7 @@ package import Platform
 /// Each band has its own per-feature sums, which are then added in order. The bands depend only on the data, so the
 /// sums do not depend on the number of threads. With many features, sums per band are too costly, and there is only one
 /// band. The threads then divide the features instead, which does not change any sum.
-struct NonzeroTiles {
+package struct NonzeroTiles {
     /// The nonzeros in one band of rows and one range of features.
     @unsafe struct Tile {
         fileprivate let data: CSRRows
@@ -32,11 +32,11 @@ struct NonzeroTiles {
     private static let mostRanges = 32
 
     private let data: SparseDataset
-    let bands: Int
+    package let bands: Int
     /// Where each range of features begins, and the end of the last.
     private let bounds: [Int]
 
-    init(_ data: SparseDataset) {
+    package init(_ data: SparseDataset) {
         self.data = data
         let blocks = data.nonzeroCount / NonzeroPages.blockValues
         // Limit the bands so that adding up their sums costs at most 1/256 of the pass.

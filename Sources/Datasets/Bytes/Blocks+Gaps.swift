@@ -8,7 +8,7 @@ extension Blocks {
     ///
     /// Threads move ranges in parallel, so one thread could overwrite the end of the previous range before it has been
     /// moved. These ends are therefore saved first, in about `spareBytes` of memory.
-    @discardableResult static func closeGaps<Element: BitwiseCopyable>(
+    @discardableResult package static func closeGaps<Element: BitwiseCopyable>(
         between ranges: [Range<Int>], in start: UnsafeMutablePointer<Element>, spareBytes: Int = 4 << 20
     ) -> [Range<Int>] {
         let places = consecutiveRanges(ranges.map(\.count))

@@ -35,7 +35,9 @@ public enum BundledData {
 
     /// The path of a file in the resources next to one of `programs`, or else in `source`. It does not use
     /// `Bundle.module`, which traps if the resources are missing.
-    static func path(_ name: String, nextTo programs: [String], orIn source: String) throws(InputError) -> String {
+    package static func path(_ name: String, nextTo programs: [String], orIn source: String) throws(InputError)
+        -> String
+    {
         let folders = programs.map {
             URL(fileURLWithPath: $0).resolvingSymlinksInPath().deletingLastPathComponent().path
                 + "/RelaxedSGD_CBundledData.resources/Resources"

@@ -2,7 +2,7 @@
 
 /// Looks up the index of a string in a list, ignoring differences of spelling. No-break spaces count as spaces, and
 /// `true` and `false` may have any case.
-struct Spellings {
+package struct Spellings {
     private var places: [String: Int] = [:]
 
     /// An exact match takes priority, so a model that distinguishes two spellings keeps doing so.
@@ -37,7 +37,7 @@ struct Spellings {
     ///
     /// Programs write `1005.0`, `1005.00` or `1005,0` if the column has a missing value, and spreadsheets may write
     /// `1,005` or `1 005`. `007.0` is not normalised. Nor is `1.005`, which is more likely a version number than 1005.
-    static func wholeNumber(_ text: some BidirectionalCollection<UInt8>) -> [UInt8]? {
+    package static func wholeNumber(_ text: some BidirectionalCollection<UInt8>) -> [UInt8]? {
         let isMark = { (byte: UInt8) in byte == UInt8(ascii: ".") || byte == UInt8(ascii: ",") }
         let isGap = { (byte: UInt8) in byte == UInt8(ascii: ",") || byte == UInt8(ascii: " ") }
         // This check rejects most strings without allocating memory.

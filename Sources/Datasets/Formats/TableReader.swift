@@ -34,8 +34,8 @@ package struct TableReader {
     package var widensScales = false
     /// Whether the model has an intercept, without which widening cannot move the centre of a column.
     package var hasIntercept = true
-    var dense: DenseReader
-    var mostCodes = TableEncoding.mostCodes
+    package var dense: DenseReader
+    package var mostCodes = TableEncoding.mostCodes
     private let team: WorkerTeam
 
     package init(team: WorkerTeam, options: DenseReader.Options) {

@@ -2,15 +2,15 @@
 
 /// Detects the format of a text by a majority vote of its first lines, so that a title or an unusual row cannot mislead
 /// it.
-struct TextFormat {
-    let format: DataFormat
+package struct TextFormat {
+    package let format: DataFormat
     /// Whether the sample was the whole text or had enough complete rows. If not, more bytes may change `format`.
     let isCertain: Bool
 
     private static let leastRows = 25
 
     /// Examines the first bytes of a text. Unless `isWhole`, they may end in the middle of a line.
-    init(head: [UInt8], isWhole: Bool, isNamedTable: Bool) {
+    package init(head: [UInt8], isWhole: Bool, isNamedTable: Bool) {
         guard Self.isText(head) else {
             format = isNamedTable ? .csv : .libsvm
             isCertain = true

@@ -1,11 +1,11 @@
 // Sorts the features within each sparse row. The reading thread calls it, and the workers sort.
 
-internal import Platform
+package import Platform
 internal import Synchronization
 
 extension NonzeroPages {
     /// The rows with ascending features. If a row has a feature several times, its values are added.
-    static func sorting(
+    package static func sorting(
         rowOffsets: consuming PageBuffer<Int>, indices: consuming PageBuffer<UInt32>,
         values: consuming PageBuffer<Float>,
         team: WorkerTeam

@@ -16,6 +16,14 @@ public struct ColumnStatistics: Sendable, Equatable {
     /// stays 0.1.
     public let minimum: Double
     public let maximum: Double
+
+    package init(missing: Int, mean: Double, deviation: Double, minimum: Double, maximum: Double) {
+        self.missing = missing
+        self.mean = mean
+        self.deviation = deviation
+        self.minimum = minimum
+        self.maximum = maximum
+    }
 }
 
 extension ColumnStatistics {

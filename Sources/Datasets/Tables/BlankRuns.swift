@@ -1,10 +1,10 @@
 // Replaces `::` or runs of blanks between fields with tabs. The reading thread calls it, and all cores copy.
 
 internal import Glibc
-internal import Platform
+package import Platform
 
 /// A copy of a text in which a single tab separates fields. Line numbers are unchanged.
-@safe final class BlankRuns {
+@safe package final class BlankRuns {
     private let buffer: PageBuffer<UInt8>
     private let count: Int
 
@@ -13,7 +13,7 @@ internal import Platform
     private static let pieceBytes = 256 << 10
 
     /// The copy, which is valid as long as `self` exists.
-    var text: UnsafeBufferPointer<UInt8> { unsafe UnsafeBufferPointer(start: buffer.pointer, count: count) }
+    package var text: UnsafeBufferPointer<UInt8> { unsafe UnsafeBufferPointer(start: buffer.pointer, count: count) }
 
     private static func isBlankByte(_ byte: UInt8) -> Bool { byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") }
 
@@ -38,7 +38,7 @@ internal import Platform
     }
 
     /// Copies the text. Each run of blanks and tabs becomes one tab, or nothing at the start or end of a line.
-    convenience init(_ text: UnsafeBufferPointer<UInt8>) throws(InputError) {
+    package convenience init(_ text: UnsafeBufferPointer<UInt8>) throws(InputError) {
         // A quoted field may continue in the next line, so a text with quotes is processed as one piece.
         let quotes = Blocks.map(of: text.count, length: Self.pieceBytes) { block in
             unsafe memchr(text.baseAddress! + block.lowerBound, 0x22, block.count) != nil

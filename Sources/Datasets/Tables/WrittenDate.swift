@@ -2,16 +2,16 @@
 
 /// A date or a time of day, such as `2024-02-29`, `2024-02-29T13:05:00+01:00`, `20240229T130500`, `29.02.2024`,
 /// `29-Feb-24`, `February 29, 2024`, `2/29/24 1:05 PM` or `13:05`. A month such as `2024-02` stands for its first day.
-struct WrittenDate {
+package struct WrittenDate {
     /// Days since 1970 began, or since midnight. A time without a zone counts as UTC.
-    private(set) var days = 0.0
+    package private(set) var days = 0.0
     private(set) var hasDate = false
     /// The year, if it is written with two digits. `days` then has it in `YearWindow.usual`.
     private(set) var shortYear: Int?
     private var rest: ArraySlice<UInt8>
 
     /// `isDayFirst` says how to read ambiguous dates such as `1/2/2024`.
-    init?(_ text: [UInt8], isDayFirst: Bool) {
+    package init?(_ text: [UInt8], isDayFirst: Bool) {
         rest = text[...]
         if !text.prefix(3).contains(UInt8(ascii: ":")) {
             guard let date = takeDate(isDayFirst: isDayFirst) else { return nil }

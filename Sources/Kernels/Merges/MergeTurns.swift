@@ -26,7 +26,7 @@ internal import Synchronization
 
     /// Tries to lock the chunk that begins at float `first`. Returns true if it succeeded, and the caller must then
     /// call `leave`.
-    func enter(_ first: Int) -> Bool {
+    package func enter(_ first: Int) -> Bool {
         let flag = unsafe flags + first / Self.chunkFloats * Self.spacing
         var pauses = 0
         // The acquire pairs with the release in `leave`. The loads can be relaxed, because they only spin until the
@@ -41,5 +41,7 @@ internal import Synchronization
         return true
     }
 
-    func leave(_ first: Int) { unsafe flags[first / Self.chunkFloats * Self.spacing].store(0, ordering: .releasing) }
+    package func leave(_ first: Int) {
+        unsafe flags[first / Self.chunkFloats * Self.spacing].store(0, ordering: .releasing)
+    }
 }

@@ -27,7 +27,7 @@
         unsafe UnsafeRawBufferPointer(start: words, count: 4 &* count &* (width &+ 1))
     }
 
-    @inline(__always) func index(_ entry: Int) -> UInt32 { unsafe words[entry &* (width &+ 1)] }
+    @inline(__always) package func index(_ entry: Int) -> UInt32 { unsafe words[entry &* (width &+ 1)] }
 
     @inline(__always) func values(_ entry: Int) -> UnsafePointer<Float> {
         unsafe UnsafeRawPointer(words + (entry &* (width &+ 1) &+ 1)).assumingMemoryBound(to: Float.self)

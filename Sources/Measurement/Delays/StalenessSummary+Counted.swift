@@ -2,7 +2,7 @@
 
 extension StalenessSummary {
     /// A number of updates with the same staleness.
-    typealias Delay = (tau: UInt64, count: UInt64)
+    package typealias Delay = (tau: UInt64, count: UInt64)
 
     /// Summarises the delays that `ofWorker` lists for each worker.
     init(workers: Int, ofWorker: (Int) -> [Delay]) {
@@ -19,7 +19,7 @@ extension StalenessSummary {
 
 extension StalenessSummary.Distribution {
     /// The same distribution as a `StalenessRecorder` gives, without its table of 2,048 counters.
-    init(_ delays: [StalenessSummary.Delay], rank: Int) {
+    package init(_ delays: [StalenessSummary.Delay], rank: Int) {
         self.rank = rank
         var sum: UInt64 = 0
         for delay in delays {

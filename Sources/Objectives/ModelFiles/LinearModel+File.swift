@@ -34,7 +34,7 @@ extension LinearModel {
     }
 
     /// Reads a model from the text of its file, which must end with a zero byte.
-    init(text: [UInt8], name: String) throws(InputError) {
+    package init(text: [UInt8], name: String) throws(InputError) {
         try self.init(ModelText(text, name: name))
     }
 

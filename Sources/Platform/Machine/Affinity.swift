@@ -31,7 +31,7 @@ public enum Affinity {
 
     /// Restricts the calling thread to these CPUs. Returns nil, or why the kernel refuses.
     @discardableResult
-    static func letCallingThreadRun(on cpus: [Int]) -> String? {
+    package static func letCallingThreadRun(on cpus: [Int]) -> String? {
         var mask = [UInt64](repeating: 0, count: words)
         for cpu in cpus { mask[cpu / 64] |= 1 << (cpu % 64) }
         let failure = unsafe relaxed_set_affinity(&mask, words * 8)

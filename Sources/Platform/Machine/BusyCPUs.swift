@@ -4,7 +4,7 @@
 internal import Glibc
 
 /// The current load of the CPUs.
-enum BusyCPUs {
+package enum BusyCPUs {
     /// The number of threads of other processes that run, or are ready to run, on each CPU. CPUs without any are left
     /// out.
     ///
@@ -14,7 +14,7 @@ enum BusyCPUs {
     }
 
     /// Like `now`, but reads `files`, which may be copies from another machine.
-    static func count(_ files: MachineFiles, exceptProcess own: Int) -> [Int: Int] {
+    package static func count(_ files: MachineFiles, exceptProcess own: Int) -> [Int: Int] {
         // The file has the form "0.10 0.20 0.30 RUNNING/ALL LAST". If RUNNING is 1, only this thread is running.
         let load = (files.text("/proc/loadavg") ?? "").split(separator: " ")
         if load.count > 3, let running = load[3].split(separator: "/").first, let running = Int(running), running <= 1 {

@@ -8,12 +8,12 @@ internal import Glibc
 /// A claim is an advisory read lock on byte `cpu << 32 | process` of a file that every user can read. So nothing is
 /// written, and the kernel releases the claims even if a process is killed. If the file cannot be opened or locked,
 /// there are no claims.
-final class CPUClaims: Sendable, Equatable {
+package final class CPUClaims: Sendable, Equatable {
     /// The claims of all processes that see the same `/sys`.
     static let ofThisMachine = CPUClaims(path: "/sys/devices/system/cpu/kernel_max")
 
     /// Keeps CPUs claimed for as long as it exists.
-    final class Claim: Sendable {
+    package final class Claim: Sendable {
         private let cpus: Set<Int>
         private let claims: CPUClaims
         private let process = getpid()
@@ -35,7 +35,7 @@ final class CPUClaims: Sendable, Equatable {
     ///
     /// `claim` waits at most `patienceMilliseconds` for another process to finish choosing, because that process may
     /// have been suspended.
-    init(path: String, owner: Int? = nil, patienceMilliseconds: Int = 200) {
+    package init(path: String, owner: Int? = nil, patienceMilliseconds: Int = 200) {
         self.path = path
         self.owner = owner
         self.patienceMilliseconds = patienceMilliseconds
@@ -43,11 +43,11 @@ final class CPUClaims: Sendable, Equatable {
 
     deinit { state.withLock { $0.close() } }
 
-    static func == (a: CPUClaims, b: CPUClaims) -> Bool { a === b }
+    package static func == (a: CPUClaims, b: CPUClaims) -> Bool { a === b }
 
     /// Claims the CPUs that `choose` returns. `choose` receives the number of other processes that claim each CPU. Only
     /// one process chooses at a time.
-    func claim(_ choose: (_ claimed: [Int: Int]) -> Set<Int>) -> Claim {
+    package func claim(_ choose: (_ claimed: [Int: Int]) -> Set<Int>) -> Claim {
         state.withLock { file in
             // A forked process would share the locks of its parent, so it opens the file again.
             if file.process != getpid() { file.open(path, owner: owner) }

@@ -10,7 +10,7 @@ package enum ClockCost {
     package static let warning = warning(reading: monotonicNanoseconds)
 
     /// The same for the clock `now`. The cost is the fastest of several readings, so that load does not count.
-    static func warning(reading now: () -> UInt64) -> String? {
+    package static func warning(reading now: () -> UInt64) -> String? {
         let times = (0...64).map { _ in now() }
         let cost = zip(times.dropFirst(), times).map(-).min() ?? 0
         guard cost >= slowNanoseconds else { return nil }

@@ -4,11 +4,11 @@ internal import Glibc
 
 /// The files of `sys`, `proc` and the control groups below a root folder. The root is `/` for this machine, or a folder
 /// with copies of another machine's files.
-struct MachineFiles {
+package struct MachineFiles {
     /// The root without its final slash: empty for this machine.
     private let root: String
 
-    init(root: String) {
+    package init(root: String) {
         var root = Substring(root)
         while root.hasSuffix("/") { root.removeLast() }
         self.root = String(root)

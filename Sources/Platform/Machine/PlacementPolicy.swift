@@ -47,7 +47,7 @@ extension PlacementPolicy {
     }
 
     /// The CPUs in the order in which workers are assigned to them; empty for `none`.
-    func order(on topology: Topology) throws(InputError) -> [Int] {
+    package func order(on topology: Topology) throws(InputError) -> [Int] {
         let usable = Set(topology.usableCPUs)
         func usableCPUs(of core: Topology.Core) -> [Int] { core.cpus.filter { usable.contains($0) } }
         let kinds = topology.coresBySpeed

@@ -57,7 +57,7 @@ public import CPlatformShims
     ///
     /// Linux removes `tsc` from its list if the cores' counters disagree. The clock that the kernel currently uses is
     /// less reliable evidence: a virtual machine may use `kvm-clock` even if its counter is consistent.
-    static func isTrusted(kernelClocks: String?) -> Bool {
+    package static func isTrusted(kernelClocks: String?) -> Bool {
         relaxed_has_invariant_counter() != 0
             && (kernelClocks ?? "").split(whereSeparator: \.isWhitespace).contains("tsc")
     }

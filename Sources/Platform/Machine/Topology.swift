@@ -92,9 +92,9 @@ public struct Topology: Sendable, Equatable, Codable {
     public let notices: [String]
     /// The number of threads of other programs on each CPU when the topology was read. CPUs without any are left out.
     /// Empty if the topology was read from copies of another machine's files. It is not encoded.
-    var busyCPUs: [Int: Int] = [:]
+    package var busyCPUs: [Int: Int] = [:]
     /// The registry in which placements claim their CPUs; nil for another machine. It is not encoded.
-    var claims: CPUClaims?
+    package var claims: CPUClaims?
 
     private enum CodingKeys: CodingKey {
         case nodes, cores, caches, onlineCPUs, offlineCPUs, usableCPUs, memoryNodes, affinityCPUs, cgroupCPUs

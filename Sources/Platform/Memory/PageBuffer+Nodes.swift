@@ -58,7 +58,7 @@ extension PageBuffer {
 
     /// Copies the touched pages of a range to newly allocated pages, which the kernel takes from the nodes of the
     /// current policy. Addresses do not change.
-    func renew(_ pages: Range<Int>, keepsHugePages: Bool = true) {
+    package func renew(_ pages: Range<Int>, keepsHugePages: Bool = true) {
         // Aligns the blocks to huge pages, so that each of these is replaced as a whole.
         let first = unsafe pages.lowerBound - (Int(bitPattern: base) + pages.lowerBound) % Page.hugeBytes
         // Each thread buffers one slice at a time. A block has four slices, so the buffers add at most 25% to the

@@ -12,6 +12,12 @@ package final class StageClock: @unchecked Sendable {
         package let share: Double?
         /// The seconds since the stage began.
         package let seconds: Double
+
+        package init(stage: Stage, share: Double?, seconds: Double) {
+            self.stage = stage
+            self.share = share
+            self.seconds = seconds
+        }
     }
 
     /// Called with the progress of the current stage, and with nil when that stage ends or another one begins.

@@ -41,7 +41,7 @@ internal import Synchronization
         self.init(count: count, groupSize: spinning == .never ? count : 8, spinning)
     }
 
-    init(count: Int, groupSize: Int, _ spinning: Spinning) {
+    package init(count: Int, groupSize: Int, _ spinning: Spinning) {
         precondition(count >= 1, "a barrier for \(count) threads")
         self.count = count
         self.groupSize = groupSize

@@ -59,7 +59,7 @@ internal import Synchronization
     /// - `ticketSpinning`: how long a thread spins while the lock does not move; nil for a lock without tickets.
     /// - `patience`: the number of processor pauses after which a waiting thread skips a ticket that is not taken.
     /// - `ticketsBefore`: how many tickets have already been served, for tests.
-    init(threads: Int, ticketSpinning: Spinning?, patience: Int, ticketsBefore: UInt64 = 0) {
+    package init(threads: Int, ticketSpinning: Spinning?, patience: Int, ticketsBefore: UInt64 = 0) {
         usesTickets = ticketSpinning != nil
         self.threads = threads
         spinning = ticketSpinning ?? .never
@@ -111,20 +111,20 @@ internal import Synchronization
     public var held: UnsafeMutableRawPointer { unsafe UnsafeMutableRawPointer(counters) + 16 }
 
     /// The number of tickets that are waiting to be served.
-    var waiting: UInt64 {
+    package var waiting: UInt64 {
         // Relaxed: only tests read it.
         let next = unsafe nextTicket.pointee.value.load(ordering: .relaxed)
         return max(1, next &- (unsafe nowServing.pointee.value.load(ordering: .relaxed))) &- 1
     }
 
     /// The number of threads that sleep. Relaxed: only tests read it.
-    var sleepers: Int { unsafe Int(sleeperCount.pointee.value.load(ordering: .relaxed)) }
+    package var sleepers: Int { unsafe Int(sleeperCount.pointee.value.load(ordering: .relaxed)) }
 
     /// Whether a late thread asks for the lock. Relaxed: only tests read it.
-    var hasLateRequest: Bool { unsafe lateRequest.pointee.load(ordering: .relaxed) == Self.requested }
+    package var hasLateRequest: Bool { unsafe lateRequest.pointee.load(ordering: .relaxed) == Self.requested }
 
     /// The ticket for which the bell of `ticket` has last rung. Relaxed: only tests read it.
-    func lastRing(of ticket: UInt64) -> UInt64 { unsafe bell(ticket).pointee.load(ordering: .relaxed) }
+    package func lastRing(of ticket: UInt64) -> UInt64 { unsafe bell(ticket).pointee.load(ordering: .relaxed) }
 
     // The states of a ticket. The other 62 bits of a slot, which hold the ticket, never overflow.
     private static var pending: UInt64 { 0 }
@@ -166,7 +166,7 @@ internal import Synchronization
     }
 
     /// Draws a ticket. Relaxed: the ticket is only a number; `nowServing` orders the data that the lock protects.
-    @inline(__always) func drawTicket() -> UInt64 {
+    @inline(__always) package func drawTicket() -> UInt64 {
         unsafe nextTicket.pointee.value.wrappingAdd(1, ordering: .relaxed).oldValue
     }
 
@@ -330,7 +330,7 @@ internal import Synchronization
 
     /// Rings the bells of `ticket` and of the next ticket. Releases the holder's writes: pairs with the acquiring loads
     /// of a bell.
-    @inline(__always) func ring(_ ticket: UInt64) {
+    @inline(__always) package func ring(_ ticket: UInt64) {
         raiseBell(of: ticket, to: ticket, from: ticket &- 1)
         raiseBell(of: ticket &+ 1, to: ticket, from: ticket &+ 1 &- UInt64(slotCount))
     }

@@ -1,11 +1,11 @@
 import Compression
 import Foundation
+import Platform
 import TestSupport
 import Testing
 import Training
 
 @testable import Benchmarks
-@testable import Platform
 @testable import Reporting
 
 /// What all benchmarks share: rounds, percentiles, warnings, and the tables for a paper.

@@ -1,9 +1,8 @@
+import DataRows
+import Datasets
 import Foundation
 import Platform
 import Testing
-
-@testable import DataRows
-@testable import Datasets
 
 /// The sizes are a little above one block, so that several threads take part.
 @Suite struct NamesConcurrencyTests {
@@ -49,7 +48,7 @@ import Testing
     }
 
     @Test func `a set of keys counts the repeats, and skips rows without a key`() throws {
-        let keys = (0..<9_000).map { $0 % 7 == 3 ? nil : UInt64($0 * $0 % 5_003) << 32 }
+        let keys = (0..<UInt64(9_000)).map { (k: UInt64) -> UInt64? in k % 7 == 3 ? nil : (k * k % 5_003) << 32 }
         let present = keys.compactMap(\.self)
         let distinct = Set(present)
         let set = try KeySet(count: keys.count) { keys[$0] }
@@ -60,18 +59,16 @@ import Testing
 
     @Test func `lists of codes are written as Foundation writes them, and read back`() throws {
         let odd = ["say \"codes\":[\"x\"]", "ends in \\", "a,b", "é/\u{7F}", "\u{1}\u{8}\t\n\u{C}\r\u{1F}"]
-        let columns = [odd + (0..<4_200).map(String.init), [], ["last"]].enumerated().map { k, codes in
-            TableEncoding.Column(
-                name: "\"codes\":[\(k)]", scale: nil, codes: TableEncoding.Codes(NameTable(codes)), isDayFirst: nil)
-        }
-        let encoding = TableEncoding(
-            columns: columns, hashedFeatures: nil, joinsSpellings: nil, fileColumns: ["codes", "y"], label: "y",
-            classNames: nil, positive: nil)
+        let lists: [[String]] = [odd + (0..<4_200).map { String($0) }, [], ["last"]]
+        let columns: [[String: Any]] = lists.enumerated().map { ["name": "\"codes\":[\($0)]", "codes": $1] }
+        let fields: [String: Any] = ["columns": columns, "fileColumns": ["codes", "y"], "label": "y"]
+        let encoding = try JSONDecoder().decode(
+            TableEncoding.self, from: JSONSerialization.data(withJSONObject: fields))
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         let json = try encoding.json()
         #expect(try json == Array(encoder.encode(encoding)))
-        #expect(CodeLists(in: json).count == 3 && CodeLists(in: json).codes(0) == columns[0].codes?.table.list)
+        #expect(CodeLists(in: json).count == 3 && CodeLists(in: json).codes(0) == NameTable(lists[0]).list)
         #expect(try TableEncoding(json: json[...], at: "model") == encoding)
 
         encoder.outputFormatting = .prettyPrinted

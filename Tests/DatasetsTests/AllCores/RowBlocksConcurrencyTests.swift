@@ -1,11 +1,10 @@
+import DataRows
+import Datasets
 import Foundation
 import Kernels
 import Platform
 import TestSupport
 import Testing
-
-@testable import DataRows
-@testable import Datasets
 
 /// Each loop has more than one block here, and is compared with a plain loop.
 @Suite struct RowBlocksConcurrencyTests {

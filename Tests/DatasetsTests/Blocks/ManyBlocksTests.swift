@@ -1,8 +1,7 @@
+import DataRows
+import Datasets
 import Platform
 import Testing
-
-@testable import DataRows
-@testable import Datasets
 
 /// Tests the passes over sparse rows at sizes that need several blocks.
 @Suite struct ManyBlocksTests {

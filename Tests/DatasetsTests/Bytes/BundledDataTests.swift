@@ -1,9 +1,8 @@
+import Datasets
 import Foundation
 import Platform
 import TestSupport
 import Testing
-
-@testable import Datasets
 
 @Suite struct BundledDataTests {
     @Test func `the data are found next to the program behind a link, and missed with one line`() throws {

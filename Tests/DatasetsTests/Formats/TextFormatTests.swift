@@ -1,8 +1,7 @@
+import Datasets
 import Platform
 import TestSupport
 import Testing
-
-@testable import Datasets
 
 /// The detected format of a text must not depend on where the examined prefix ends, or on a few unusual rows.
 @Suite struct TextFormatTests {

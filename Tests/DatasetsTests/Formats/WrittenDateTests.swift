@@ -1,8 +1,7 @@
+import Datasets
 import Foundation
 import TestSupport
 import Testing
-
-@testable import Datasets
 
 @Suite struct WrittenDateTests {
     private func days(_ text: String) -> Double? { WrittenDate(Array(text.utf8), isDayFirst: false)?.days }

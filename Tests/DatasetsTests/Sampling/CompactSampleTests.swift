@@ -1,8 +1,7 @@
+import DataRows
+import Datasets
 import Platform
 import Testing
-
-@testable import DataRows
-@testable import Datasets
 
 @Suite struct CompactSampleTests {
     /// Row r has the label r, one of 3 frequent features, and one of `ids` features that are far apart.

@@ -1,11 +1,10 @@
+import DataRows
+import Datasets
 import Foundation
 import Kernels
 import Platform
 import TestSupport
 import Testing
-
-@testable import DataRows
-@testable import Datasets
 
 /// The partitions whose workers have unequal numbers of rows.
 @Suite struct RowGroupsTests {

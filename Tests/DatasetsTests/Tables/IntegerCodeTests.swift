@@ -1,9 +1,8 @@
+import DataRows
+import Datasets
 import Platform
 import TestSupport
 import Testing
-
-@testable import DataRows
-@testable import Datasets
 
 /// Tests columns of whole numbers that are really category codes.
 @Suite struct IntegerCodeTests {

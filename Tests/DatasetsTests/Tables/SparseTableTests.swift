@@ -1,10 +1,9 @@
+import DataRows
+import Datasets
 import Foundation
 import Platform
 import TestSupport
 import Testing
-
-@testable import DataRows
-@testable import Datasets
 
 @Suite struct SparseTableTests {
     let scratch = try! Scratch()
@@ -72,7 +71,8 @@ import Testing
         guard case .dense(let loaded) = try rows(table(1_000).utf8, as: .automatic) else { throw CancellationError() }
         #expect(loaded.dataset.columnCount == 1_000)
         let found = try sparse(table(1_001), as: .automatic, workers: 3)
-        #expect(found.rows == (0..<1_100).map { [UInt32($0 % 1_001): 1] })
+        let expected: [[UInt32: Float]] = (0..<UInt32(1_100)).map { [$0 % 1_001: 1] }
+        #expect(found.rows == expected)
         #expect(
             found.notes.contains("\"site\" has 1001 different texts") && found.notes.contains("\"key\" has a different")
         )

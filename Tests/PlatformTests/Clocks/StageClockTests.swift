@@ -1,6 +1,5 @@
+import Platform
 import Testing
-
-@testable import Platform
 
 struct StageClockTests {
     private struct Refusal: Error {}

@@ -1,6 +1,5 @@
+import Platform
 import Testing
-
-@testable import Platform
 
 @Suite struct StampClockTests {
     @Test func `stamps do not run backwards, nor does their rate depend on the clock that is taken`() {

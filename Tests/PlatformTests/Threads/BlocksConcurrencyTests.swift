@@ -1,7 +1,6 @@
+import Platform
 import Synchronization
 import Testing
-
-@testable import Platform
 
 @Suite struct BlocksConcurrencyTests {
     @Test(arguments: [0, 1, 6, 7, 8, 1_000]) func `the blocks depend only on the count and the length`(count: Int) {

@@ -2,9 +2,9 @@ import Measurement
 import Platform
 import SwitchModel
 import Testing
+import Writers
 
 @testable import Reporting
-@testable import Writers
 
 /// Labels, colours and axes of figures that are to be printed as they are.
 @Suite struct PrintableFiguresTests {

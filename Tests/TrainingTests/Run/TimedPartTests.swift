@@ -2,11 +2,11 @@ import Collectives
 import Compression
 import Datasets
 import Kernels
+import Losses
 import Measurement
+import Objectives
 import Testing
 
-@testable import Losses
-@testable import Objectives
 @testable import Training
 
 /// Tests what the reported seconds of training include, checked by counting instead of timing.

@@ -5,7 +5,7 @@ internal import Platform
 
 /// The arrays `"codes":[…]` of a compact JSON text. They may hold millions of strings, which Foundation would convert
 /// one by one on one thread.
-struct CodeLists {
+package struct CodeLists {
     private let json: [UInt8]
     /// The offsets of the opening and the closing quote of each string.
     private let quotes: [Int]
@@ -15,7 +15,7 @@ struct CodeLists {
     private static let opening = Array(#""codes":["#.utf8)
 
     /// Finds the lists that contain nothing but strings and commas, without white space.
-    init(in json: [UInt8]) {
+    package init(in json: [UInt8]) {
         func byte(_ place: Int) -> Unicode.Scalar { Unicode.Scalar(json.indices.contains(place) ? json[place] : 0) }
         let quotes = JSONStrings.quotes(in: json)
         self.json = json
@@ -33,7 +33,7 @@ struct CodeLists {
         }
     }
 
-    var count: Int { lists.count }
+    package var count: Int { lists.count }
 
     /// The JSON text with the contents of each list replaced by `codes`.
     func replaced(by codes: [NameList]) -> [UInt8] {
@@ -56,7 +56,7 @@ struct CodeLists {
     }
 
     /// The codes of list k; nil if one of them is not a valid JSON string.
-    func codes(_ k: Int) -> NameList? {
+    package func codes(_ k: Int) -> NameList? {
         let strings = lists[k].strings
         let isValid = Locked(true)
         let names = unsafe json.withUnsafeBufferPointer { json in

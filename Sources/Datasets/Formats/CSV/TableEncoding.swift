@@ -34,8 +34,8 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     }
 
     /// The encoding of one column. If its categories are hashed, both `scale` and `codes` are nil.
-    struct Column: Codable, Equatable {
-        let name: String
+    package struct Column: Codable, Equatable {
+        package let name: String
         var scale: Scale?
         fileprivate(set) var codes: Codes?
         let isDayFirst: Bool?
@@ -56,7 +56,7 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     static let mostCodes = 1 << 22
     package static let hashableFeatures = 1...1 << 30
 
-    var columns: [Column]
+    package var columns: [Column]
     package let hashedFeatures: Int?
     /// True if all spellings of a category get the same hash. If a saved model lacks this key, the raw bytes of each
     /// field are hashed.

@@ -1,18 +1,18 @@
 // Finds keys that occur in more than one row. All cores fill the set; afterwards any thread may search it.
 
 internal import Kernels
-internal import Platform
+package import Platform
 internal import Synchronization
 
 /// A hash set of the 64-bit keys of some rows. It takes 12 bytes for each row.
-struct KeySet: ~Copyable {
+package struct KeySet: ~Copyable {
     /// Each slot holds the bitwise complement of a key, or 0 if it is free.
     private let slots: PageBuffer<UInt64>
     /// The number of rows whose key also occurs in an earlier row.
-    let repeats: Int
+    package let repeats: Int
 
     /// The set of the keys of `count` rows. A row may have no key, and no key may be `UInt64.max`.
-    init(count: Int, key: (_ row: Int) -> UInt64?) throws(InputError) {
+    package init(count: Int, key: (_ row: Int) -> UInt64?) throws(InputError) {
         let capacity = count + count / 2 + 1
         let buffer = try PageBuffer<UInt64>(count: capacity, hugePages: true)
         let slots = unsafe buffer.pointer
@@ -27,7 +27,7 @@ struct KeySet: ~Copyable {
         self.slots = buffer
     }
 
-    func contains(_ key: UInt64) -> Bool {
+    package func contains(_ key: UInt64) -> Bool {
         var place = Self.place(of: key, among: slots.count)
         while unsafe slots.pointer[place] != 0 {
             if unsafe slots.pointer[place] == ~key { return true }

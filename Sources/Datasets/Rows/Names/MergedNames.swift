@@ -3,15 +3,15 @@
 internal import Platform
 
 /// The distinct names of several lists, numbered as if one thread had inserted them all in order.
-struct MergedNames {
-    let table: NameTable
+package struct MergedNames {
+    package let table: NameTable
     /// For each entry of the concatenated lists, its number in `table`.
     let numbers: [UInt32]
     /// For each name in `table`, the index of its first occurrence in the concatenated lists.
-    let firsts: [Int]
+    package let firsts: [Int]
     private let places: [Range<Int>]
 
-    init(_ lists: [NameList]) {
+    package init(_ lists: [NameList]) {
         let all = NameList(joining: lists)
         let earliest = NameTable.earliestPlaces(in: all)
         let firsts = Blocks.indices(of: all.count) { earliest[$0] == $0 }
@@ -28,7 +28,7 @@ struct MergedNames {
     }
 
     /// `numbers`, split into one array per input list.
-    var numbersByList: [[UInt32]] {
+    package var numbersByList: [[UInt32]] {
         let length = Blocks.length(forRowsOf: numbers.count / max(1, places.count))
         return Blocks.elements(of: places.count, length: length) { Array(numbers[places[$0]]) }
     }
