@@ -76,7 +76,9 @@ import Testing
         #expect(outcome.code == 0, "\(outcome.errors)")
         let page = try workspace.text("report.html")
         #expect(page.firstMatch(of: /<figure id="([^"]*)"/)?.1 == "loss-by-law-and-step-size")
-        #expect(!page.contains("illions)"), "a loss outside the plot must not choose the unit")
+        // A fast machine makes millions of updates per second.
+        let inMillions = page.matches(of: /[^>]*illions\)/).map(\.output).filter { !$0.hasPrefix("updates per second") }
+        #expect(inMillions.isEmpty, "a loss outside the plot must not choose the unit")
         #expect(page.contains("(×: diverged)") && page.contains("href='#gpPt1'"))
         #expect(Set(page.matches(of: /font-size="([^"]*)"/).map(\.1)) == ["12.00"])
     }

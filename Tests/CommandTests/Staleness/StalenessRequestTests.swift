@@ -43,11 +43,12 @@ struct StalenessRequestTests {
     }
 
     /// No two rows share a feature, so neither the order nor a delay can change what Hogwild learns in an epoch.
+    /// Hogwild writes eight neighbouring weights at once, so the features lie eight apart and no write can be lost.
     @Test func `a program's own problem gets twins and a price`() throws {
         let listed: [(label: Float, features: [(UInt32, Float)])] = (0..<UInt32(64)).map { (row: UInt32) in
-            (Float(row.isMultiple(of: 2) ? -1 : 1), [(row, Float(1))])
+            (Float(row.isMultiple(of: 2) ? -1 : 1), [(8 * row, Float(1))])
         }
-        let rows = try SparseDataset(featureCount: 64, rows: listed)
+        let rows = try SparseDataset(featureCount: 512, rows: listed)
         var request = StalenessRequest(
             problem: OwnProblem(inner: LinearProblem(objective: LinearObjective(intercept: false), train: rows)))
         request.algorithms = try Algorithm.list(parsing: "asgd,hogwild")
