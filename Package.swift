@@ -5,7 +5,7 @@ import PackageDescription
 let wholeModule = ["-wmo", "-num-threads", "2", "-disable-batch-mode", "-no-emit-module-separately-wmo"]
 
 /// Settings for all Swift targets: explicit imports, `any` for existential types, and warnings are errors.
-let tests: [SwiftSetting] = [
+let common: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
@@ -15,14 +15,29 @@ let tests: [SwiftSetting] = [
     .unsafeFlags(["-Xfrontend", "-gline-tables-only"], .when(configuration: .release)),
 ]
 
+/// Turns the optimiser off in release builds, too. The compiler then need not verify its own intermediate code, which
+/// takes 8 percent of its time.
+let unoptimised: [SwiftSetting] = [
+    .unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"]),
+    .unsafeFlags(["-Xfrontend", "-disable-llvm-verify", "-Xfrontend", "-sil-verify-none"]),
+]
+
+/// Settings for tests. They spend their time in the library, so to optimise their own code would not pay.
+let tests = common + unoptimised
+
+/// Lets tests use `@testable import` on the release build, so that they need no build of their own. An optimised module
+/// then takes up to a fifth longer to compile. So most of them give `package` access to the few symbols that their
+/// tests need. The tests of Training need hundreds, and those of Benchmarks need its memberwise initialisers.
+let testable: [SwiftSetting] = [.unsafeFlags(["-enable-testing"])]
+
 /// Settings for all targets except tests: unsafe code must be marked, so that `grep -rn '\bunsafe '` lists what to
 /// audit.
-let strict = tests + [.strictMemorySafety()]
+let strict = common + [.strictMemorySafety()]
 
 /// Settings for targets that only declare options, check them and print. To optimise them takes four times as long.
 /// Their loops that are timed belong in Benchmarks, and those that grow with the data in DataRows, Datasets,
 /// DataTools, Prediction or Writers.
-let cold = strict + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
+let cold = strict + unoptimised + testable
 
 /// Settings for targets with hot loops. They are compiled for AVX2, FMA (x86-64-v3) and AES, because Swift's default,
 /// SSE2, is up to 40 times slower. On arm64 they are compiled for Armv8.2-A and AES, which random rounding uses. The
@@ -160,7 +175,7 @@ let package = Package(
                 "Losses", "Collectives", "Compression", "Messaging", "Graphs", "SwitchModel", "Measurement",
                 "DataRows", "Kernels", "Platform",
             ],
-            swiftSettings: ranks),
+            swiftSettings: ranks + testable),
         .target(
             name: "Theory",
             dependencies: [
@@ -200,7 +215,7 @@ let package = Package(
                 "Datasets",
                 "Kernels", "Platform", "CPlatformShims", "Reporting",
             ],
-            swiftSettings: strict),
+            swiftSettings: strict + testable),
         .target(
             name: "DataTools", dependencies: ["Preparation", "Datasets", "Kernels", "Platform", "Reporting"],
             swiftSettings: strict),
@@ -230,8 +245,8 @@ let package = Package(
             swiftSettings: strict),
         .executableTarget(name: "relaxed", dependencies: ["Command", "Platform"], swiftSettings: strict),
         .target(
-            name: "TestSupport", dependencies: ["Messaging", "Platform"], path: "Tests/Shared/Support",
-            swiftSettings: tests),
+            name: "TestSupport", dependencies: ["Messaging", "SwitchModel", "Kernels", "Platform"],
+            path: "Tests/Shared/Support", swiftSettings: common),
         .target(
             name: "RatingFixtures", dependencies: ["Losses", "Datasets", "DataRows", "Kernels", "Platform"],
             path: "Tests/Shared/Fixtures/Ratings", swiftSettings: hot),

@@ -3,6 +3,7 @@ import Kernels
 import Messaging
 import Platform
 import SwitchModel
+import TestSupport
 import Testing
 
 /// Every collective on every kind of vector. The native clock is also tested under ThreadSanitizer.

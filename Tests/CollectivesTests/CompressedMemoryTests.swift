@@ -1,6 +1,7 @@
 import Collectives
 import Compression
 import Platform
+import TestSupport
 import Testing
 
 /// The memory that a rank uses for its averages.

@@ -4,6 +4,7 @@ import Kernels
 import Messaging
 import Platform
 import SwitchModel
+import TestSupport
 
 /// Runs averages of compressed vectors on all ranks.
 struct CompressedRun {

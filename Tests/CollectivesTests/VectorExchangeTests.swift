@@ -1,6 +1,7 @@
 import Collectives
 import Messaging
 import SwitchModel
+import TestSupport
 import Testing
 
 @Suite struct VectorExchangeTests {

@@ -2,6 +2,7 @@ import Collectives
 import Messaging
 import Platform
 import SwitchModel
+import TestSupport
 import Testing
 
 /// Under the virtual clock, the real programs of the ranks take exactly as long as the switch model says.

@@ -49,7 +49,7 @@ enum Catalog {
             Issue.record(
                 """
                 \(file.path) differs from the facts in the source. Write it anew with
-                RELAXED_WRITE_TABLES=1 swift test --filter DocumentationTests
+                ONLY_TESTS_OF=Documentation RELAXED_WRITE_TABLES=1 swift test -c release --disable-testable-imports
                 """)
             return
         }
