@@ -38,7 +38,10 @@ import Testing
     }
 
     @Test(arguments: [0, 1, 7, 8, 9, 31]) func `activations agree with their definitions in every lane`(count: Int) {
-        let z = (0..<count).map { Float($0 % 13) - 6.25 + Float($0) / 16 }
+        let z = (0..<count).map { (k: Int) -> Float in
+            let wave = Float(k % 13) - 6.25
+            return wave + Float(k) / 16
+        }
         func gelu(_ x: Double) -> Double {
             0.5 * x * (1 + Foundation.tanh(sqrt(2 / Double.pi) * (x + 0.044715 * x * x * x)))
         }
@@ -121,7 +124,7 @@ import Testing
         // These rows are wider than one block of columns.
         var wide = [Float](repeating: 1, count: 1_500)
         addColumnSums(into: &wide, (0..<3_000).map { Float($0 % 1_500) }, width: 1_500, count: 2)
-        #expect(wide == (0..<1_500).map { 1 + 2 * Float($0) })
+        #expect(wide == Array(stride(from: Float(1), to: 3_000, by: 2)))
     }
 
     @Test func `blocks are gathered, filled, summed and scaled as plain loops do`() {
@@ -131,11 +134,12 @@ import Testing
         let gathered = map([Float](repeating: 0, count: 15)) { target, _, _ in
             gatherRows(into: target, from: source, stride: 7, width: 5, rows: rows, count: 3)
         }
-        #expect(gathered == rows.flatMap { source[7 * $0..<7 * $0 + 5] })
+        let expected: [Float] = rows.flatMap { row in source.dropFirst(7 * row).prefix(5) }
+        #expect(gathered == expected)
         let filled = map([Float](repeating: 0, count: 15)) { target, _, _ in
             fillRows(target, with: source, width: 5, count: 3)
         }
-        #expect(filled == Array(source[..<5]) + source[..<5] + source[..<5])
+        #expect(filled == Array(repeatElement(source.prefix(5), count: 3).joined()))
         let sums = slopes([Float](repeating: 0, count: 5)) { target, _, _ in
             addColumnSums(into: target, gathered, width: 5, count: 3)
         }

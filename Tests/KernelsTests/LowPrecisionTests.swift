@@ -109,7 +109,8 @@ import Testing
             }
         }
         // The errors of random rounding add up like a random walk.
-        #expect(squares[1].reduce(0, +) > 4 * squares[0].reduce(0, +))
+        let totals: [Double] = squares.map { $0.reduce(0, +) }
+        #expect(totals[1] > 4 * totals[0])
     }
 
     @Test func `what would leave the range stays at its end, and a larger unit is found for it`() throws {

@@ -10,7 +10,8 @@ import Testing
         second.record(1_000_000, count: 1)
         let summary = StalenessSummary(method: .exact, every: 1, recorders: [first, second])
         #expect(summary.all.count == 101)
-        #expect(summary.all.mean == (4_950.0 + 1_000_000) / 101)
+        let sum: Double = 4_950 + 1_000_000
+        #expect(summary.all.mean == sum / 101)
         #expect(summary.all.p50 == 50 && summary.all.p90 == 90 && summary.all.p99 == 99)
         #expect(summary.all.max == 1_000_000)
         #expect(summary.all.histogram.prefix(100).map { $0 } == (0..<100).map { [$0, 1] })

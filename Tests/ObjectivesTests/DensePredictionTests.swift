@@ -9,12 +9,15 @@ import Testing
     /// Rows with three columns and one missing value. The label is the number of the row, modulo `classes` if that is
     /// given.
     private static func rows(_ count: Int, classes: Int? = nil) throws -> DenseDataset {
-        try DenseDataset(
+        func row(_ i: Int) -> (label: Float, values: [Float]) {
+            let a = Float(i % 7) - 3
+            let b: Float = i == 5 ? .nan : Float(i % 5) / 2
+            let c = Float(i) / 100
+            return (Float(i % (classes ?? count)), [a, b, c])
+        }
+        return try DenseDataset(
             columns: ["a", "b", "c"].map { DenseColumn(name: $0) },
-            classNames: classes.map { (0..<$0).map { "class \($0)" } },
-            rows: (0..<count).map { i in
-                (Float(i % (classes ?? count)), [Float(i % 7) - 3, i == 5 ? .nan : Float(i % 5) / 2, Float(i) / 100])
-            })
+            classNames: classes.map { (0..<$0).map { "class \($0)" } }, rows: (0..<count).map(row))
     }
 
     private static func model(_ loss: OutputLoss) throws -> DenseModel {

@@ -109,7 +109,9 @@ import Testing
         #expect(start[830..<860].map { abs($0) }.max()! <= (6 / Float(13)).squareRoot())
         let mean = start[..<600].reduce(0.0) { $0 + Double($1) } / 600
         // The tolerance is 4 standard errors of a uniform variable with this limit.
-        #expect(abs(mean) < 4 * (0.2 / 3 / 600).squareRoot())
+        let varianceOfMean: Double = 0.2 / 3 / 600
+        let tolerance = 4 * varianceOfMean.squareRoot()
+        #expect(abs(mean) < tolerance)
         let convex = try MultilayerPerceptron(inputs: 3, outputs: 2, loss: .softmax)
         #expect(convex.initialParameters(seed: 7) == [Float](repeating: 0, count: 8))
     }

@@ -112,7 +112,8 @@ struct SharedSwitchTests {
         let hierarchy = try #require(try Hierarchy(parsing: "hierarchical", workers: 8, links: cost.links, at: ""))
         let programs = hierarchy.programs(VectorChunks(megabytes: 8, count: 8))
         // Six rounds of 2 MB within the sites, and 8 MB through each link.
-        #expect(Timeline(running: programs, cost: cost).makespan == 6 * 0.25 + 8)
+        let expected: Double = 6 * 0.25 + 8
+        #expect(Timeline(running: programs, cost: cost).makespan == expected)
         #expect(hierarchy.closedForm(megabytes: 8, over: cost) == nil)
     }
 

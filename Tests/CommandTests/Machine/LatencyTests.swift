@@ -24,15 +24,18 @@ struct LatencyTests {
                 rank: $0, cpu: 100 + $0, core: $0 / 2 % 4, package: $0 / 8, node: 0, memoryNode: 0, replica: 0,
                 cache: $0 / 4)
         }
-        let seconds = (0..<16).map { a in (0..<16).map { b in a == b ? 0 : Double(a ^ b) / 4 + 1 } }
+        func latency(_ a: Int, _ b: Int) -> Double { a == b ? 0 : Double(a ^ b) / 4 + 1 }
+        let seconds = (0..<16).map { a in (0..<16).map { b in latency(a, b) } }
         return CoreLatencies(seconds: seconds, workers: workers)
     }
 
     @Test func `pairs are summarised by their distance`() {
         #expect(
             known.byDistance.map(\.distance.rawValue) == ["same-core", "same-cache", "same-socket", "other-socket"])
+        let lines: [Substring] = known.text.split(separator: "\n").suffix(4)
+        let rows: [String] = lines.map { $0.split(separator: " ").joined(separator: " ") }
         #expect(
-            known.text.split(separator: "\n").suffix(4).map { $0.split(separator: " ").joined(separator: " ") } == [
+            rows == [
                 "within a core 8 1.25 s 1.25 s 1.25 s", "within an L3 16 1.50 s 1.50 s 1.75 s",
                 "between L3s 32 2.25 s 2 s 2.75 s", "between sockets 64 3.75 s 3 s 4.75 s",
             ])

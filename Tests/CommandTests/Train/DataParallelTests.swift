@@ -143,9 +143,8 @@ struct DataParallelTests {
         let rows = (0..<1_100).map { row in
             (0..<100).map { "\((row * 31 + $0 * 17) % 97)" }.joined(separator: ",") + ",\(row % 7)"
         }
-        try workspace.write(
-            "data.csv",
-            ((0..<100).map { "c\($0)" } + ["y"]).joined(separator: ",") + "\n" + rows.joined(separator: "\n") + "\n")
+        let header: String = (0..<100).map { "c\($0)," }.joined() + "y"
+        try workspace.write("data.csv", "\(header)\n\(rows.joined(separator: "\n"))\n")
         let outcome = try workspace.relaxed(
             "train data.csv --label y --objective squared --workers 2 --batch-size 110 --details --json record.json "
                 + options)

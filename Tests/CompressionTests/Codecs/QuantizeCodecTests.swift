@@ -223,10 +223,9 @@ private struct PlainQuantizer {
             let header = [low, step].flatMap { value in
                 (0..<4).map { UInt8(truncatingIfNeeded: value.bitPattern >> (8 * $0)) }
             }
-            return header
-                + stride(from: 0, to: string.count, by: 8).map { at in
-                    (0..<8).reduce(0) { $0 | (string[at + $1] ? 1 << UInt8($1) : 0) }
-                }
+            var bytes = [UInt8](repeating: 0, count: string.count / 8)
+            for place in string.indices where string[place] { bytes[place / 8] |= 1 << UInt8(place % 8) }
+            return header + bytes
         }
     }
 

@@ -110,7 +110,8 @@ import Testing
         // 3 rows of 20 columns; element (r, c) is 20 r + c.
         let flat = try dense(
             scratch.file("f", npy("|u1", "(3, 20)", bytes(60) { $0 % 3 * 20 + $0 / 3 }, order: "True")))
-        #expect(flat.allValues == (0..<3).map { r in (0..<20).map { Double(20 * r + $0) } })
+        let expected: [[Double]] = [0..<20, 20..<40, 40..<60].map { (row: Range<Int>) in row.map { Double($0) } }
+        #expect(flat.allValues == expected)
         // 2 x 2 x 3; element (i, j, k) is 6 i + 3 j + k.
         let cube = bytes(12) { 6 * ($0 % 2) + 3 * ($0 / 2 % 2) + $0 / 4 }
         let data = try dense(scratch.file("c", npy("|u1", "(2, 2, 3)", cube, order: "True")))

@@ -105,7 +105,8 @@ import Testing
         let data = try DenseDataset(columns: [DenseColumn(name: "c")], rows: rows).classified()
         let (train, test) = try data.split(holdingOut: 0.2, seed: 1)
         #expect(train.rowCount == 160 && test.rowCount == 40)
-        #expect((train.allValues + test.allValues).map { $0[0] }.sorted() == (0..<200).map(Double.init))
+        let firsts: [Double] = (train.allValues + test.allValues).map { $0[0] }
+        #expect(firsts.sorted() == (0..<200).map { (k: Int) in Double(k) })
         #expect(try data.split(holdingOut: 0.2, seed: 1).test.allValues == test.allValues)
         #expect(try data.split(holdingOut: 0.2, seed: 2).test.allValues != test.allValues)
         #expect(train.classMismatch(with: test) == nil)

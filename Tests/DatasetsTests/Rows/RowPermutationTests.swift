@@ -99,7 +99,7 @@ import Testing
     }
 
     @Test func `ratings move as a whole`() throws {
-        let ratings = (0..<300).map { Rating(user: UInt32($0 % 7), item: UInt32($0 % 11), value: Float($0)) }
+        let ratings = (0..<300).map { (k: UInt32) in Rating(user: k % 7, item: k % 11, value: Float(k)) }
         let data = try RatingsDataset(userCount: 7, itemCount: 11, ratings)
         let shuffled = try data.shuffled(seed: 4, team: team(2)).shuffled(seed: 5, team: team(1))
         let order = RowPermutation(count: 300, seed: 5)

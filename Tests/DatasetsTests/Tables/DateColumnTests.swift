@@ -10,7 +10,10 @@ import Testing
     /// The days of January 1970, of which `odd` replaces the one in line 12.
     private func table(odd: some Sequence<UInt8>, days: Int = 30) -> [UInt8] {
         let rows = (0..<days).map { "1970-01-\($0 + 1),\($0 % 2)\n" }
-        return Array(("sold,y\n" + rows[..<10].joined()).utf8) + odd + (",0\n" + rows[11...].joined()).utf8
+        var bytes = Array("sold,y\n\(rows[..<10].joined())".utf8)
+        bytes += odd
+        bytes += ",0\n\(rows[11...].joined())".utf8
+        return bytes
     }
 
     private func read(_ text: [UInt8], missing: [String] = []) throws -> DenseDataset {

@@ -73,9 +73,8 @@ import Testing
             let path = try scratch.file("data", text)
             for (workers, chunkBytes) in [(1, 1 << 16), (2, 13)] {
                 let data = try dense(path, workers: workers, chunkBytes: chunkBytes, format: .csv)
-                #expect(
-                    data.allValues == rows.map { $0.map { Double($0) / 100 } },
-                    "case \(case_): \(text.debugDescription)")
+                let expected: [[Double]] = rows.map { row in row.map { (cents: Int) in Double(cents) / 100 } }
+                #expect(data.allValues == expected, "case \(case_): \(text.debugDescription)")
                 #expect(data.columnNames == ["first", "second", "third"])
             }
         }

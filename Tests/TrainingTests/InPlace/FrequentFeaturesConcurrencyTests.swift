@@ -15,8 +15,9 @@ import Testing
     {
         // Each row has one of 20 frequent features, and one of its own. A step of the hinge loss adds exactly 1 to both.
         let rows = 1_536
+        let value: Float = 0x1p-20
         let data = try SparseDataset(
-            rows: (0..<rows).map { (1, [(UInt32($0 % 20), Float(0x1p-20)), (UInt32(20 + $0), Float(0x1p-20))]) })
+            rows: (0..<UInt32(rows)).map { (row: UInt32) in (1, [(row % 20, value), (20 + row, value)]) })
         let result = try train(data, workers: 8) {
             $0.algorithm = Algorithm(Hogwild.self, settings: "layout=frequent,merge=1000000")
             $0.objective = LinearObjective(loss: .hinge, l2: 0, intercept: false)

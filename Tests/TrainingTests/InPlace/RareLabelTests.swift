@@ -61,7 +61,9 @@ import Testing
 
     @Test(arguments: ["frequent", "per-core"])
     func `merges stay stable if all clicks come at the end`(layout: String) throws {
-        let rows = (0..<12_800).map { (label: Float($0 < 11_200 ? -1 : 1), features: [(UInt32($0 % 3), Float(1))]) }
+        let rows = (0..<12_800).map { (row: UInt32) -> (label: Float, features: [(UInt32, Float)]) in
+            (row < 11_200 ? -1 : 1, [(row % 3, 1)])
+        }
         let problem = LinearProblem(objective: LinearObjective(), train: try SparseDataset(rows: rows))
         func intercept(_ workers: Int, _ settings: String) throws -> Float {
             try takingTurns(problem, workers: workers, settings, epochs: 1, order: .sequential).model[3]

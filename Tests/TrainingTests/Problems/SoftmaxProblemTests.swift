@@ -40,7 +40,7 @@ import Testing
     func `figures and gradients match their definitions`(l2: Double, intercept: Bool) throws {
         let data = try topicRows(600)
         let problem = try SoftmaxProblem(l2: l2, intercept: intercept, train: data)
-        let x = (0..<problem.parameterCount).map { Float($0 * 7 % 11) / 5 - 1 }
+        let x = (0..<problem.parameterCount).map { (k: Int) in Float(k * 7 % 11) }.map { $0 / 5 - 1 }
         let expected = plain(data, problem.objective, at: x)
         for workers in [1, 3] {
             var gradient = [Double](repeating: .nan, count: x.count)

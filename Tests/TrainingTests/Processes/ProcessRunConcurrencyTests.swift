@@ -49,7 +49,9 @@ import Testing
         #expect(staleness.all.count == UInt64(found.updateLog.count) && found.record.updates == 64)
         for (worker, row) in try #require(staleness.delayedBy).enumerated() {
             let taus = found.updateLog.filter { $0.worker == worker }.map { $0.writeVersion - $0.readVersion }
-            #expect(row.reduce(0, +) == taus.reduce(0, +))
+            let delays = row.reduce(0, +)
+            let logged = taus.reduce(0, +)
+            #expect(delays == logged)
         }
     }
 }

@@ -10,7 +10,8 @@ import Testing
         let models = [1, 2, 4, 9].map { first in (0..<length).map { Float(first + $0 % 8) } }
         let team = try team(3)
         let mean = ModelMean(of: models, team: team)
-        #expect(mean.values == (0..<length).map { Float(4 + $0 % 8) })
+        let expected = (0..<length).map { (k: Int) -> Float in Float(4 + k % 8) }
+        #expect(mean.values == expected)
         #expect(mean.consensusDistance(of: models, team: team) == Double(length) * (9 + 4 + 0 + 25) / 4)
     }
 }

@@ -67,10 +67,10 @@ import Testing
 
     @Test func `data-parallel SGD refuses such data, too, on sparse and dense rows`() throws {
         let sparse = LinearProblem(objective: LinearObjective(), train: try rows(1e30))
+        let pair: [(label: Float, values: [Float])] = [(0, [1e30]), (1, [-1e30])]
         let dense = try DenseProblem(
             network: MultilayerPerceptron(inputs: 1, outputs: 2, loss: .softmax),
-            train: DenseDataset(
-                columns: [DenseColumn(name: "x")], rows: (0..<8).map { (Float($0 % 2), [$0 % 2 == 0 ? 1e30 : -1e30]) }))
+            train: DenseDataset(columns: [DenseColumn(name: "x")], rows: (0..<8).map { pair[$0 % 2] }))
         for problem in [sparse, dense] as [any MinibatchProblem] {
             let error = #expect(throws: InputError.self) {
                 _ = try dataParallelRun(problem, .gradientAggregation, workers: 2) { $0.stepSize = StepSize(nil) }

@@ -165,7 +165,7 @@ import Testing
         }
         // The worker that makes the last update before an evaluation pauses there, even if it does not wait for its
         // pushes.
-        #expect(results[2].record.points.map(\.updates) == (0...20).map { UInt64(20 * $0) })
+        #expect(results[2].record.points.map(\.updates) == Array(stride(from: UInt64(0), through: 400, by: 20)))
         let last = results[0].updateLog.reduce(0) { max($0, $1.chunk) }
         #expect(results[0].updateLog.filter { $0.chunk == last }.count == 400)
     }

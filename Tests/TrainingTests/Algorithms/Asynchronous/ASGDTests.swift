@@ -96,7 +96,7 @@ import Testing
             #expect(other.record.seconds == results[0].record.seconds)
             #expect(other.updateLog == results[0].updateLog)
         }
-        #expect(results[2].record.points.map(\.updates) == (0...20).map { UInt64(20 * $0) })
+        #expect(results[2].record.points.map(\.updates) == Array(stride(from: UInt64(0), through: 400, by: 20)))
         let losses = results[2].record.points.map(\.loss)
         #expect(losses[20] < 0.9 * losses[0] && losses[20] == results[1].record.points[1].loss)
     }

@@ -23,7 +23,8 @@ import Testing
         expect(models, x, graph)
         if clock == "virtual", graph == "ring", let exchange = result.record.exchange {
             // Three rounds of two messages from each worker.
-            #expect(exchange.messagesPerIteration == 3.0 * 8 / 14)
+            let messages: Double = 3 * 8
+            #expect(exchange.messagesPerIteration == messages / 14)
             #expect(abs(exchange.predictedSecondsPerIteration! / exchange.secondsPerIteration - 1) < 1e-9)
         }
     }

@@ -106,7 +106,8 @@ import Testing
             let predicted = try #require(exchange.predictedSecondsPerIteration)
             #expect(abs(exchange.secondsPerIteration - predicted) <= 1e-9 * predicted, "\(collective)")
             if collective == "ring-allreduce" {
-                let ring = 2 * 3 * (1e-3 + 2 * 0.004 / 4)
+                let message: Double = 1e-3 + 2 * 0.004 / 4
+                let ring: Double = 2 * 3 * message
                 #expect(abs(record.seconds - (24e-3 + Double(averages) * ring)) < 1e-12)
             }
         }
