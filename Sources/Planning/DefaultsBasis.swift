@@ -5,30 +5,18 @@ internal import Messaging
 internal import Platform
 internal import Reporting
 
-/// The core count and the version from which the defaults of an experiment are derived.
-struct DefaultsBasis {
-    let cores: Int
-    /// Whether to use the defaults of version 0.3: one worker per core on every clock, and no `AutomaticDefaults`.
-    var isVersion03 = false
-    /// How the budget of a staleness study shortens the runs of default length.
-    var shortening: ChosenDefaults.Shortening?
-
-    /// The name of version 0.4 in records.
-    static let version04 = "0.4.0"
-
-    /// Whether these runs record that they have the defaults of version 0.4.
-    static func nameVersion04(_ stored: [RunRecord]) -> Bool {
-        stored.contains { $0.defaults?.version == version04 }
+extension DefaultsVersion {
+    /// The version whose defaults the `stored` runs have.
+    init(of stored: [RunRecord], purpose: RunPurpose) {
+        let names = Set(stored.map { $0.defaults?.version })
+        // Version 0.3 recorded no defaults, and the next versions did not always name themselves.
+        let isUnnamed = purpose == .staleness && names.contains(nil)
+        let named = Release.allCases.first { names.contains($0.rawValue) } ?? (isUnnamed ? .v06 : nil)
+        self.init(stored.contains { $0.defaults == nil } ? .v03 : named)
+        resemblesVersion04 = isAtMost(.v04) || Self.resembleVersion04(stored)
     }
 
-    /// The name of version 0.5 in records.
-    static let version05 = "0.5.0"
-
-    static func nameVersion05(_ stored: [RunRecord]) -> Bool { stored.contains { $0.defaults?.version == version05 } }
-
-    /// Whether these runs look like those of version 0.4, which did not turn weight decay into an L2 penalty, and
-    /// continued a saved model without a pilot search. Version 0.5.0 put its own name on the sweeps that it resumed.
-    static func resembleVersion04(_ stored: [RunRecord]) -> Bool {
+    private static func resembleVersion04(_ stored: [RunRecord]) -> Bool {
         let automatic = stored.filter { $0.defaults?.hasAutomaticAlgorithm == true && $0.status != .interrupted }
         let keptDecay =
             automatic.contains { $0.exchange?.weightDecay ?? 0 > 0 } && automatic.allSatisfy { $0.exchange != nil }
@@ -38,8 +26,15 @@ struct DefaultsBasis {
         }
         return automatic.allSatisfy { $0.modelIn == nil || $0.pilot == nil } && (keptDecay || hadNoPilot)
     }
+}
 
-    /// Returns the core counts and versions from which the `stored` runs may have got their defaults, the most likely
+/// What the defaults of an experiment have taken from the machine.
+struct DefaultsBasis {
+    let cores: Int
+    /// How the budget of a staleness study shortens the runs of default length.
+    var shortening: ChosenDefaults.Shortening?
+
+    /// Returns the core counts from which the `stored` runs may have got their defaults, the most likely
     /// first. `cpus` is from the record's header.
     static func candidates(for stored: [RunRecord], cpus: Int?, purpose: RunPurpose, on machine: Topology)
         -> [DefaultsBasis]
@@ -66,6 +61,6 @@ struct DefaultsBasis {
             largest,
             own,
         ]
-        return guesses.compactMap(\.self).filter(possible.contains).map { DefaultsBasis(cores: $0, isVersion03: true) }
+        return guesses.compactMap(\.self).filter(possible.contains).map { DefaultsBasis(cores: $0) }
     }
 }

@@ -29,25 +29,15 @@ package struct ExperimentPlan {
         let machine = try Topology.ofThisMachine()
         if first.clock == .mpi { Blocks.limitThreads(to: WorkerCount.usual) }
         let stored = try resumed.map { try RunRecords.contents(of: $0) }
-        var bases = DefaultsBasis.candidates(
+        let bases = DefaultsBasis.candidates(
             for: stored?.runs ?? [], cpus: stored?.cpus, purpose: first.purpose, on: machine)
-        var isVersion04 = bases[0].isVersion03 || DefaultsBasis.nameVersion04(stored?.runs ?? [])
-        var isVersion05 = isVersion04 || DefaultsBasis.nameVersion05(stored?.runs ?? [])
-        var resemblesVersion04 = isVersion04 || DefaultsBasis.resembleVersion04(stored?.runs ?? [])
+        var version = DefaultsVersion(of: stored?.runs ?? [], purpose: first.purpose)
         // Only process 0 has the record.
         if let group = first.processes?.group {
-            bases[0].isVersion03 = try group.share(ControlMessage(bases[0].isVersion03))[0].first(Bool.self)
-            isVersion04 = try group.share(ControlMessage(isVersion04))[0].first(Bool.self)
-            isVersion05 = try group.share(ControlMessage(isVersion05))[0].first(Bool.self)
-            resemblesVersion04 = try group.share(ControlMessage(resemblesVersion04))[0].first(Bool.self)
+            version = try group.share(ControlMessage(version))[0].first(DefaultsVersion.self)
         }
         var requests = requests
-        for index in requests.indices {
-            requests[index].data.hasVersion03Defaults = bases[0].isVersion03
-            requests[index].data.hasVersion04Defaults = isVersion04
-            requests[index].data.hasVersion05Defaults = isVersion05
-            requests[index].resemblesVersion04 = resemblesVersion04
-        }
+        for index in requests.indices { requests[index].data.defaults = version }
         self.machine = machine
         team = try WorkerTeam(placement: Self.readerPlacement(of: first, on: machine))
         variants = try LoadedVariant.all(of: requests, on: machine, team: team)

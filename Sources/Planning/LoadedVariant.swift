@@ -115,7 +115,9 @@ package struct LoadedVariant {
     /// The defaults for training a built-in model without `--algorithm`; nil in all other cases.
     var automatic: AutomaticDefaults? {
         let choice = request.algorithms
-        guard choice.named == nil, choice.purpose == .training, request.problem == nil, !basis.isVersion03 else {
+        guard choice.named == nil, choice.purpose == .training, request.problem == nil,
+            !request.data.defaults.isAtMost(.v03)
+        else {
             return nil
         }
         // Sparse rows use minibatches only if an option rules out hogwild. As with dense rows, the batch size must then
@@ -128,7 +130,7 @@ package struct LoadedVariant {
 
     var hasPilot: Bool {
         if case .pilot = request.stepSizeChoice { return true }
-        if start != nil && request.resemblesVersion04 { return false }
+        if start != nil && request.data.defaults.resemblesVersion04 { return false }
         return request.stepSizeChoice == nil && automatic != nil && request.tuning == nil && request.parts.isEmpty
     }
 
@@ -248,20 +250,15 @@ package struct LoadedVariant {
         return run
     }
 
-    private var versionOfDefaults: String {
-        if request.data.hasVersion04Defaults { return DefaultsBasis.version04 }
-        return request.data.hasVersion05Defaults ? DefaultsBasis.version05 : RunEnvironment.version
-    }
-
     /// Fills in `run.origin`, which the record stores: the saved model, the data name and the defaults.
     private func recordOrigin(_ run: inout PreparedRun) {
         run.origin.modelIn = start?.path
         run.origin.network = rows.networkRecord
         run.origin.dataName = rowsByProcess == nil ? nil : request.data.path
-        if basis.isVersion03 { return }
+        if request.data.defaults.isAtMost(.v03) { return }
         run.origin.defaults = ChosenDefaults(
             cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, hasAutomaticAlgorithm: automatic != nil,
-            version: versionOfDefaults,
+            version: request.data.defaults.release?.rawValue ?? RunEnvironment.version,
             shortening: shortening)
         guard automatic != nil else { return }
         if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs

@@ -1,6 +1,7 @@
 // Defines the typed request that the command passes to the planning. The main thread uses this code.
 
 package import Datasets
+import Measurement
 package import Messaging
 package import Platform
 package import Preparation
@@ -84,8 +85,6 @@ package struct VariantRequest {
 
     /// Whether `withWeightDecayAsPenalty` has moved a weight decay into the L2 penalty.
     private(set) var hasWeightDecayAsPenalty = false
-    /// Whether the variant may resume a sweep of version 0.4 or earlier. See `DefaultsBasis.resembleVersion04`.
-    var resemblesVersion04 = false
 
     package init(_ data: DataPlan, _ algorithms: AlgorithmChoice, seeds: [UInt64], purpose: RunPurpose) {
         self.purpose = purpose
@@ -110,7 +109,7 @@ package struct VariantRequest {
     /// Weight decay changes all parameters in every step. For plain SGD it is equivalent to the L2 penalty, which
     /// `hogwild` applies only to the features of a row.
     var withWeightDecayAsPenalty: VariantRequest? {
-        guard algorithms.onlyWeightDecayExcludesHogwild, purpose == .training, !resemblesVersion04 else {
+        guard algorithms.onlyWeightDecayExcludesHogwild, purpose == .training, !data.defaults.resemblesVersion04 else {
             return nil
         }
         var request = self
@@ -129,7 +128,7 @@ package struct VariantRequest {
     func defaults(on kind: RowKind) -> RunDefaults {
         var compared = algorithms.compared(on: kind)
         // Up to version 0.4, the first data-parallel algorithm decided the batch size of all.
-        if data.hasVersion04Defaults { compared = Array(compared.filter(\.facts.isDataParallel).prefix(1)) }
+        if data.defaults.isAtMost(.v04) { compared = Array(compared.filter(\.facts.isDataParallel).prefix(1)) }
         var defaults = RunDefaults(on: kind, comparing: compared)
         defaults.batchSize = batchSize
         defaults.epochs = epochs
@@ -148,7 +147,7 @@ package struct VariantRequest {
         options.algorithm = algorithm
         options.seed = seeds[0]
         options.partition = data.partition
-        options.derived.hasVersion04Defaults = data.hasVersion04Defaults
+        options.derived.version = data.defaults
         options.stepSize = schedule ?? algorithm.facts.stepSize
         if purpose == .staleness {
             options.needsStaleness = !algorithm.asksForFastestLayout

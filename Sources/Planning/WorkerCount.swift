@@ -2,6 +2,7 @@
 
 internal import Datasets
 internal import Experiments
+internal import Measurement
 internal import Messaging
 internal import Platform
 internal import Preparation
@@ -32,7 +33,10 @@ extension LoadedVariant {
 
     /// The number of cores that the workers can use. In virtual time it is fixed, so that all machines get the same
     /// result.
-    var cores: Int { listedCPUs ?? (request.clock == .virtual && !basis.isVersion03 ? WorkerCount.usual : basis.cores) }
+    var cores: Int {
+        listedCPUs
+            ?? (request.clock == .virtual && !request.data.defaults.isAtMost(.v03) ? WorkerCount.usual : basis.cores)
+    }
 
     /// False if the defaults follow a resumed record from a machine with another number of cores.
     var hasCoresOfThisMachine: Bool { basis.cores == machine.defaultWorkerCount }
@@ -52,7 +56,8 @@ extension LoadedVariant {
             && request.clock == .native
             && !request.requestsStalenessRecording && !request.hasStragglers && !request.usesTheoreticalStepSize
         guard isUnconstrained else { return nil }
-        return limitedByRows(request.problem == nil || basis.isVersion03 ? cores : min(cores, WorkerCount.usual))
+        return limitedByRows(
+            request.problem == nil || request.data.defaults.isAtMost(.v03) ? cores : min(cores, WorkerCount.usual))
     }
 
     /// The default N, with the reason for it. The first rule that applies decides.
@@ -60,7 +65,7 @@ extension LoadedVariant {
         if let listedCPUs { return WorkerCount(count: listedCPUs, reason: "one for each CPU of the placement") }
         var preferred = WorkerCount(
             count: cores, reason: hasCoresOfThisMachine ? "one for each core" : "as in the record")
-        if basis.isVersion03 {
+        if request.data.defaults.isAtMost(.v03) {
             preferred.reason = "as in the record"
         } else if request.ranksOfNetwork > min(cores, WorkerCount.usual) {
             return WorkerCount(count: request.ranksOfNetwork, reason: "the ranks that the network names")
@@ -116,9 +121,10 @@ extension LoadedVariant {
         let others =
             Array(stride(from: min(preferred - 1, WorkerCount.usual), through: 2, by: -1))
             + Array(stride(from: preferred + 1, through: needsMore ? most : 0, by: 1))
-        return (basis.isVersion03 ? [cores] : others + [limitedByRows(basis.cores), basis.cores]).filter {
-            $0 != preferred
-        }
+        return (request.data.defaults.isAtMost(.v03) ? [cores] : others + [limitedByRows(basis.cores), basis.cores])
+            .filter {
+                $0 != preferred
+            }
     }
 
     /// The error that N `workers` would cause, or nil. This check is quick, because it does not read the rows.

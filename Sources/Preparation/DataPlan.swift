@@ -1,6 +1,7 @@
 // Says which data to read, how to prepare them, and which model to train on them. One thread uses it before a run.
 
 public import Datasets
+package import Measurement
 package import Messaging
 public import Objectives
 package import Platform
@@ -48,12 +49,7 @@ public struct DataPlan: Sendable {
     /// Whether each process reads its own file. `%d` in the path then stands for the number of the process.
     package var hasOwnFile = false
 
-    /// Whether to use the default scaling of version 0.3, in order to resume a sweep that was begun with version 0.3.
-    package var hasVersion03Defaults = false
-    /// Whether the plan resumes a sweep that was begun with version 0.4 or earlier, and keeps its defaults.
-    package var hasVersion04Defaults = false
-    /// The same for version 0.5 or earlier, which never widened the scales of a saved model.
-    package var hasVersion05Defaults = false
+    package var defaults = DefaultsVersion()
 
     public init(path: String?) { self.path = path }
 

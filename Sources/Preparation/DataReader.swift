@@ -2,6 +2,7 @@
 // its team parse.
 
 package import Datasets
+internal import Measurement
 package import Platform
 internal import Reporting
 
@@ -176,9 +177,9 @@ package final class DataReader {
         reader.hasIntercept = start?.hasIntercept ?? true
         if let encoding = known?.encoding { return try reader.read(input, as: .like(encoding)) }
         if known != nil { return .dense(try DenseReader(team: team, options: options).read(input)) }
-        reader.scaling = plan.scaling ?? (plan.hasVersion03Defaults ? .logarithmic : nil)
+        reader.scaling = plan.scaling ?? (plan.defaults.isAtMost(.v03) ? .logarithmic : nil)
         reader.positive = plan.positive
-        reader.joinsSpellings = !plan.hasVersion03Defaults
+        reader.joinsSpellings = !plan.defaults.isAtMost(.v03)
         reader.hasClasses = plan.positive != nil ? true : plan.loss.map { $0 != .squared }
         reader.needsSparseRows = plan.loss == .hinge
         reader.needsLabels = purpose == .training

@@ -2,6 +2,7 @@
 // run.
 
 package import Datasets
+internal import Measurement
 internal import Objectives
 public import Platform
 internal import Reporting
@@ -87,7 +88,7 @@ public struct PreparedData {
             history: start == nil ? own : own.following(known?.history), reading: reading)
         self.preparation = preparation
         scaleChanges = known.map(preparation.scaleChanges) ?? []
-        let moments = plan.hasVersion05Defaults ? nil : start?.moments(after: scaleChanges, for: train)
+        let moments = plan.defaults.isAtMost(.v05) ? nil : start?.moments(after: scaleChanges, for: train)
         continuation = start.map {
             Continuation(
                 on: own, after: known?.history, newShare: $0.newShare(of: train), isFactorisation: false,

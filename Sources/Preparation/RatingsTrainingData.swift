@@ -1,6 +1,7 @@
 // Prepares ratings for training, and makes the model that is saved. The main thread uses it before and after a run.
 
 internal import Datasets
+internal import Measurement
 internal import Objectives
 internal import Platform
 internal import Reporting
@@ -75,7 +76,7 @@ struct RatingsTrainingData: TrainingRows {
         }
         // Adapt the problem to the scale of the ratings only if the penalty is the default. Rescaling changes the
         // penalty, and an explicit `l2` must be kept.
-        return plan.l2 == nil && !plan.hasVersion04Defaults ? problem.followingScale(within: range) : problem
+        return plan.l2 == nil && !plan.defaults.isAtMost(.v04) ? problem.followingScale(within: range) : problem
     }
 
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {

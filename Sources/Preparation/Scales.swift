@@ -1,6 +1,7 @@
 // Chooses and applies the scales of columns and targets. One thread uses it before a run.
 
 internal import Datasets
+internal import Measurement
 internal import Platform
 
 struct Scales: Codable, Sendable {
@@ -43,7 +44,7 @@ extension Scales {
             features = try FeatureScales(
                 fitting: rows, scaling, except: columns.encoding?.scaledFeatures ?? [],
                 hasIntercept: plan.intercept ?? true,
-                centresTargets: loss == .squared && plan.scaling != .unscaled && !plan.hasVersion03Defaults)
+                centresTargets: loss == .squared && plan.scaling != .unscaled && !plan.defaults.isAtMost(.v03))
             if let mean = features?.targetOffset, mean != 0 {
                 let note =
                     "training starts from the mean target, \(Float(mean)); \(Setting.standardise) none starts from 0"
@@ -55,7 +56,7 @@ extension Scales {
     /// Returns the scales of a saved model, widened where `rows` are out of range. A model without scales gets none.
     /// `unused` are the inputs that a network ignores so far.
     func widened(to rows: StoredRows, _ columns: ColumnMap, unused: Set<Int>, _ reader: DataReader) throws -> Scales {
-        if reader.plan.hasVersion05Defaults { return self }
+        if reader.plan.defaults.isAtMost(.v05) { return self }
         var widened = self
         switch rows {
         case .dense(let rows):
@@ -75,7 +76,8 @@ extension Scales {
     /// features already.
     private static func usualScaling(of rows: SparseDataset, _ reader: DataReader) throws -> ColumnScaling {
         let warning = try rows.scaleWarning()
-        guard reader.plan.scalesAsNeeded, !reader.plan.hasVersion03Defaults, try warning != nil || rows.hasMixedUnits()
+        guard reader.plan.scalesAsNeeded, !reader.plan.defaults.isAtMost(.v03),
+            try warning != nil || rows.hasMixedUnits()
         else {
             if let warning { reader.notes.append(warning) }
             return .unscaled

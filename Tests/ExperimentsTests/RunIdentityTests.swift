@@ -53,7 +53,7 @@ import Testing
 
     /// Options that only decide what is kept, measured or refused, or that another part of the identity covers.
     private static let others: Set = [
-        "seed", "usualStepSize", "hasVersion04Defaults", "comparesStalenessMethods", "recordingCost", "keepsUpdateLog",
+        "seed", "usualStepSize", "version", "comparesStalenessMethods", "recordingCost", "keepsUpdateLog",
         "recordsOrder", "keepsComputeTrace", "keptEvents", "former", "allowsBias", "computeWasMeasured", "messageScale",
         "processes", "optimizerKinds", "isStrict", "exchange", "stepRule", "clock", "derived", "attached",
     ]

@@ -1,6 +1,7 @@
 // backup-workers: synchronous SGD that uses only the fastest workers (Chen et al. 2016). The thread of each rank runs
 // this code.
 
+import Measurement
 public import Messaging
 public import Platform
 
@@ -24,7 +25,7 @@ public struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
     let listedRows: (any ListsGradients)?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let fewestBackups = run.options.derived.hasVersion04Defaults ? 0 : 1
+        let fewestBackups = run.options.derived.version.isAtMost(.v04) ? 0 : 1
         let standard = max(1, run.workers - max(fewestBackups, run.workers / 10))
         take = try settings.integer("take", default: standard, in: 1...run.workers)
         fastest = FastestWorkers(run)
