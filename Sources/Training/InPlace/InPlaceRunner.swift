@@ -42,6 +42,16 @@ struct InPlaceSetup {
     /// The model that a worker trains.
     func model(of rank: Int) -> SharedParameters { privateModels.isEmpty ? model : privateModels[rank] }
 
+    /// The step sizes of `schedule` within one epoch.
+    func steps(of schedule: StepSize, epoch: Int) -> EpochStepSize {
+        let steps = schedule.during(epoch: epoch)
+        guard schedule.annealing != nil else { return steps }
+        let options = plan.options
+        let workers = Double(plan.workers)
+        let updatesOfWorker = (Double(problem.rowCount) / workers / Double(options.rowsPerUpdate)).rounded(.up)
+        return steps.falling(until: workers * updatesOfWorker * Double(options.epochs) * options.attached.annealedShare)
+    }
+
     /// The initial model x_0; empty if it is all zeros.
     static func start(_ plan: RunPlan) throws(InputError) -> [Float] {
         plan.options.startParameters == nil && plan.problem.startsAtZero ? [] : try plan.startParameters()
@@ -129,7 +139,7 @@ final class InPlaceRunner: Runner {
         segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
     ) throws -> SegmentEnd {
         let (epoch, index, count) = place(of: segment, perEpoch: count)
-        var gamma: EpochStepSize { (trainer.stepSizeOverride?.size ?? run.stepSize).during(epoch: epoch) }
+        var gamma: EpochStepSize { run.steps(of: trainer.stepSizeOverride?.size ?? run.stepSize, epoch: epoch) }
         if index == 0 {
             let preparation = try trainer.prepare(epoch: epoch, stepSize: gamma)
             state.orderSeconds += preparation

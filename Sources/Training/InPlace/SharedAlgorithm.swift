@@ -21,6 +21,8 @@ protocol SharedAlgorithm: TrainingAlgorithm {
     /// Whether the speed trial also chooses the algorithm's layout, from the candidates of `LayoutEstimate`. Default:
     /// false.
     var choosesLayout: Bool { get }
+    /// Whether the step size may fall linearly to 0. The loop must then ask for it at each update. Default: false.
+    var annealsLinearly: Bool { get }
     /// Creates the trainer for the model of `run`.
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer
 }
@@ -31,6 +33,7 @@ extension SharedAlgorithm {
     var sharesMemory: Bool? { nil }
     var triesWorkerCounts: Bool { false }
     var choosesLayout: Bool { false }
+    var annealsLinearly: Bool { false }
 }
 
 /// Trains the model of one run, from one evaluation to the next. The coordinator's thread uses it.

@@ -67,7 +67,7 @@ struct ResolvedPlan {
             try run.checkOrder(of: algorithm)
         } else {
             try run.refuseComputeTrace(inSharedMemory: true)
-            try run.refuseSettingsInSteps()
+            try run.refuseSettingsInSteps(for: algorithm)
         }
         if options.startParameters != nil { _ = try run.startParameters() }
         // The step size is computed from the rows in their original order, so that shuffling cannot change it.

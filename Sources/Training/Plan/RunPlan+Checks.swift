@@ -35,8 +35,10 @@ extension RunPlan {
     }
 
     /// Throws if an option is given in steps. Call this for runs in shared memory, whose workers count rows instead.
-    func refuseSettingsInSteps() throws(InputError) {
+    func refuseSettingsInSteps(for algorithm: any TrainingAlgorithm) throws(InputError) {
         guard let setting = options.settingInSteps else { return }
+        let fallsLinearly = options.stepSize.annealing == .linear() && options.stepSize.power == .constant
+        if setting == .stepSize, fallsLinearly, (algorithm as? any SharedAlgorithm)?.annealsLinearly == true { return }
         let value = setting == .stepSize ? "\(options.stepSize) with " : ""
         throw InputError(
             at: setting, found: "\(value)\(options.algorithm.name), which counts only epochs",

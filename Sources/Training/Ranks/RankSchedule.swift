@@ -89,7 +89,8 @@ final class RankSchedule: Sendable {
         let rule = options.stepRule
         let perMinibatch = countsOwnSteps ? 1 : steps.perMinibatch
         warmUp = rule.warmUpEpochs * Double(scheduledSteps) + Double(rule.warmUpSteps) * perMinibatch
-        annealed = max(1, Double(steps.total) / (countsOwnSteps ? steps.perMinibatch : 1) - warmUp)
+        let length = Double(steps.total) * options.attached.annealedShare
+        annealed = max(1, length / (countsOwnSteps ? steps.perMinibatch : 1) - warmUp)
         let minibatches = max(1, Int((Double(plan.steps.total) / plan.steps.perMinibatch - 1e-9).rounded(.up)))
         hosted = plan.stepSize.annealing?.hosted.map { ($0.values(steps: minibatches), perMinibatch) }
         replay = options.replay.map { ReplayTimetable($0, for: plan.run) }

@@ -17,6 +17,8 @@ public struct StochasticGradientDescent: InPlaceAlgorithm {
         try run.requireSharedMemory(for: Self.facts)
     }
 
+    var annealsLinearly: Bool { true }
+
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, with step: some RowStep) {
         Self.run(worker, blocks: blocks, stepSize: stepSize, with: step)
     }

@@ -11,6 +11,9 @@ package struct RunAttachments: Sendable {
     var isTrial = false
     /// Whether the run is only set up to check that it could start.
     var isCheck = false
+    /// The share of the planned epochs over which `StepSize.annealing` falls. It is below 1 if the run is meant to end
+    /// after a part of its epoch.
+    package var annealedShare = 1.0
     /// Why the run evaluates its model between the usual evaluations.
     package var probing = Probing.forTarget
     /// The layout of `hogwild` that was chosen together with the number of workers; nil if an estimate is to choose it.

@@ -68,7 +68,8 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     public var power: Power
     /// The factor on t, at least 0.
     public var growth: Double
-    /// The annealing over the whole run, or nil for none. Algorithms that only work in shared memory do not support it.
+    /// The annealing over the whole run, or nil for none. Of the algorithms that only work in shared memory, `hogwild`
+    /// and `sgd` support the linear one without a floor.
     public var annealing: Annealing?
 
     /// A schedule that falls from `start` by `annealing`.
@@ -208,18 +209,40 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
 /// The step size within one epoch, which is cheap to compute for every update.
 @_documentation(visibility: internal)
 public struct EpochStepSize: Sendable {
-    let start: Float
-    let power: StepSize.Power
-    let growth: Float
+    private enum Curve { case constant, inverse, inverseSquareRoot, linear }
 
-    var isConstant: Bool { power == .constant }
+    let start: Float
+    private var curve: Curve
+    private var growth: Float
+
+    fileprivate init(start: Float, power: StepSize.Power, growth: Float) {
+        self.start = start
+        self.growth = growth
+        curve =
+            switch power {
+            case .constant: .constant
+            case .inverse: .inverse
+            case .inverseSquareRoot: .inverseSquareRoot
+            }
+    }
+
+    var isConstant: Bool { curve == .constant }
+
+    /// This constant step size, falling linearly to 0 at the update `end`.
+    func falling(until end: Double) -> EpochStepSize {
+        var falling = self
+        falling.curve = .linear
+        falling.growth = Float(1 / max(1, end))
+        return falling
+    }
 
     /// The step size of update t = 0, 1, …
     @inline(__always) public func value(_ t: UInt64) -> Float {
-        switch power {
+        switch curve {
         case .constant: start
         case .inverse: start / (1 + growth * Float(t))
         case .inverseSquareRoot: start / (1 + growth * Float(t)).squareRoot()
+        case .linear: start * max(0, 1 - growth * Float(t))
         }
     }
 }

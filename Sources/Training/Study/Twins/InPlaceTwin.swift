@@ -40,7 +40,7 @@ final class InPlaceTwin: Twin, @unchecked Sendable {
         let worker = trainer.workers[rank]
         if let epoch = epochs[rank], step(worker, epoch.stepSize) { return !worker.sawNonFinite }
         let number = epochs[rank].map { $0.number + 1 } ?? 0
-        let stepSize = trainer.run.stepSize.during(epoch: number)
+        let stepSize = trainer.run.steps(of: trainer.run.stepSize, epoch: number)
         epochs[rank] = (number, stepSize)
         worker.schedule.prepare(epoch: number)
         beginEpoch(worker)

@@ -28,6 +28,8 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
         triesWorkerCounts = !run.capabilities.isHosted
     }
 
+    var annealsLinearly: Bool { true }
+
     func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: Double(workers - 1)) }
 
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer {

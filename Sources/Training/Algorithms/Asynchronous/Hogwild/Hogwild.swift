@@ -90,6 +90,7 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
 
     var triesWorkerCounts: Bool { true }
     var choosesLayout: Bool { layout == .auto }
+    var annealsLinearly: Bool { true }
 
     /// The automatic step size assumes a staleness of 0.6 (N - 1), because a worker spends about 60 percent of its time
     /// between a read and the following write. Training stays stable even if the true share is higher, because workers
