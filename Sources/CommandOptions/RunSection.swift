@@ -113,7 +113,10 @@ public final class RunSection: OptionSection {
         """, .training,
         OptionTraits(
             otherNames: ["lr", "learning-rate"], soughtAs: ["gamma", "eta", "step"],
-            help: [.train: gamma + "pilot, but auto if you name an --algorithm.", .staleness: gamma + "auto."]),
+            help: [
+                .train: gamma + "pilot, but auto if you name an --algorithm.",
+                .staleness: gamma + "the best for each algorithm and N, falling to 0.",
+            ]),
         example: "0.1")
 
     public let seed = CommandOptions.seed(
@@ -175,10 +178,13 @@ public final class RunSection: OptionSection {
 
     public let maxSeconds = time(
         .maxSeconds, "Stop after this much training time; evaluation does not count.",
-        .training.union([.benchCodecs, .benchCollectives]),
+        .training.union([.benchCodecs, .benchCollectives, .machine]),
         OptionTraits(
             rare: true, soughtAs: ["timeout", "time-limit"],
-            help: [.benchCodecs: shortened, .benchCollectives: shortened]), in: 1e-9...1e9)
+            help: [
+                .machine: "Give up --measure-latency if it would take longer than this.", .benchCodecs: shortened,
+                .benchCollectives: shortened,
+            ]), in: 1e-9...1e9)
 
     public let earlyStop = count(
         .earlyStop, "Stop when the test loss has not improved for this many evaluations, and keep the best model.",

@@ -17,11 +17,21 @@ import Synchronization
     /// The seconds to transfer a cache line between each pair of workers. The workers of `placement` must be pinned to
     /// different CPUs.
     ///
-    /// N / 2 pairs measure at once, so the duration grows with N, not with N^2.
-    package static func seconds(among placement: Placement) throws(InputError) -> [[Double]] {
+    /// N / 2 pairs measure at once, so the duration grows with N, not with N^2. Throws as soon as the rounds so far
+    /// show that all would take longer than `mostSeconds`.
+    package static func seconds(among placement: Placement, mostSeconds: Double = .infinity) throws(InputError)
+        -> [[Double]]
+    {
         let team = try WorkerTeam(placement: placement)
         var seconds = [[Double]](repeating: [Double](repeating: 0, count: team.count), count: team.count)
-        for partners in tournament(team.count) {
+        let rounds = tournament(team.count)
+        let start = monotonicNanoseconds()
+        for (done, partners) in rounds.enumerated() {
+            let used = Double(monotonicNanoseconds() - start) / 1e9
+            // The first rounds say little about the others, so the estimate counts only after a quarter of the time.
+            if done > 0, used > mostSeconds / 4, used / Double(done) * Double(rounds.count) > mostSeconds {
+                throw InputError(at: .maxSeconds, "is too short for the latencies of \(team.count) CPUs")
+            }
             for (rank, time) in measure(partners, on: team) {
                 seconds[rank][partners[rank]] = time
                 seconds[partners[rank]][rank] = time

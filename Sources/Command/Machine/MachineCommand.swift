@@ -22,6 +22,9 @@ struct MachineCommand: VerbCommand {
     func run() throws {
         let policy = try given.placementPolicy()
         let output = try OutputPlan(given)
+        if given.maxSeconds != nil && given.measureLatency == nil {
+            throw InputError(at: .maxSeconds, "needs \(Options.tools.measureLatency)")
+        }
         let machineRoot = given.machineRoot
         let topology = try machineRoot.map { try Topology(machineRoot: $0) } ?? Topology.ofThisMachine()
         let placement = try Placement(policy, workers: given.workerCount(), on: topology)
@@ -47,7 +50,9 @@ struct MachineCommand: VerbCommand {
                     + (cpus == 0 ? " without pinning" : " on \(Quantity.plural(cpus, "CPU"))"),
                 expected: "at least 2 workers, each pinned to a CPU of its own")
         }
-        return CoreLatencies(seconds: try CacheLineProbe.seconds(among: placement), workers: placement.workers)
+        return CoreLatencies(
+            seconds: try CacheLineProbe.seconds(among: placement, mostSeconds: given.maxSeconds ?? .infinity),
+            workers: placement.workers)
     }
 }
 
