@@ -3,6 +3,7 @@
 import Benchmarks
 import CommandOptions
 import Measurement
+import Messaging
 import Planning
 import Platform
 import Reporting
@@ -56,7 +57,10 @@ struct Survey {
                     + (most > 1 ? ["--budget", Quantity.plain(max(1e-3, seconds), digits: 2) + "s"] : [])
                     + limit(seconds / Double(6 * counts.count + 24)) + (data.map { ["--", $0] } ?? [])
             },
-            Part(name: "latency", share: 0.05) { _, _ in ["machine", "--measure-latency"] + workers },
+            Part(name: "latency", share: 0.05) { seconds, _ in
+                // The later parts can shorten their rounds, but a matrix of latencies is of use only as a whole.
+                ["machine", "--measure-latency"] + workers + limit(2 * seconds)
+            },
             Part(name: "collectives", share: 0.25) { seconds, _ in
                 ["bench", "collectives", "--algorithm", Self.collectives, "-b", "64", "-e", largest, "-f", "16"]
                     + workers + limit(seconds)
@@ -78,7 +82,7 @@ struct Survey {
     mutating func measure(_ output: OutputPlan, save: (SurveyRecord) -> Void) throws -> SurveyRecord {
         let start = monotonicNanoseconds()
         func elapsed() -> Double { Double(monotonicNanoseconds() - start) / 1e9 }
-        var shown: Set<Note> = []
+        let shown = Locked<Set<Note>>([])
         var probes: [[Double]] = []
         func completed(_ soFar: SurveyRecord, warnings: [String] = []) -> SurveyRecord {
             var whole = soFar
@@ -102,12 +106,14 @@ struct Survey {
                 let before = elapsed()
                 let words = part.words(seconds, round)
                 do {
-                    let result = try PartConsole.run(words, isQuiet: output.isQuiet, stop: stop)
+                    let json = try PartConsole.run(words, isQuiet: output.isQuiet, stop: stop) {
+                        [outer = console] note in
+                        if shown.withLock({ $0.insert(note).inserted }) { outer.note(note) }
+                    }
                     let command = ShellCommand(["relaxed"] + words, [:]).description
                     try record.add(
-                        result.json, of: .init(name: part.name, command: command, seconds: elapsed() - before))
+                        json, of: .init(name: part.name, command: command, seconds: elapsed() - before))
                     save(completed(record, warnings: ["the survey got no further than the part \(part.name)"]))
-                    output.note(result.notes.filter { shown.insert($0).inserted })
                 } catch let error as InputError where index == 0 && round == 0 {
                     throw error
                 } catch {

@@ -39,16 +39,27 @@ struct SurveyCommand: VerbCommand {
         }
         let record = HeadedRecord(environment: environment, body: measured)
         let text = try JSONOutput.text(of: record)
-        try AtomicFile.write(text, to: console.file(file), option: "\(Options.output.json)")
+        // A file that cannot be written must lose neither the other file nor the findings.
+        var failures: [any Error] = []
+        var saved: [String] = []
+        func write(_ text: String, to path: String, as name: String, _ option: DeclaredOption<String>) {
+            do {
+                try AtomicFile.write(text, to: console.file(path), option: "\(option)")
+                saved.insert("the \(name) is \(path)", at: 0)
+            } catch { failures.append(error) }
+        }
+        write(text, to: file, as: "record", Options.output.json)
         // After an early Ctrl-C there may be nothing to show.
         if !record.body.isEmpty {
             let report = try ReportFigures([StoredRecord(Array(text.utf8), name: file)])
             let drawn = try report.surveyPage(
                 command: ShellCommand(["relaxed", "report", baseName(file)], [:]).description)
-            try AtomicFile.write(drawn.html, to: console.file(page), option: "\(Options.output.out)")
-            output.show(report.surveyText + "\n" + "the page is \(page), the record \(file)".printable.wrapped() + "\n")
+            write(drawn.html, to: page, as: "page", Options.output.out)
+            output.show(report.surveyText + "\n" + saved.joined(separator: ", and ").printable.wrapped() + "\n")
             if let hint = drawn.hint { output.note(hint) }
         }
+        for error in failures.dropLast() { Relaxed.say(error) }
+        if let last = failures.last { throw last }
         try Interruption.endOfRuns([], stop: stop)
     }
 
