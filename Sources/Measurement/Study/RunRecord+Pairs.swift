@@ -49,6 +49,16 @@ extension RunRecord {
         set { figures["pairs"] = newValue.isEmpty ? nil : newValue }
     }
 
+    /// Pairs of a tau and its count, over the runs of all `pairs`. Without pairs, it is the run's own histogram.
+    package var delaysOfRepeats: [[UInt64]] { figures["delaysOfRepeats"] ?? staleness.all.histogram }
+
+    package mutating func setDelaysOfRepeats(_ histograms: ArraySlice<[[UInt64]]>) {
+        var counts: [UInt64: UInt64] = [:]
+        for pair in histograms.joined() { counts[pair[0], default: 0] += pair[1] }
+        figures["delaysOfRepeats"] =
+            counts.isEmpty ? nil : counts.sorted { $0.key < $1.key }.map { [$0.key, $0.value] }
+    }
+
     /// For a single worker under `--straggler`: its speed in a control run without that option.
     package var undisturbedRowsPerSecond: Double? {
         get { figures["undisturbedRowsPerSecond"] }

@@ -71,7 +71,7 @@ import Testing
     @Test(arguments: [true, false]) func `no stop rule ends a run of a pair`(hasTarget: Bool) throws {
         let problem = try PlainLinearModel(.logistic, rows: 120, l2: 0).problem
         var scope = StudyScope()
-        scope.pairCounts = [3]
+        scope.pairCount = 3
         let target = try finalLoss(problem, "asgd") { try $0.useFreeNetwork() }
         let record = try studied(problem, "asgd", workers: 4, scope) {
             try $0.useFreeNetwork()

@@ -32,7 +32,8 @@ struct PairLength {
         // In real time, one worker could otherwise take N times the limit.
         if isTimeLimited && run.hasThreads { wanted = min(wanted, try epochsAloneInTime()) }
         epochs = Int(min(1e9, max(1, wanted.rounded())))
-        let most = run.problem.mostEpochParts(workers: run.workers, batchSize: options.rowsPerUpdate)
+        let most = run.problem.mostEpochParts(
+            workers: run.workers, rowsAtOnce: max(options.rowsPerUpdate, RowOrder.blockRows))
         let parts = Int(min(Double(most), (1 / wanted).rounded()))
         if parts > epochParts ?? 1 { epochParts = parts }
     }
@@ -45,9 +46,7 @@ struct PairLength {
 }
 
 extension MinibatchProblem {
-    /// The most parts into which an epoch may be divided. Each worker then has 16 blocks or minibatches in a part, so
-    /// rounding hardly changes its length.
-    package func mostEpochParts(workers: Int, batchSize: Int) -> Int {
-        max(1, rowCount / workers / max(batchSize, RowOrder.blockRows) / 16)
-    }
+    /// The most parts into which an epoch may be divided, if a worker takes `rowsAtOnce` rows as one block or minibatch.
+    /// Each worker then has 16 of them in a part, so rounding hardly changes its length.
+    package func mostEpochParts(workers: Int, rowsAtOnce: Int) -> Int { max(1, rowCount / workers / rowsAtOnce / 16) }
 }

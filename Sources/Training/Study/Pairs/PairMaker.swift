@@ -22,6 +22,13 @@ final class PairMaker {
     /// See `StudyScope.includesOneWorker`.
     private let includesOneWorker: Bool
 
+    /// The histogram of tau of each repeat so far.
+    private(set) var histograms: [[[UInt64]]] = []
+
+    private static var tooManyUpdates: InputError {
+        InputError(at: "the run", "made more updates than its logs or the memory could hold")
+    }
+
     /// `run` is the finished run without its outputs and its rules on the loss.
     init(
         _ run: RunPlan, repeating plan: ResolvedPlan, _ record: RunRecord, order: AppliedOrder?, _ scope: StudyScope,
@@ -35,6 +42,7 @@ final class PairMaker {
             $0.maxSeconds = nil
             $0.derived.epochParts = length.epochParts
         }
+        if order?.isComplete == false { throw Self.tooManyUpdates }
         self.passes = passes
         self.plan = plan
         self.record = record
@@ -46,9 +54,11 @@ final class PairMaker {
         includesOneWorker = scope.includesOneWorker
     }
 
-    /// The most pairs that `make` should get at once. Each holds a copy of the rows until its twins have trained.
+    /// The most pairs that `make` should get at once. Each holds a copy of the rows and the order of its updates
+    /// until its twins have trained.
     var mostAtOnce: Int {
-        let affordable = runs.run.spareModelBytes / max(1, runs.run.movedBytes)
+        let orderBytes = Int(record.updates).multiplied(by: plan.orderBytesPerUpdate)
+        let affordable = runs.run.spareModelBytes / max(1, runs.run.movedBytes + orderBytes)
         return finishedOrder == nil ? 1 : max(1, min(affordable, 8, max(2, passes.team.count)))
     }
 
@@ -72,22 +82,24 @@ final class PairMaker {
     /// Number 0 is the finished run.
     private func makeRepeat(_ number: Int) throws -> Repeat {
         let runs = try runs.repetition(number, team: passes.team)
-        let order = number == 0 ? finishedOrder ?? AppliedOrder() : AppliedOrder()
+        let order =
+            number == 0 ? finishedOrder ?? AppliedOrder() : AppliedOrder(mostUpdates: finishedOrder?.mostUpdates ?? 0)
         var result = resultOfFinishedRun
         var seconds = record.seconds
         var updates = record.updates
+        var staleness = record.staleness
         if number > 0 {
             let run = runs.run.changing { $0.attached.appliedOrder = finishedOrder == nil ? nil : order }
             let pass = try passes.make(run, epochs: length.epochs) { _ in true }
             result = self.result(of: pass)
             seconds = pass.seconds
             updates = pass.updates
+            staleness = pass.result.staleness
         }
+        if staleness.countsTau { histograms.append(staleness.all.histogram) }
         guard finishedOrder != nil else { return Repeat(runs: runs, result: result, order: order) }
         if plan.run.workers == 1 { order.extend(to: Int(updates), workers: 1) }
-        guard order.isComplete, !order.ranks.isEmpty else {
-            throw InputError(at: "the run", "made more updates than its logs could hold")
-        }
+        guard order.isComplete, !order.ranks.isEmpty else { throw Self.tooManyUpdates }
         // The twins must go on, or they would never meet a later step that is too large even without staleness.
         if result.hasDiverged { order.extend(to: length.updates(of: plan), workers: plan.run.workers) }
         let alone = number == 0 && includesOneWorker ? nil : try speedAlone(in: runs, after: seconds)
