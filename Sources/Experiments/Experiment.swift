@@ -33,9 +33,10 @@ public final class Experiment {
     }
 
     /// Each element of `series` holds the runs of one request, one per seed. Runs with the same placement as `team`
-    /// reuse its threads.
-    package init(_ series: [[PreparedRun]], on machine: Topology, team: WorkerTeam) {
+    /// reuse its threads. A study's searches and repeats are to end by `deadline`.
+    package init(_ series: [[PreparedRun]], on machine: Topology, team: WorkerTeam, deadline: Deadline? = nil) {
         scheduler = RunScheduler(series, on: machine, team: team)
+        scheduler.deadline = deadline
         mostAtOnce = machine.defaultWorkerCount
     }
 

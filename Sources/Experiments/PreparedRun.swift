@@ -55,9 +55,23 @@ public struct PreparedRun: Sendable {
     package var origin = Origin()
     /// The extra runs of the `StalenessStudy` that follows this run; nil if none follows.
     package var study: StudyScope?
-    /// If a search or a theorem chooses the step size of a study's run: the same runs with one worker, for all seeds.
-    /// They are never made, but their step size is that of the single worker with which the study compares this run.
+    /// In a study: the same runs with one worker, for all seeds. They are never made, but searches begin with them.
     package var seriesWithOneWorker: [PreparedRun] = []
+    /// Whether a search or a theorem chooses the step size, so that the pairs need its choice for one worker.
+    package var needsStepOfSingle = false
+    /// Whether the study searches for the rows that this run needs. The scheduler then sets `race`.
+    package var entersRace = false
+    var race: Race?
+    /// The most updates whose order twins can keep in memory.
+    package var mostOrderedUpdates = Int.max
+    /// The real time that the run and its fewest repeats are expected to take.
+    package var reservedSeconds = 0.0
+    var allowance: Allowance?
+    /// Whether the user has chosen the step size, or a way to find it. Otherwise the searches of a study tune it.
+    let hasGivenStep: Bool
+    /// Whether a host program supplies an algorithm, a codec, an optimizer or a schedule.
+    package let hasHostedParts: Bool
+    package var callsHost: Bool { hasHostedParts || problem is HostedProblem }
     /// Identifies a run to the other MPI processes. `number` is its index among the variant's runs with N workers.
     package typealias Place = (variant: Int, workers: Int, number: Int)
     package var place: Place?
@@ -72,6 +86,8 @@ public struct PreparedRun: Sendable {
     /// The result of the search for the step size.
     private var tuning: StepSizeTuning?
 
+    /// Whether a study has yet to find the best step size.
+    package private(set) var awaitsBestStep: Bool
     /// Whether a pilot has yet to find the step size.
     private(set) var awaitsPilot = false
     let pilotsMomentum: Bool
@@ -162,7 +178,10 @@ public struct PreparedRun: Sendable {
         self.identity = identity
         self.needs = needs
         placement = team
-        isTuned = request.tunesStepSize
+        isTuned = request.tunesStepSize || request.findsBestStep
+        awaitsBestStep = request.findsBestStep
+        hasGivenStep = request.hasGivenStep
+        hasHostedParts = request.hasHostedParts
         safeStepSize = options.stepSize.start
         pilotsMomentum = request.pilotsMomentum
         pilotStepFactor = request.pilotStepFactor
@@ -218,7 +237,15 @@ public struct PreparedRun: Sendable {
         options.stepSize = tuner?.schedules.first { $0.description == tuning.schedule } ?? options.stepSize
         self.tuning = tuning
         tuner = nil
+        awaitsBestStep = false
         options.stepSize.start = tuning.stepSize
+    }
+
+    /// Gives up the search for the best step size.
+    mutating func keepUsualStep() {
+        awaitsBestStep = false
+        origin.notes.append(
+            Note("\(Setting("budget")) left no time to tune some runs, so they have the step size auto"))
     }
 
     /// A copy of this run with the given initial step size; nil means `auto`. `momentum` is ignored unless the pilot
@@ -257,7 +284,7 @@ public struct PreparedRun: Sendable {
     }
 
     /// Whether tuning or a pilot has yet to find the step size.
-    var awaitsStepSize: Bool { tuner != nil || awaitsPilot }
+    var awaitsStepSize: Bool { tuner != nil || awaitsPilot || awaitsBestStep }
 
     /// Whether a pilot has changed the step size since the run was checked.
     var hasPilotedStepSize: Bool { pilot != nil && options.stepSize.start != safeStepSize }
@@ -313,6 +340,8 @@ public struct PreparedRun: Sendable {
         message.add(pilot?.momentum)
         try options.clock.processes?.group.broadcast(message)
         var scope = study
+        scope?.deadline = allowance.map { Deadline(in: $0.seconds, on: $0.clock) }
+        let loadBefore = loadOfOthers(on: team)
         let rehearsal = try rehearse(&scope, team: team, stop: stop, progress: progress)
         let options = self.options(for: scope)
         var result: TrainingResult
@@ -324,10 +353,16 @@ public struct PreparedRun: Sendable {
         if let again = try fallback(after: result, team: team) {
             return try again.make(team: team, stop: stop, checkpoint: checkpoint, progress: progress)
         }
-        var notes = try scope.map { try explain(&result.record, options, $0, team: team, stop: stop) } ?? []
+        // A single look at the cores may catch a short disturbance.
+        result.record.loadOfOthers = loadBefore.map { min($0, loadOfOthers(on: team) ?? $0) }
+        let race = rehearsal == nil ? race : nil
+        var notes = try scope.map { try explain(&result.record, options, $0, race: race, team: team, stop: stop) } ?? []
         if let rehearsal {
-            result.record.pairs = rehearsal.pairs
+            result.record.takeRepeats(of: rehearsal.record)
             notes += rehearsal.notes
+        }
+        if options.attached.appliedOrder != nil {
+            result.record.estimatedMemoryBytes? += Int(result.record.updates) * needs.orderBytesPerUpdate
         }
         result.record = completed(result.record)
         result.record.notes += notes

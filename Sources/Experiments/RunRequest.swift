@@ -61,6 +61,11 @@ public struct RunRequest {
     package var coresForWorkerTrial: Int?
     /// Tests set this to supply the speeds that a timing trial of layouts would otherwise measure.
     var trialTiming: WorkerCountTrial.Timing?
+    /// Whether a staleness study tunes the step size by complete runs. The schedule in `options` must fall linearly.
+    package var findsBestStep = false
+    /// See `PreparedRun`.
+    package var hasGivenStep = true
+    package var hasHostedParts = false
     /// Whether the pilot also tries Nesterov momentum. The options must have plain SGD.
     package var pilotsMomentum = false
     /// Set if the run continues a saved model. The pilot finds a step size for a new model, and the run multiplies that
@@ -121,6 +126,7 @@ public struct RunRequest {
                 (options.stepSize.start == nil ? "" : "pilot from ") + options.stepSize.description(calling: "pilot")
         }
         if hasPilot, let pilotStepFactor { identity[.stepSize]? += " x \(StepSize.rounded(pilotStepFactor))" }
+        if findsBestStep { identity[.stepSize] = options.stepSize.description(calling: "best") }
         if pilotsMomentum { identity[.optimizer] = "pilot" }
         if survey != nil { identity[.stepSize] = "theory" }
         return identity

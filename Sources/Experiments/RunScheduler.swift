@@ -4,6 +4,7 @@
 internal import Measurement
 internal import Messaging
 internal import Platform
+internal import Reporting
 internal import Training
 
 /// Executes the runs that have no record yet.
@@ -26,6 +27,12 @@ final class RunScheduler {
     /// The seconds per minibatch that the first run measured. Later runs reuse the value, so that the comparison is
     /// fair.
     private var computeSeconds: [Minibatch: Double] = [:]
+
+    /// When a study should have ended; nil for other experiments.
+    var deadline: Deadline?
+    private var spareTime: SpareTime?
+    private var singles = SingleWorkers()
+    private var races: [RunIdentity: Race] = [:]
 
     /// The trials that all searches for step sizes have made.
     private(set) var trialCount = 0
@@ -51,6 +58,10 @@ final class RunScheduler {
         let stop: StopRequest
         let checkpoint: ((RunRecord) -> Void)?
         let observer: ExperimentObserver
+
+        func limits(until deadline: Deadline?) -> SearchLimits {
+            SearchLimits(deadline: deadline, mostAtOnce: mostAtOnce, stop: stop)
+        }
     }
 
     /// Runs that have the same placement as `team` reuse its threads.
@@ -79,7 +90,7 @@ final class RunScheduler {
             if runs[index].awaitsPilot, let pilot = record.pilot {
                 for other in seeds[index] { runs[other].use(pilot) }
             }
-            guard runs[index].tuner != nil, let tuning = record.tuning else { continue }
+            guard runs[index].tuner != nil || runs[index].awaitsBestStep, let tuning = record.tuning else { continue }
             for other in seeds[index] { runs[other].use(tuning) }
         }
         for seeds in series where runs[seeds.lowerBound].workerChoice != nil {
@@ -97,12 +108,17 @@ final class RunScheduler {
         let call = Call(mostAtOnce: mostAtOnce, stop: stop, checkpoint: checkpoint, observer: observer)
         for index in runs.indices where records[index]?.status == .interrupted { records[index] = nil }
         func isMissing(_ index: Int) -> Bool { records[index] == nil && !skipped.contains(index) }
+        spareTime = deadline.map { SpareTime(until: $0, before: runs.indices.filter(isMissing).map { runs[$0] }) }
         func makeMissing(_ indices: [Int]) throws {
             let missing = indices.filter(isMissing)
-            for index in missing { try findBaseline(of: index, call) }
+            for index in missing {
+                try findBaseline(of: index, call)
+                try findRace(of: index, call)
+            }
             let jobs = missing.map { index in
                 Job(index: index) { result, team in
                     self.records[index] = result.record
+                    self.spareTime?.finish(self.runs[index])
                     observer.finished(index, result, team)
                 }
             }
@@ -131,26 +147,67 @@ final class RunScheduler {
             guard let result else { break }
             for index in seeds { runs[index].use(result) }
         }
+        for seeds in series where runs[seeds.lowerBound].awaitsBestStep { try findBestStep(of: seeds, call) }
         try chooseWorkers(of: series, stop: call.stop)
         let tuned = series.filter { runs[$0.lowerBound].tuner != nil }
         if !tuned.isEmpty { try Stage.tuning.time { try tune(tuned, call) } }
+    }
+
+    private func findBestStep(of seeds: Range<Int>, _ call: Call) throws {
+        let first = bySeed(seeds)[0]
+        // On the virtual clock, the budget must not change a run.
+        let deadline = runs[first].options.clock.kind.isVirtual ? nil : spareTime?.forTuning(runs[first])
+        try unlessStopped(call) {
+            let run = try withComputeTime(runs[first], call)
+            let tuning = try Stage.tuning.time { try singles.tuning(of: run, call.limits(until: deadline)) }
+            trialCount += tuning?.trials.count ?? 0
+            for index in seeds { if let tuning { runs[index].use(tuning) } else { runs[index].keepUsualStep() } }
+        }
+    }
+
+    /// Gives a study's run its target and its baseline, which all runs on the same problem and clock share.
+    private func findRace(of index: Int, _ call: Call) throws {
+        guard runs[index].entersRace else { return }
+        let key = runs[index].identity.ofRace
+        try unlessStopped(call) {
+            if races[key] == nil {
+                let all = runs.indices.filter { runs[$0].identity.ofRace == key }
+                let entrants = all.filter { runs[$0].entersRace }
+                for other in entrants { try findBaseline(of: other, call) }
+                let timed = try entrants.map { try withComputeTime(runs[$0], call) }
+                let limits = call.limits(until: spareTime?.forRace(of: all.count))
+                races[key] = try Stage.controls.time { try RacePlanner(timed, singles: singles, limits).race() }
+            }
+            runs[index].race = races[key]
+        }
+    }
+
+    /// Makes a search, which a stop request ends by an error.
+    private func unlessStopped(_ call: Call, _ search: () throws -> Void) throws {
+        guard !call.stop.isRequested else { return }
+        call.observer.progress(nil)
+        do { try search() } catch  where call.stop.isRequested {}
     }
 
     /// Tells the study of a run which step size the same search finds for one worker. The experiment may have made that
     /// search already.
     private func findBaseline(of index: Int, _ call: Call) throws {
         let singles = runs[index].seriesWithOneWorker
-        guard let identity = singles.first?.identity else { return }
+        guard runs[index].needsStepOfSingle, let identity = singles.first?.identity else { return }
         func isSearched(_ run: PreparedRun) -> Bool { run.identity == identity && !run.awaitsStepSize }
         var single = runs.first(where: isSearched) ?? searchedBaselines.first(where: isSearched)
         if single == nil {
             let search = RunScheduler([singles], on: machine, team: team)
             search.computeSeconds = computeSeconds
+            search.singles = self.singles
+            search.spareTime = spareTime
             try search.findStepSizes(of: search.series, call)
             searchedBaselines.append(search.runs[0])
             single = search.runs[0]
         }
         runs[index].study?.searchedWithOneWorker = single?.options
+        runs[index].seriesWithOneWorker = [single].compactMap(\.self)
+        runs[index].needsStepOfSingle = false
     }
 
     /// Gives all seeds of these series their final workers and layout, unless a stop is requested.
@@ -222,7 +279,10 @@ final class RunScheduler {
 
     /// Returns how many runs can execute concurrently, from 1 to `most`. Each run has `workers` workers and needs
     /// `bytes` of memory.
-    static func width(_ most: Int, bytes: Int, workers: Int, freeBytes: Int?, freeAddresses: Int?) -> Int {
+    static func width(
+        _ most: Int, bytes: Int, workers: Int, freeBytes: Int? = availableMemoryBytes(),
+        freeAddresses: Int? = availableAddressBytes()
+    ) -> Int {
         // The stack of each rank takes two of the 65,530 mappings that Linux allows by default. Each of a run's two
         // threads reserves addresses for its stack and for an arena of malloc.
         let addresses = bytes + (workers << 19) + (160 << 20)
@@ -230,18 +290,24 @@ final class RunScheduler {
         return max(1, fitting.reduce(16_384 / workers, min))
     }
 
-    private func minibatch(_ index: Int) -> Minibatch {
-        let options = runs[index].options
-        return Minibatch(
-            rows: options.batchSize, parameters: runs[index].problem.parameterCount,
-            isVirtual: options.clock.kind.isVirtual)
+    private func minibatch(_ run: PreparedRun) -> Minibatch {
+        Minibatch(
+            rows: run.options.batchSize, parameters: run.problem.parameterCount,
+            isVirtual: run.options.clock.kind.isVirtual)
     }
 
-    /// The run for `job`, with the computation time that an earlier run has measured.
-    private func run(_ job: Job) -> PreparedRun {
-        var run = job.stepSize.map(runs[job.index].trial) ?? runs[job.index]
+    /// The run for `job`, if `width` runs are made at once.
+    private func run(_ job: Job, width: Int = 1) -> PreparedRun {
+        var run = withKnownComputeTime(job.stepSize.map(runs[job.index].trial) ?? runs[job.index])
+        run.allowance = spareTime?.allowance(of: run, width: width)
+        return run
+    }
+
+    /// The run with the computation time that an earlier run has measured.
+    private func withKnownComputeTime(_ run: PreparedRun) -> PreparedRun {
+        var run = run
         if run.options.clock.kind.isModel, run.options.clock.computeSeconds == nil,
-            let seconds = computeSeconds[minibatch(job.index)]
+            let seconds = computeSeconds[minibatch(run)]
         {
             run.options.clock.computeSeconds = seconds
             run.options.clock.computeWasMeasured = true
@@ -249,10 +315,24 @@ final class RunScheduler {
         return run
     }
 
+    /// The same for a search, whose many runs would each measure that time. One short run measures it if none has yet.
+    private func withComputeTime(_ run: PreparedRun, _ call: Call) throws -> PreparedRun {
+        let clock = run.options.clock
+        if clock.kind.isModel, clock.computeSeconds == nil, !clock.straggler.isTrace,
+            computeSeconds[minibatch(run)] == nil
+        {
+            let runs = CompleteRuns(Contestant(run), call.limits(until: nil))
+            computeSeconds[minibatch(run)] = try runs.timed(rows: runs.contestant.fewestRows).computeSeconds
+        }
+        var timed = withKnownComputeTime(run)
+        timed.seriesWithOneWorker = run.seriesWithOneWorker.map(withKnownComputeTime)
+        return timed
+    }
+
     /// Stores the computation time that this run measured, for later runs to reuse.
     private func learn(from record: RunRecord, of index: Int) {
-        if let exchange = record.exchange, exchange.computeWasMeasured, computeSeconds[minibatch(index)] == nil {
-            computeSeconds[minibatch(index)] = exchange.computeSeconds
+        if let exchange = record.exchange, exchange.computeWasMeasured, computeSeconds[minibatch(runs[index])] == nil {
+            computeSeconds[minibatch(runs[index])] = exchange.computeSeconds
         }
     }
 
@@ -267,7 +347,7 @@ final class RunScheduler {
     }
 
     private func makeTogether(_ jobs: [Job], width: Int, _ call: Call) throws {
-        let tasks = jobs.map { run($0) }
+        let tasks = jobs.map { run($0, width: width) }
         try tasks.makeSideBySide(width: width, stop: call.stop) { ended in
             for (index, var result) in ended {
                 // Record the requested placement, as a run that executes alone does.

@@ -7,9 +7,7 @@ extension [PreparedRun] {
     /// How many of these runs can execute concurrently: 1 to `most`.
     func width(most: Int) -> Int {
         guard count > 1, let bytes = map(\.memoryBytes).max(), let workers = map(\.workers).max() else { return 1 }
-        return RunScheduler.width(
-            most, bytes: bytes, workers: workers, freeBytes: availableMemoryBytes(),
-            freeAddresses: availableAddressBytes())
+        return RunScheduler.width(most, bytes: bytes, workers: workers)
     }
 
     /// Executes the runs, `width` at a time. `take` is called periodically on the calling thread, with the runs that
@@ -20,9 +18,12 @@ extension [PreparedRun] {
         try makeSideBySide(width: width, stop: stop, by: { try $0.make(team: $1, stop: $2) }, take)
     }
 
+}
+
+extension Array where Element: Sendable {
     /// Executes the runs by calling `make`, `width` at a time. Each call gets a team of one thread.
     func makeSideBySide<Result: Sendable>(
-        width: Int, stop: StopRequest, by make: @Sendable (PreparedRun, WorkerTeam, StopRequest) throws -> Result,
+        width: Int, stop: StopRequest, by make: @Sendable (Element, WorkerTeam, StopRequest) throws -> Result,
         _ take: ([(index: Int, result: Result)]) -> Void
     ) throws {
         let queue = Locked((next: 0, ended: [(index: Int, result: Result)](), failure: (any Error)?.none))

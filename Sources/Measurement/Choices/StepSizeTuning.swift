@@ -20,6 +20,15 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         /// The mean `objective` of all seeds, if all were run and none has diverged.
         package var meanObjective: Double?
 
+        /// A trial of which only the final loss is known.
+        package init(stepSize: Double, schedule: String, loss: Double) {
+            self.stepSize = stepSize
+            self.schedule = schedule
+            objective = loss.isFinite ? loss : nil
+            testLoss = nil
+            secondsToTarget = nil
+        }
+
         /// Summarises one trial run. If `endsByChance` is set, the final value is noisy, so the objective is the
         /// highest value in the last third of the evaluations.
         package init(
@@ -53,8 +62,13 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
     /// True if some training rows were held out, and the trials were ranked by their loss on these rows; otherwise nil.
     package var byHeldOutRows: Bool?
 
+    /// True if a study has ranked the trials by their loss on the test rows; otherwise nil.
+    package var byTestRows: Bool?
+
     /// The name of the loss by which the trials were ranked.
-    package var lossName: String { byHeldOutRows == true ? "held-out loss" : "training loss" }
+    package var lossName: String {
+        if byHeldOutRows == true { "held-out loss" } else if byTestRows == true { "test loss" } else { "training loss" }
+    }
 
     package init(_ trials: [Trial], best: Trial, seed: UInt64) {
         self.trials = trials

@@ -13,14 +13,22 @@ package final class AppliedOrder: @unchecked Sendable {
     package private(set) var staleness: [UInt32] = []
     /// For each worker, the numbers of its minibatches whose gradients the server has dropped, in increasing order.
     package var droppedMinibatches: [[UInt64]] = []
-    /// Whether the workers' logs had room for all updates.
+    /// Whether the workers' logs and the memory had room for all updates.
     package private(set) var isComplete = true
+    /// The order gives up at this many updates, because more would not fit into memory.
+    package let mostUpdates: Int
 
-    package init() {}
+    package init(mostUpdates: Int = .max) { self.mostUpdates = mostUpdates }
+
+    private func hasRoom(for added: Int) -> Bool {
+        if added > mostUpdates - ranks.count { isComplete = false }
+        return isComplete
+    }
 
     /// Appends updates until there are `count`. The workers make them in turn.
     package func extend(to count: Int, workers: Int) {
         let added = max(0, count - ranks.count)
+        guard hasRoom(for: added) else { return }
         ranks += (0..<added).lazy.map { UInt16($0 % workers) }
         if !staleness.isEmpty { staleness += repeatElement(UInt32(workers - 1), count: added) }
     }
@@ -38,6 +46,7 @@ package final class AppliedOrder: @unchecked Sendable {
     package func append(_ traces: [UpdateTrace], end: UInt64, withStaleness: Bool) {
         let first = ranks.count
         let count = Int(end - (traces.first?.start ?? end))
+        guard hasRoom(for: count) else { return }
         ranks += repeatElement(0, count: count)
         if withStaleness { staleness += repeatElement(0, count: count) }
         var found = 0
@@ -58,7 +67,7 @@ package final class AppliedOrder: @unchecked Sendable {
     package func append(_ logs: [UpdateProbe]) {
         var times = logs.map(WriteTimes.init)
         var next = Heap(times.indices.compactMap { rank in times[rank].next().map { Write(time: $0, rank: rank) } })
-        while let first = next.min {
+        while let first = next.min, hasRoom(for: 1) {
             ranks.append(UInt16(first.rank))
             if let time = times[first.rank].next() {
                 next.replaceMin(with: Write(time: time, rank: first.rank))

@@ -11,6 +11,10 @@ package enum Probing: Sendable {
     case forTrial
     /// To compute speed-ups, which compare the times to a loss that is only chosen after all runs.
     case forSpeedUp
+    /// Like `forTarget`, but the regular evaluations are those of `forSpeedUp`.
+    case besideSpeedUp
+
+    var comparesTimesToLoss: Bool { self == .forSpeedUp || self == .besideSpeedUp }
 }
 
 /// The probes of a run of ranks. Each probe splits a regular segment in two.

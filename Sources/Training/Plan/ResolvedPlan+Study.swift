@@ -14,9 +14,9 @@ extension ResolvedPlan {
     /// Whether a `StalenessStudy` can repeat this run. False for replays, and if the passes would need other processes.
     var mayBeRepeated: Bool { run.options.clock.processes == nil && run.options.replay == nil }
 
-    /// Whether a study can also time variations of the run, at any moment. It cannot with a host program's model or
-    /// algorithm, which keeps a state for the latest run.
-    var mayBeTimed: Bool { mayBeRepeated && !run.capabilities.isHosted && run.options.algorithm.hosted == nil }
+    /// Whether a study can also time variations after the run. It cannot with a host program's model or algorithm,
+    /// which keeps a state for the latest run.
+    private var mayBeTimed: Bool { mayBeRepeated && !run.capabilities.isHosted && run.options.algorithm.hosted == nil }
 
     /// Whether a pass can measure the gradient error.
     var comparesGradients: Bool { mayBeTimed && (algorithm as? any GradientComparing)?.comparesGradients == true }
@@ -37,6 +37,23 @@ extension ResolvedPlan {
     var hasTwin: Bool {
         let knowsOrder = run.options.needsStaleness && (run.options.staleness != .off || run.workers == 1)
         return mayBeRepeated && knowsOrder && (algorithm is any TwinnedInPlace || algorithm is any TwinnedByRanks)
+    }
+
+    /// Whether the algorithm does what `delayed-sgd` does with the same delays, apart from lost writes.
+    var isPlainSGDWithDelays: Bool {
+        let options = run.options
+        guard hasTwin, options.partition == nil, options.exchange.codec == nil, options.exchange.attack == nil,
+            options.faults.isNone
+        else { return false }
+        guard let server = algorithm as? any TwinnedByRanks else { return true }
+        return server.delayed.isConstant && server.appliesEachGradientUnchanged
+    }
+
+    /// The bytes for each update that twins keep at the same time. There are four orders: those of the run and of a
+    /// repeat, with room to grow, and two for one worker.
+    var orderBytesPerUpdate: Int {
+        let entry = (algorithm as? any TwinnedByRanks)?.delayed.isConstant == false ? 6 : 2
+        return 5 * entry + 4
     }
 
     /// The rows that the run is to train on, unless it ends early.

@@ -134,6 +134,11 @@ extension ProblemEvaluator {
     }
 }
 
+extension EvaluationFigures {
+    /// Like `sample`, but for the test rows. Only the library's own problems know it.
+    package static var testSample: EvaluationFigures { EvaluationFigures(rawValue: 32) }
+}
+
 /// An evaluator that is assembled from closures for the training rows, the test rows, the gradient and the penalty.
 final class DatasetEvaluator: ProblemEvaluator {
     /// Evaluates one data set. Only `auc` and `sample` in `figures` affect it.
@@ -183,11 +188,12 @@ final class DatasetEvaluator: ProblemEvaluator {
     ) throws(InputError) -> (train: Evaluation?, test: Evaluation?, penalty: Double) {
         if figures.contains(.gradient) { try self.gradient(parameters, &gradient) }
         if !figures.isDisjoint(with: [.training, .heldOut]) { evaluations += 1 }
-        // If there are test rows, the AUC is computed only on the test rows. Test rows are never sampled.
+        // If there are test rows, the AUC is computed only on the test rows.
         let onTrain = test == nil ? figures : figures.subtracting(.auc)
+        let onTest = figures.contains(.testSample) ? figures.union(.sample) : figures.subtracting(.sample)
         return (
             figures.contains(.training) ? train(parameters, onTrain) : nil,
-            figures.contains(.heldOut) ? test?(parameters, figures.subtracting(.sample)) : nil, penalty(parameters)
+            figures.contains(.heldOut) ? test?(parameters, onTest) : nil, penalty(parameters)
         )
     }
 }

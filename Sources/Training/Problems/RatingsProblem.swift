@@ -88,7 +88,7 @@ public final class RatingsProblem: MinibatchProblem {
         let onTest = if let test { try RatingsEvaluator(data: test, shape: shape) } else { nil as RatingsEvaluator? }
         return DatasetEvaluator(
             train: { onTrain.evaluate($0, team: team, onSample: $1.contains(.sample)) },
-            test: onTest.map { test in { x, _ in test.evaluate(x, team: team) } },
+            test: onTest.map { test in { test.evaluate($0, team: team, onSample: $1.contains(.sample)) } },
             gradient: { onTrain.gradient(of: $0, into: &$1) }, penalty: onTrain.penalty)
     }
 

@@ -30,7 +30,7 @@ package final class StalenessStudy {
     /// Adds the results to the run's record, and returns notes on what the time limit has shortened. A result is absent
     /// if its runs do not fit into memory, or if a stop is requested before their end.
     @discardableResult package func explain(_ record: inout RunRecord, _ scope: StudyScope) -> [Note] {
-        let deadline = scope.hasGivenPairs ? nil : scope.seconds.map { monotonicNanoseconds(in: $0) }
+        let deadline = scope.hasGivenPairs ? nil : scope.deadline
         guard record.updates > 0, !passes.stop.isRequested else { return [] }
         let run = runToRepeat(record)
         if plan.isDisturbedBaseline {
@@ -39,14 +39,13 @@ package final class StalenessStudy {
         if scope.explainsRun && plan.comparesGradients && record.staleness.counts == .staleness {
             try? addControls(of: asLong(run, as: record), to: &record, scope)
         }
-        return scope.pairCounts.isEmpty ? [] : addPairs(of: run, to: &record, scope, deadline: deadline)
+        return scope.pairCount == 0 ? [] : addPairs(of: run, to: &record, scope, deadline: deadline)
     }
 
     /// The original run without its outputs and its rules on the loss.
     private func runToRepeat(_ record: RunRecord) -> RunPlan {
         var options = options.withoutOutputs
         options.clock.computeSeconds = options.clock.computeSeconds ?? record.exchange?.computeSeconds
-        if options.pausesDelayClients { options.evaluationsPerEpoch = 0 }
         return RunPlan(problem: problem, workers: plan.run.workers, options: options)
     }
 
@@ -56,7 +55,8 @@ package final class StalenessStudy {
         return hasStopped && record.seconds > 0 ? run.changing { $0.maxSeconds = record.seconds } : run
     }
 
-    private func addPairs(of run: RunPlan, to record: inout RunRecord, _ scope: StudyScope, deadline: UInt64?) -> [Note]
+    private func addPairs(of run: RunPlan, to record: inout RunRecord, _ scope: StudyScope, deadline: Deadline?)
+        -> [Note]
     {
         let order = plan.hasTwin && record.staleness.counts == .staleness ? options.attached.appliedOrder : nil
         let name = options.algorithm.name
@@ -64,6 +64,7 @@ package final class StalenessStudy {
         defer { record.pairs = pairs }
         do {
             let maker = try PairMaker(run, repeating: plan, record, order: order, scope, passes: passes)
+            defer { record.setDelaysOfRepeats(maker.histograms.prefix(pairs.count)) }
             if try maker.append(to: &pairs, scope, deadline: deadline) { return [] }
             return [Note("\(Setting("budget")) left time for fewer repeats than planned")]
         } catch {
@@ -75,7 +76,7 @@ package final class StalenessStudy {
     /// Adds the gradient error and the control runs.
     private func addControls(of run: RunPlan, to record: inout RunRecord, _ scope: StudyScope) throws {
         guard scope.needsGradientError || plan.sharingOneModel != nil else { return }
-        let seconds = scope.seconds
+        let seconds = scope.deadline.map { max(0, $0.secondsLeft) }
         // The rows are moved once for all passes, and the probe must have them in the same order. An order variant may
         // wrap the problem, so each of its passes orders the rows itself.
         let run = run.options.orderVariant == nil ? try run.movingRows(team: passes.team) : run
@@ -114,22 +115,5 @@ package final class StalenessStudy {
             passes: passes, run: run, stepSize: plan.step.size, record: record, remedies: algorithm.remedies(for: run),
             mostSeconds: mostSeconds ?? .infinity
         ).measure()
-    }
-
-    /// Estimates the real time of an epoch, from trials of about `seconds`.
-    package func timeEpochs(in seconds: Double, needsOneWorker: Bool) throws -> EpochTimes {
-        var options = options.withoutOutputs
-        options.attached.isTrial = true
-        options.maxSeconds = seconds
-        // The run will move its rows to a random order, and then read them in blocks.
-        if options.order == .shuffleOnce { options.order = .blocks }
-        func time(_ run: RunPlan) throws -> Double {
-            let pass = try passes.make(run, epochs: 1)
-            let share = Double(max(1, pass.result.samples)) / Double(problem.rowCount)
-            return max(1e-9, pass.setUpSeconds + (pass.seconds - pass.setUpSeconds) / share)
-        }
-        let run = RunPlan(problem: problem, workers: plan.run.workers, options: options)
-        let own = try time(run)
-        return EpochTimes(own: own, alone: needsOneWorker && run.workers > 1 ? try time(run.alone) : own)
     }
 }

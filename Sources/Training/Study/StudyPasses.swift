@@ -23,10 +23,11 @@ struct StudyPasses {
         let setUpSeconds: Double
         /// How the last epoch ended.
         let end: SegmentEnd
-        /// The final loss, if it was requested and all gradients were finite.
-        let loss: Double?
+        /// The final evaluation, if it was requested and all gradients were finite.
+        let figures: ModelFigures?
         let result: RunnerResult
 
+        var loss: Double? { (figures?.test ?? figures?.train)?.loss }
         var updates: UInt64 { totals.last?.updates ?? 0 }
         var seconds: Double { totals.last?.seconds ?? 0 }
         var rowsPerSecond: Double? { seconds > 0 ? Double(result.samples) / seconds : nil }
@@ -42,8 +43,11 @@ struct StudyPasses {
     }
 
     /// Trains for the first `epochs` of `run`. `evaluates` says whether the loss is needed, given how the pass ended.
-    /// Throws if a stop is requested, or if no update is made.
-    func make(_ run: RunPlan, epochs: Int = .max, evaluates: (SegmentEnd) -> Bool = { _ in false }) throws -> Pass {
+    /// Throws if a stop is requested, or if no update is made. By default, it evaluates the loss that a record reports.
+    func make(
+        _ run: RunPlan, epochs: Int = .max, figures wanted: EvaluationFigures? = nil,
+        evaluates: (SegmentEnd) -> Bool = { _ in false }
+    ) throws -> Pass {
         let threads = try threads(for: run)
         let plan = try ResolvedPlan.resolve(run.problem, workers: run.workers, run.options, team: threads.team)
         let runner = try plan.layOut(team: threads.team, ranks: threads.ranks, stop: stop).runner
@@ -59,13 +63,13 @@ struct StudyPasses {
             totals.append((state.updates, state.seconds))
         }
         let needsLoss = end != .notFinite && evaluates(end) && !stop.isRequested
-        let figures = needsLoss ? try runner.figures(run.rowsOfLoss, ofKept: false) : nil
+        let figures = needsLoss ? try runner.figures(wanted ?? run.rowsOfLoss, ofKept: false) : nil
         runner.keep()
         let result = try runner.finish(state, .interrupted)
         if stop.isRequested || state.updates == 0 { throw CancellationError() }
         return Pass(
             totals: totals, epochs: state.epochs, setUpSeconds: state.orderSeconds, end: end,
-            loss: (figures?.test ?? figures?.train)?.loss, result: result)
+            figures: figures, result: result)
     }
 
     /// The threads for `run`. A single worker gets the CPUs of the first threads.

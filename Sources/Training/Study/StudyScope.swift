@@ -2,14 +2,9 @@
 
 /// The extra runs that `StalenessStudy` makes for one run, as far as they apply to its algorithm.
 package struct StudyScope: Sendable {
-    /// The default numbers of pairs. Three give an interval that is of some use, and cost little. Twenty-four make it
-    /// almost six times as narrow.
-    package static let usualPairCounts = [3, 8, 24]
-
-    /// The numbers of pairs after which the study may end, in increasing order. It ends as soon as it knows the price
-    /// and the cost of staleness well enough. Empty for no pairs.
-    package var pairCounts: [Int] = []
-    /// The number of pairs below which `seconds` does not go. Two are the fewest that give an error.
+    /// The number of pairs; 0 for none.
+    package var pairCount = 0
+    /// The number of pairs below which `deadline` does not go. Two are the fewest that give an error.
     package var fewestPairs = 2
     /// Whether to time the control runs, and to measure the gradient error if that is needed.
     package var explainsRun = false
@@ -20,9 +15,9 @@ package struct StudyScope: Sendable {
     package var searchedWithOneWorker: TrainingOptions?
     /// Whether the runs call the code of a host program, which can serve only one run at a time.
     package var callsHost = false
-    /// The real time for all extra runs; nil for no limit.
-    package var seconds: Double?
-    /// Whether the user gave the number of pairs, so that `seconds` does not reduce it.
+    /// When all extra runs should have ended; nil for no limit.
+    package var deadline: Deadline?
+    /// Whether the user gave the number of pairs, so that `deadline` does not reduce it.
     package var hasGivenPairs = false
 
     package init() {}

@@ -24,7 +24,7 @@ func studiedPairs(
     _ change: (inout TrainingOptions) throws -> Void = { _ in }
 ) throws -> [RunRecord.Pair] {
     var scope = StudyScope()
-    scope.pairCounts = [count]
+    scope.pairCount = count
     return try studied(problem, algorithm, workers: workers, scope, change).pairs
 }
 
@@ -38,7 +38,7 @@ func studied(
     options.order = .shuffled
     options.stepSize = StepSize(0.1, decay: 0.5)
     options.needsStaleness = true
-    options.attached.appliedOrder = scope.pairCounts.isEmpty ? nil : AppliedOrder()
+    options.attached.appliedOrder = scope.pairCount == 0 ? nil : AppliedOrder()
     try change(&options)
     var record = try trainingRun(problem, workers: workers, options).run().record
     let ranks = try TrainingRun.rankCount(problem: problem, workers: workers, options: options)

@@ -68,7 +68,7 @@ import Testing
 
     @Test func `each pair has its own seed, and the first has the run itself`() throws {
         var scope = StudyScope()
-        scope.pairCounts = [3]
+        scope.pairCount = 3
         let record = try studied(PlainLinearModel(.logistic).problem, "asgd", workers: 4, scope) {
             try $0.useFreeNetwork()
         }
@@ -76,24 +76,23 @@ import Testing
         #expect(Set(record.pairs.map(\.twin?.loss)).count == 3)
     }
 
-    @Test(arguments: [(0.001, 4), (0.3, 8)]) func `more pairs follow only while the cost is imprecise`(
-        stepSize: Double, count: Int
-    ) throws {
+    @Test(arguments: [0.001, 0.3]) func `the number of pairs does not depend on their results`(stepSize: Double) throws
+    {
         var scope = StudyScope()
-        scope.pairCounts = [4, 8]
+        scope.pairCount = 8
         let problem = try PlainLinearModel(.logistic, rows: 60, l2: 0).problem
         let record = try studied(problem, "delayed-sgd:law=constant:9", workers: 1, scope) {
             $0.stepSize = StepSize(stepSize)
         }
-        #expect(record.pairs.count == count)
+        #expect(record.pairs.count == 8 && record.delaysOfRepeats.last == [9, 8 * (120 - 9)])
     }
 
     @Test(arguments: [false, true]) func `a spent budget leaves two pairs, unless their number was given`(isGiven: Bool)
         throws
     {
         var scope = StudyScope()
-        scope.pairCounts = [5]
-        scope.seconds = 0
+        scope.pairCount = 5
+        scope.deadline = Deadline(in: 0)
         scope.hasGivenPairs = isGiven
         let record = try studied(PlainLinearModel(.logistic).problem, "delayed-sgd", workers: 1, scope) { _ in }
         #expect(record.pairs.count == (isGiven ? 5 : 2))
@@ -104,7 +103,7 @@ import Testing
     func `the twins of remedies use the rows that their runs applied`(algorithm: String, batchSize: Int) throws {
         let problem = LinearProblem(objective: LinearObjective(intercept: false), train: try disjointRows(240))
         var scope = StudyScope()
-        scope.pairCounts = [2]
+        scope.pairCount = 2
         let record = try studied(problem, algorithm, workers: 4, scope) {
             try $0.useFreeNetwork()
             $0.clock.straggler = try Straggler(parsing: "lognormal:0.7", ranks: 5, seed: 1)

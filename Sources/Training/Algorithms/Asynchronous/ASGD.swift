@@ -84,5 +84,7 @@ public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm {
 }
 
 extension ASGD: TwinnedByRanks, DelayingOwnGradients {
+    var appliesEachGradientUnchanged: Bool { true }
+
     static func removeDelays(from settings: inout SettingTree) { settings["pipelined"] = nil }
 }

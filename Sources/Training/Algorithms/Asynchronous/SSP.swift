@@ -56,4 +56,6 @@ public struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
     }
 }
 
-extension SSP: TwinnedByRanks {}
+extension SSP: TwinnedByRanks {
+    var appliesEachGradientUnchanged: Bool { true }
+}

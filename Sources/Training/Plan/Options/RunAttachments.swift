@@ -8,7 +8,7 @@ internal import Platform
 package struct RunAttachments: Sendable {
     /// Whether the run only measures the speed of its steps. It then does not shuffle the rows, and makes no other
     /// passes over them.
-    var isTrial = false
+    package var isTrial = false
     /// Whether the run is only set up to check that it could start.
     var isCheck = false
     /// The share of the planned epochs over which `StepSize.annealing` falls. It is below 1 if the run is meant to end
@@ -26,6 +26,8 @@ package struct RunAttachments: Sendable {
     var gradientProbe: GradientProbe?
     /// Receives the order of the updates, so that a twin can follow it.
     package var appliedOrder: AppliedOrder?
+    /// Pairs of a tau and its count. `delayed-sgd` draws its delays from them, instead of following its setting `law`.
+    package var delays: [[UInt64]]?
     /// The models that the workers of `hogwild` train in a control run of `StalenessStudy`; nil in other runs.
     var controlModels: ControlModels?
     /// Whether `hogwild` and `buckwild` count tau only while all workers train, ignoring the time in which some are

@@ -97,7 +97,7 @@ package struct RunDefaults: Sendable {
                     ? work : Double(summary.train.nonzeros) / Double(problem.rowCount) * work,
                 startsAtZero: options.startParameters == nil && problem.startsAtZero)
             options.epochsPerEvaluation = budget.epochsPerEvaluation
-            if options.attached.probing == .forSpeedUp, options.attached.maxComparedWorkers > 1,
+            if options.attached.probing.comparesTimesToLoss, options.attached.maxComparedWorkers > 1,
                 !problem.capabilities.isHosted
             {
                 // Evaluate about five times, to find when a loss is reached. Workers pause after each epoch anyway, so
@@ -106,7 +106,8 @@ package struct RunDefaults: Sendable {
             }
             options.trainLoss = budget.trainLoss
             options.samplesTrainingRows =
-                budget.samplesTrainingRows && !(options.attached.probing == .forSpeedUp && options.clock.kind.isVirtual)
+                budget.samplesTrainingRows
+                && !(options.attached.probing.comparesTimesToLoss && options.clock.kind.isVirtual)
             if options.pausesDelayClients { options.evaluationsPerEpoch = 0 }
         }
         if let parts = options.derived.epochParts {

@@ -23,11 +23,14 @@ package struct RunNeeds: Sendable {
     package private(set) var updates: Int?
     /// Whether the workers change one model in shared memory.
     package private(set) var isInPlace = false
-    /// Whether a `StalenessStudy` can repeat this run, and whether it can also time variations of it.
+    /// Whether a `StalenessStudy` can repeat this run.
     package let mayBeRepeated: Bool
-    package let mayBeTimed: Bool
     /// Whether a twin can follow the run's updates.
     package let hasTwin: Bool
+    /// See `ResolvedPlan`.
+    package let isPlainSGDWithDelays: Bool
+    package let orderBytesPerUpdate: Int
+    package let plannedRows: Double
 
     /// Throws the same errors as `TrainingRun.init`, without touching any memory. `evaluators` is the number of threads
     /// that evaluate.
@@ -38,7 +41,9 @@ package struct RunNeeds: Sendable {
         epochs = plan.run.options.epochs
         stepSize = plan.step.size.start ?? 1
         mayBeRepeated = plan.mayBeRepeated
-        mayBeTimed = plan.mayBeTimed
+        isPlainSGDWithDelays = plan.isPlainSGDWithDelays
+        orderBytesPerUpdate = plan.orderBytesPerUpdate
+        plannedRows = plan.plannedRows
         hasTwin = plan.hasTwin
         switch plan.workers {
         case .inPlace:

@@ -43,7 +43,7 @@ extension TrainingOptions {
     }
 
     /// The same training without stop rules, logs and traces. It pauses after each epoch.
-    var withoutOutputs: TrainingOptions {
+    package var withoutOutputs: TrainingOptions {
         var pass = self
         pass.targetLoss = nil
         pass.targetAccuracy = nil
@@ -61,6 +61,7 @@ extension TrainingOptions {
         pass.keptEvents = 0
         pass.attached.isOnlyRun = false
         pass.attached.appliedOrder = nil
+        if pass.pausesDelayClients { pass.evaluationsPerEpoch = 0 }
         return pass
     }
 

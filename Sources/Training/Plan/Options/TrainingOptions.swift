@@ -145,7 +145,7 @@ public struct TrainingOptions: Sendable {
     }
 
     /// B, or 1 if the algorithm has no batch size.
-    var rowsPerUpdate: Int { algorithm.facts.options.contains(.batchSize) ? batchSize : 1 }
+    package var rowsPerUpdate: Int { algorithm.facts.options.contains(.batchSize) ? batchSize : 1 }
     /// Whether lock-free workers record time stamps of their updates, to measure staleness.
     var stampsUpdates: Bool { algorithm.facts.options.contains(.stalenessEvery) && staleness != .off }
 

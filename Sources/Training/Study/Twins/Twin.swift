@@ -23,9 +23,15 @@ protocol TwinnedInPlace: SharedAlgorithm {
 protocol TwinnedByRanks: MessageAlgorithm {
     /// How the step size depends on the staleness.
     var delayed: DelayedStep { get }
+    /// Whether no gradient is corrected or dropped. Default: false.
+    var appliesEachGradientUnchanged: Bool { get }
 
     /// The algorithm's own update of `x`, without any delay. `samplers` has the rows of each worker.
     func freshUpdate(of x: Vector, _ samplers: [RowSampler], _ plan: RankPlan) throws(InputError) -> FreshUpdate
+}
+
+extension TwinnedByRanks {
+    var appliesEachGradientUnchanged: Bool { false }
 }
 
 extension TwinnedByRanks where Self: GradientServerAlgorithm {

@@ -27,6 +27,14 @@ struct DelayLaw: Sendable {
     /// The name of the recorded run from which these delays come, if the file gives one.
     private(set) var recordedRun: String?
 
+    /// Draws from pairs of a tau and its count, in increasing order of tau. Some count must be positive.
+    init(histogram: [[UInt64]]) {
+        let taus = histogram.map { Int(min($0[0], UInt64(Self.longest))) }
+        kind =
+            taus.count == 1
+            ? .constant(taus[0]) : .table(DelayTable(taus: taus, weights: histogram.map { Double($0[1]) }))
+    }
+
     /// Reads one of `forms`.
     ///
     /// `uniform` draws whole numbers from a range, `geometric` has P(tau) = (1 - ratio) ratio^tau, and `cyclic` repeats

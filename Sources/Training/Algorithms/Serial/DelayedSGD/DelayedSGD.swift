@@ -43,8 +43,9 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let chosen = try settings.integer("run", default: 0, in: 1...Int(Int32.max), orWord: "all", meaning: 0)
-        law = try DelayLaw(
+        let named = try DelayLaw(
             parsing: settings.take("law") ?? "constant:8", run: chosen > 0 ? chosen : nil, at: settings.place)
+        law = run.options.attached.delays.map(DelayLaw.init(histogram:)) ?? named
         probes = try settings.integer("probes", default: 0, in: 0...10_000)
         if probes > 0 && !run.problem.hasHessian {
             throw InputError(

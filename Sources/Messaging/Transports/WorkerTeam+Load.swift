@@ -2,7 +2,6 @@
 // threads run busy loops.
 
 import CPlatformShims
-import Messaging
 package import Platform
 
 extension WorkerTeam {

@@ -1,0 +1,127 @@
+// Derives the complete runs with which a study searches, from one of its runs. Any one thread may use this code.
+
+import DataRows
+import Losses
+import Messaging
+import Platform
+import Training
+
+/// An algorithm with N workers that can make a complete run of any length. Such a run takes shuffled rows, and its step
+/// size falls to 0 at its end.
+struct Contestant: Sendable {
+    /// The most memory for the past models of a replay.
+    private static let mostBytesOfDelays = 256 << 20
+
+    let problem: any MinibatchProblem
+    private(set) var workers: Int
+    private(set) var options: TrainingOptions
+    /// The threads that evaluate, and those of the ranks. Nil if any single thread can make the runs.
+    private(set) var threads: (team: Placement, ranks: Placement?)?
+    /// Whether the user has chosen `firstStep`, so that no other step size is tried.
+    let hasGivenStep: Bool
+    /// The given step size, or else `auto`.
+    let firstStep: Double
+    /// The rows of the study's own run.
+    let plannedRows: Double
+    let callsHost: Bool
+    private(set) var bytes: Int
+
+    init(_ run: PreparedRun) {
+        problem = run.problem
+        workers = run.needs.ranks == 1 ? 1 : run.workers
+        options = run.options.withoutOutputs
+        let isAlone = options.clock.kind.isVirtual || !options.clock.kind.isModel && run.needs.ranks == 1
+        threads = isAlone ? nil : (run.placement, run.rankPlacement)
+        hasGivenStep = run.hasGivenStep
+        firstStep = hasGivenStep ? run.options.stepSize.start ?? run.needs.stepSize : run.needs.stepSize
+        plannedRows = run.usualRows
+        callsHost = run.callsHost
+        bytes = run.memoryBytes
+        options.attached.isTrial = true
+        options.attached.annealedShare = 1
+        options.derived.epochParts = nil
+        options.derived.epochsOfStepSize = nil
+        options.maxSeconds = nil
+        options.rounds = nil
+        options.steps = nil
+        options.orderVariant = nil
+    }
+
+    /// The rows of one step of each worker.
+    var fewestRows: Double { Double(workers) * Double(options.rowsPerUpdate) }
+
+    var isReplay: Bool { options.attached.delays != nil }
+
+    /// The longest delay that a replay can hold in memory. It may have to keep a model for each step of the delay.
+    var longestDelay: UInt64 {
+        let floats = problem.hasSparseGradients ? problem.operationsPerRow * Double(options.rowsPerUpdate) : .infinity
+        let bytes = 4 * max(16, min(floats, Double(problem.parameterCount)))
+        return UInt64(Double(Self.mostBytesOfDelays) / bytes)
+    }
+
+    /// Plain SGD on one thread, whose delays are drawn from `histogram`. Their rarest ten-thousandth is shortened,
+    /// because it would take most of the memory.
+    func replaying(_ histogram: [[UInt64]]) -> Contestant {
+        var tail = histogram.reduce(0) { $0 + $1[1] } / 10_000
+        let usual = histogram.last { pair in
+            defer { tail -= min(tail, pair[1]) }
+            return pair[1] > tail
+        }
+        let longest = min(usual?[0] ?? 0, longestDelay)
+        var replay = self
+        replay.workers = 1
+        replay.threads = nil
+        replay.bytes += Int(Double(Self.mostBytesOfDelays) * Double(longest) / Double(max(1, longestDelay)))
+        replay.options.algorithm = Algorithm(DelayedSGD.self)
+        replay.options.attached.delays = histogram.map { [min($0[0], longest), $0[1]] }
+        replay.options.exchange = ExchangeOptions()
+        replay.options.needsStaleness = false
+        replay.options.clock.straggler = .none
+        // A host program that has only simulated runs starts no threads for its workers.
+        if !(callsHost && options.clock.kind.isVirtual) { replay.options.clock = ClockOptions() }
+        return replay
+    }
+
+    /// The options of a complete run. The seeds of its repeats are far from those of the study's other runs.
+    func complete(rows: Double, step: Double, repeat number: Int) -> TrainingOptions {
+        var run = options(rows: rows)
+        run.reseed(options.seed &+ UInt64(number + 1) &* 0xD1B5_4A32_D192_ED03)
+        run.order = .shuffled
+        run.staleness = .off
+        run.stepSize = StepSize(step, annealing: options.stepSize.annealing ?? .linear())
+        return run
+    }
+
+    /// The options of a run that only shows the speed and the delays of the study's own run.
+    func timed(rows: Double) -> TrainingOptions {
+        var run = options(rows: rows)
+        // The study's run moves its rows to a random order, and then reads them in blocks.
+        if run.order == .shuffleOnce { run.order = .blocks }
+        return run
+    }
+
+    private func options(rows: Double) -> TrainingOptions {
+        var run = options
+        let share = min(1, rows / plannedRows)
+        run.stepRule.warmUpEpochs *= share
+        run.stepRule.warmUpSteps = Int(share * Double(run.stepRule.warmUpSteps))
+        let epochs = rows / Double(problem.rowCount)
+        run.epochs = Int(min(1e9, max(1, epochs.rounded())))
+        if options.algorithm.facts.options.contains(.clock) {
+            run.steps = Int(min(1e9, max(1, (rows / fewestRows).rounded())))
+        } else if epochs < 0.67 {
+            let parts = (1 / epochs).rounded()
+            run.derived.epochParts = Int(parts)
+            run.attached.annealedShare = 1 / parts
+        }
+        return run
+    }
+
+    /// Starts the threads of the runs.
+    func teams() throws -> (team: WorkerTeam, ranks: WorkerTeam?) {
+        try (
+            WorkerTeam(placement: threads?.team ?? .unpinned(workers: 1)),
+            threads?.ranks.map { try WorkerTeam(placement: $0) }
+        )
+    }
+}

@@ -1,0 +1,37 @@
+// Makes a run that only tries something, for the searches of a study. Any one thread may use this code.
+
+package import Losses
+internal import Measurement
+package import Platform
+
+/// What a run has shown that makes no record, and evaluates at most its final model.
+package struct TrialResult: Sendable {
+    /// The number of rows whose gradients were computed.
+    package let rows: Double
+    /// The seconds of training on the run's clock, without ordering the rows.
+    package let seconds: Double
+    /// Nil if the loss was not requested, and infinite if the run has diverged.
+    package let testLoss, trainingLoss: Double?
+    /// Pairs of a tau and its count; nil if tau was not counted.
+    package let delays: [[UInt64]]?
+    /// The time of a minibatch on a modelled clock.
+    package let computeSeconds: Double?
+
+    /// Makes the run. The arguments are those of `TrainingRun`. Throws `CancellationError` if a stop is requested.
+    package init(
+        _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions, evaluating wanted: EvaluationFigures,
+        team: WorkerTeam, ranks: WorkerTeam?, stop: StopRequest
+    ) throws {
+        let run = RunPlan(problem: problem, workers: workers, options: options)
+        let pass = try StudyPasses(team: team, ranks: ranks, stop: stop).make(run, figures: wanted) { _ in
+            !wanted.isEmpty
+        }
+        func loss(_ found: Evaluation?) -> Double { found.map { $0.loss.isFinite ? $0.loss : .infinity } ?? .infinity }
+        rows = Double(pass.result.samples)
+        seconds = pass.seconds - pass.setUpSeconds
+        testLoss = wanted.contains(.heldOut) ? loss(pass.figures?.test) : nil
+        trainingLoss = wanted.contains(.training) ? loss(pass.figures?.train) : nil
+        delays = pass.result.staleness.countsTau ? pass.result.staleness.all.histogram : nil
+        computeSeconds = pass.result.exchange?.computeSeconds
+    }
+}
