@@ -47,6 +47,7 @@ package struct MachineLoad: Sendable {
                 || Double(run.staleness.parts?.interruptedUpdates ?? 0) > 3 * wakeUps
         }
         let shares = runs.contains(where: \.workersTookTurns) ? [] : telling.compactMap(\.staleness.interruptedShare)
-        self.init(mean: 0, worst: Estimate(any: shares)?.mean ?? 0)
+        self.init(
+            mean: SampleMean(runs.compactMap(\.loadOfOthers))?.value ?? 0, worst: Estimate(any: shares)?.mean ?? 0)
     }
 }

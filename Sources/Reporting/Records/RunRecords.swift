@@ -47,7 +47,7 @@ public struct RunRecords: Encodable, Sendable {
             "runs": runs, "summary": summary, "tableLines": tableLines, "verdict": verdict,
             "findings": findings.isEmpty ? nil : findings, "costs": costs.isEmpty ? nil : costs,
             "speedUps": speedUps.isEmpty ? nil : speedUps, "study": runs.areOfStudy ? series.map(StudyRow.init) : nil,
-            "bestSteps": bestSteps.isEmpty ? nil : bestSteps,
+            "bestSteps": bestSteps.isEmpty ? nil : bestSteps, "unfinished": runs.lazy.compactMap(\.unfinished).first,
         ]
         try isList ? list.encode(to: encoder) : runs[0].encode(to: encoder)
     }

@@ -16,7 +16,8 @@ extension ReportFigures {
         let named = groups.grouped(by: \.algorithm).flatMap { own in
             StudiedSeries.byWorkers(own.flatMap(\.runs)).map { (name: own[0].algorithm, series: $0) }
         }
-        return StudyTable(series: named.map(\.series)).paperTable(names: named.map(\.name))
+        return StudyTable(series: StudiedSeries.withArrivals(named.map(\.series)), content: .all).paperTable(
+            names: named.map(\.name))
     }
 
     /// The table of one record of a benchmark. It leaves out the columns for which no row has a value.

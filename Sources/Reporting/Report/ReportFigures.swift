@@ -53,9 +53,11 @@ public struct ReportFigures: Sendable {
         staleness + ProgressMeasure.allCases.flatMap(progress) + sweeps + training + ratios + benches + latencies
     }
 
-    /// The price of N workers, the cost of staleness, the mean tau against N, and its distribution.
+    /// How much sooner N workers arrive, their price, the cost of staleness, the mean tau against N, and its distribution.
     var staleness: [Figure] {
-        (prices + otherStalenessCosts + [stalenessCost, stalenessByWorkers, stalenessHistogram, stalenessTail]).filter {
+        ([sooner] + prices + otherStalenessCosts + [
+            stalenessCost, stalenessByWorkers, stalenessHistogram, stalenessTail,
+        ]).filter {
             !$0.isEmpty
         }
     }

@@ -3,7 +3,7 @@
 import Measurement
 import Platform
 
-/// The answer for one algorithm and worker count: its speed, the whole price, and then the parts of the price.
+/// The answer for one algorithm and worker count: the whole price, and then the parts of the price.
 struct PriceVerdict {
     let series: StudiedSeries
 
@@ -27,6 +27,16 @@ struct PriceVerdict {
         return [onWhole, onOtherParts, onStaleness, advice].compactMap(\.self).joined(separator: " ")
     }
 
+    /// The price, and only those of its parts that are clear. Each algorithm has its own single worker.
+    var brief: String {
+        if series.divergedRuns > 0 { return onDivergence }
+        let reference = series.workers > 1 ? "its own single worker's" : "that without delays"
+        let price = "The price of \(series.title): its \(series.lossName) \(onLoss(against: reference))."
+        guard !series.hasZeroLoss else { return price }
+        let hasCost = if let cost = pairs.cost, case .difference = LossPercent(cost.ratio) { true } else { false }
+        return [price, onOtherParts, hasCost ? onStaleness : nil].compactMap(\.self).joined(separator: " ")
+    }
+
     private var subject: String {
         let doubt = series.lackedCores ? " that lacked cores" : ""
         return series.workers > 1 ? "With \(series.workers) workers\(doubt), \(series.name)" : series.name
@@ -35,25 +45,21 @@ struct PriceVerdict {
     // MARK: The whole price
 
     private var onWhole: String {
-        let speed = series.workers > 1 ? series.speedUp.map { Quantity.estimate($0.value, $0.standardError) } : nil
-        let loss = onLoss(against: series.workers > 1 ? "one worker's" : "that without delays", isNamed: speed != nil)
-        guard let speed else { return "\(subject) ends at a \(series.lossName) that \(loss)." }
-        return "\(subject) is \(speed) times as fast as one worker, and its \(series.lossName) \(loss)."
+        "\(subject) ends at a \(series.lossName) that \(onLoss(against: series.workers > 1 ? "one worker's" : "that without delays"))."
     }
 
-    /// What follows "the loss". With `isNamed`, the sentence has already named the single worker.
-    private func onLoss(against reference: String, isNamed: Bool) -> String {
+    /// What follows "the loss".
+    private func onLoss(against reference: String) -> String {
         guard let price = series.price else { return "cannot be compared with \(reference): \(whyPriceIsUnknown)" }
-        return Self.comparison(price.ratio, with: isNamed ? nil : reference)
+        return Self.comparison(price.ratio, with: reference)
     }
 
     /// A clause such as `is 12% higher (95% interval 9% to 15%)`. `reference` names the other loss.
-    static func comparison(_ ratio: MeanRatio, with reference: String?) -> String {
+    static func comparison(_ ratio: MeanRatio, with reference: String) -> String {
         func difference(_ ratio: Double) -> String {
-            "is \(LossPercent.percent(abs(ratio - 1))) \(ratio < 1 ? "lower" : "higher")"
-                + (reference.map { " than \($0)" } ?? "")
+            "is \(LossPercent.percent(abs(ratio - 1))) \(ratio < 1 ? "lower" : "higher") than \(reference)"
         }
-        let differs = "differs" + (reference.map { " from \($0)" } ?? "")
+        let differs = "differs from \(reference)"
         switch LossPercent(ratio) {
         case .difference(let ratio, let interval): return difference(ratio) + LossPercent.text(of: interval)
         case .bound(let share): return "\(differs) by less than \(LossPercent.roundedUp(share))"

@@ -6,6 +6,8 @@ import Platform
 
 /// The findings of a study. Each names the algorithm and the N on which it rests, and has one or a few sentences.
 package struct StalenessFindings {
+    let races: [RaceVerdict]
+    private let omissions: [String]
     private let prices: [PriceVerdict]
     let bestSteps: [BestSteps]
     /// For each algorithm, its series with the most workers that extra runs have explained.
@@ -15,6 +17,8 @@ package struct StalenessFindings {
     package init(_ records: [RunRecord]) {
         // Sort by name, because the terminal and the record list their runs in different orders.
         let all = StudiedSeries.all(of: records).sorted { ($0.name, $0.workers) < ($1.name, $1.workers) }
+        races = RaceVerdict.all(of: all)
+        omissions = RaceVerdict.omissions(in: all)
         prices = records.areOfStudy ? all.compactMap(PriceVerdict.init) : []
         bestSteps = BestSteps.all(of: all)
         // A resumed record may also contain explained runs of an earlier command, with fewer workers.
@@ -24,16 +28,21 @@ package struct StalenessFindings {
     }
 
     /// All findings.
-    package var sentences: [String] { bestSteps.map(\.text) + prices.map(\.text) + remedies + explanations }
+    package var sentences: [String] { bestSteps.map(\.text) + prices.map(\.text) + remedies + explanations + onRaces }
+
+    private var onRaces: [String] { races.map(\.text) + omissions }
 
     /// The answer to the study's question. It gives each algorithm's price only at its largest N, because the table has
     /// the others. A list of step sizes is summed up by the best ones.
-    var answer: [String] { bestSteps.map(\.text) + largestPrices.map(\.text) + remedies }
+    var answer: [String] { onRaces + bestSteps.map(\.text) + largestPrices.map(\.text) + remedies }
 
-    /// The same with only the `count` highest prices.
-    func answer(withHighest count: Int) -> [String] {
-        let highest = largestPrices.sorted { $0.severity > $1.severity }.prefix(count)
-        return bestSteps.grouped(by: \.name).compactMap(\.last?.text) + highest.map(\.text)
+    /// The answer for a terminal, with the highest price alone. With `isShortest`, a sweep names only its last race and
+    /// its largest N.
+    func brief(isShortest: Bool) -> [String] {
+        let highest = largestPrices.max { $0.severity < $1.severity }
+        let steps = isShortest ? bestSteps.grouped(by: \.name).compactMap(\.last) : bestSteps
+        return races.suffix(isShortest ? 1 : races.count).map(\.text) + omissions + steps.map(\.text)
+            + [highest?.brief].compactMap(\.self) + remedies.prefix(isShortest ? 1 : .max)
     }
 
     private var largestPrices: [PriceVerdict] {

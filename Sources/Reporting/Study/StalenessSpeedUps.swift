@@ -15,11 +15,6 @@ package struct StalenessSpeedUps {
     /// A single-worker run helps to set the common target loss only if it achieved at least this share of the best
     /// one's loss reduction.
     private static let leastProgress = 0.8
-    /// The settings of the problem and of the clock. Runs are compared only if they agree in all of these.
-    private static let ofRace: [Setting] = [
-        RunIdentity.data, .objective, .l2, .noIntercept, .hidden, .activation, .factors, "problem", .modelIn, .seed,
-        .clock, .compute, .latency, .transferPerMb, .network, .ports, .straggler, .asParameters,
-    ]
 
     package init(_ records: [RunRecord]) {
         /// The identity without N, and without the defaults that can depend on N.
@@ -54,8 +49,11 @@ package struct StalenessSpeedUps {
     /// Groups the indices of runs that can be compared with each other. The groups are in the order of their first
     /// runs.
     private static func races(among runs: [RunRecord]) -> [[Int]] {
-        Dictionary(grouping: runs.indices) { index in ofRace.map { runs[index].identity?[$0] } }
-            .values.sorted { $0[0] < $1[0] }
+        Dictionary(grouping: runs.indices) { index -> [AnyHashable] in
+            let identity = runs[index].identity
+            return [identity?.ofRace.without([.targetLoss]), identity?[.seed], identity?[.straggler]]
+        }
+        .values.sorted { $0[0] < $1[0] }
     }
 
     /// The target loss that a run sets for others. It is the run's final loss, plus the share `slack` of its loss

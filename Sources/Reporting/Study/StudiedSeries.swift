@@ -5,9 +5,6 @@ import Platform
 
 /// The runs of one algorithm with one worker count, one per seed.
 struct StudiedSeries {
-    /// The fewest seeds whose times to a loss show how much these vary.
-    private static let seedsForTimeToLoss = 3
-
     /// Never empty.
     let runs: [RunRecord]
     /// The pairs of all seeds.
@@ -17,8 +14,14 @@ struct StudiedSeries {
     /// The pairs of the same algorithm with the most workers. Their baselines repeat the run of one worker.
     private var pairsOfMostWorkers: [RunRecord.Pair] = []
 
+    /// What the search for the rows to the target has found.
+    let race: RaceResult?
+    /// How the series compares with the baseline of the whole study. Only `all` sets it.
+    private(set) var arrival: Arrival?
+
     init(_ runs: [RunRecord]) {
         self.runs = runs
+        race = runs.lazy.compactMap(\.race).first
         // An algorithm that is listed twice gives the same pairs twice, which are no further evidence.
         let bySeed = runs.grouped(by: \.settings.seed).map { same in
             same.map(\.pairs).reduce(into: [[RunRecord.Pair]]()) { if !$0.contains($1) { $0.append($1) } }
@@ -28,7 +31,15 @@ struct StudiedSeries {
 
     /// The series in order of their names' first appearance, and then of N.
     static func all(of records: [RunRecord]) -> [StudiedSeries] {
-        records.grouped(by: \.variantName).flatMap(byWorkers)
+        withArrivals(records.grouped(by: \.variantName).flatMap(byWorkers))
+    }
+
+    static func withArrivals(_ series: [StudiedSeries]) -> [StudiedSeries] {
+        zip(series, Arrival.all(of: series)).map { one, arrival in
+            var one = one
+            one.arrival = arrival
+            return one
+        }
     }
 
     /// The series of one algorithm, in order of N.
@@ -158,7 +169,7 @@ struct StudiedSeries {
     var speedUpsToLoss: [Double]? {
         let known = runs.compactMap(\.speedUp).filter { $0.bound == nil && $0.ownLoss == nil }
             .compactMap(\.inTimeToLoss)
-        return workers > 1 && known.count == runs.count && known.count >= Self.seedsForTimeToLoss ? known : nil
+        return workers > 1 && known.count == runs.count && known.count >= StudyReport.seedsForTimeToLoss ? known : nil
     }
 
     // MARK: Staleness
@@ -172,9 +183,9 @@ struct StudiedSeries {
         return mean.map { ($0.value, $0.standardError ?? summaries[0].parts?.total.standardErrorUpdates) }
     }
 
-    /// The 99th percentile of tau over the updates of all runs.
+    /// The 99th percentile of tau over the updates of the same runs as `meanTau`.
     var p99Tau: UInt64? {
-        meanTau.map { _ in StalenessTable.percentiles([0.99], of: runs.map(\.staleness.all.histogram))[0] }
+        meanTau.map { _ in StalenessTable.percentiles([0.99], of: runs.map(\.delaysOfRepeats))[0] }
     }
 
     /// The mean gradient error. Its standard error is that over the seeds, or that of the sampling for a single seed.

@@ -5,6 +5,9 @@ import Platform
 
 /// The results of a staleness study, as the command, a Swift program and Python show them.
 package struct StudyReport {
+    /// The fewest seeds whose times to a loss within one run show how much these vary.
+    package static let seedsForTimeToLoss = 3
+
     private let records: [RunRecord]
     private let series: [StudiedSeries]
     private let findings: StalenessFindings
@@ -19,7 +22,12 @@ package struct StudyReport {
     package var rows: [StudyRow] { series.map(StudyRow.init) }
 
     /// The table of all worker counts, the distributions and the answer.
-    package var text: String { table { _ in true } + distributions.rendered(height: 2) + Self.text(findings.answer) }
+    package var text: String {
+        table { _ in true } + distributions.rendered(height: 2) + Self.text(findings.brief(isShortest: false))
+    }
+
+    /// The worker counts that reach a target first.
+    package var bestWorkerCounts: [Int] { findings.races.compactMap(\.bestParallel?.workers) }
 
     /// The rows and the text of the study in a record file's JSON. There are no rows if its runs are no study.
     package static func json(ofRecord json: String) throws -> String {
@@ -44,16 +52,23 @@ package struct StudyReport {
             StalenessRemarks.text(on: records), StalenessRemarks.stepSizes(of: records),
             StalenessRemarks.batchSizes(of: records), StalenessRemarks.tunedStepSizes(of: records),
         ]
-        return title.wrapped() + "\n" + StudyTable(series: shown).text + TrainingTables.warning(on: records)
+        let unfinished = records.lazy.compactMap(\.unfinished).first.map {
+            Note(warning: $0).description.printable.wrapped() + "\n"
+        }
+        return (unfinished ?? "") + title.wrapped() + "\n" + StudyTable(series: shown).text
+            + TrainingTables.warning(on: records)
             + remarks.joined().wrapped()
     }
 
-    /// The time to a loss varies much more than the speed, so it is shown only as a range over the seeds.
+    /// The time to a loss within one run varies much more than the speed, so it is shown only as a range over the seeds,
+    /// and only where no search has found how much sooner the workers arrive.
     private func timesToLoss(_ series: [StudiedSeries]) -> String {
         series.grouped(by: \.name).map { own in
-            let ranges = own.compactMap { one -> String? in
+            guard own.allSatisfy({ $0.arrival == nil }), own[0].runs.count >= Self.seedsForTimeToLoss else { return "" }
+            let ranges = own.filter { $0.workers > 1 && $0.runs[0].speedUp?.loss != nil }.map { one -> String in
                 guard let gains = one.speedUpsToLoss, let least = gains.min(), let most = gains.max() else {
-                    return nil
+                    let misses = one.runs.contains { $0.speedUp?.ownLoss != nil || $0.status == .diverged }
+                    return "\(misses ? "some never reach it" : "unknown") at N = \(one.workers)"
                 }
                 return
                     "\(Quantity.number(least, digits: 2)) to \(Quantity.number(most, digits: 2)) at N = \(one.workers)"
@@ -77,7 +92,7 @@ package struct StudyReport {
     package func conclusions(in room: Int, wantedRoom: Int) -> String {
         func lineCount(_ text: String) -> Int { text.count(where: \.isNewline) }
         let distributions = distributions
-        let answers = [findings.answer, findings.answer(withHighest: 2), findings.answer(withHighest: 1)].map(Self.text)
+        let answers = [false, true].map { Self.text(findings.brief(isShortest: $0)) }
         let histograms = (1...3).reversed().map { distributions.rendered(height: $0) }
         if room < 0 {
             // Nothing would make the output fit. But a sweep has an answer for each of its values, and many would bury
@@ -86,15 +101,16 @@ package struct StudyReport {
         }
         let whole = histograms.map { $0 + answers[0] }
         let choices = whole.reversed().prefix(1) + answers.dropFirst().map { histograms[2] + $0 } + answers
-        return whole.first { lineCount($0) <= wantedRoom } ?? choices.first { lineCount($0) <= room } ?? answers[2]
+        return whole.first { lineCount($0) <= wantedRoom } ?? choices.first { lineCount($0) <= room } ?? answers[1]
     }
 
-    /// The distributions, the percentiles of tau, the control runs and all findings.
+    /// The prices, the distributions, the percentiles of tau, the control runs and all findings.
     package var details: String {
         var table = StalenessTable(
             first: records.first, workers: series.map(\.workers),
             marksTurns: records.contains(where: \.workersTookTurns))
-        var text = "\n" + table.header
+        let hasPrices = series.contains { $0.price != nil || !$0.pairs.isEmpty }
+        var text = (hasPrices ? "\n" + StudyTable(series: series, content: .price).text : "") + "\n" + table.header
         for own in series.grouped(by: \.name) {
             let steps = own.map(\.runs[0].settings.stepSize).distinct.joined(separator: ", ")
             text +=

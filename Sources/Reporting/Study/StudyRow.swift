@@ -20,6 +20,28 @@ public struct StudyRow: Codable, Sendable {
     /// The rows per second over those of one worker.
     public let speedUp: Double?
     public let speedUpStandardError: Double?
+    /// The rows that a complete run needs to reach `targetLoss`, over those of the baseline. The baseline is the single
+    /// worker that reaches it first, of the algorithm `baseline`.
+    public let rowsNeeded: Double?
+    public let rowsNeededStandardError: Double?
+    /// The ends of the 95% interval of `rowsNeeded`.
+    public let rowsNeededLow: Double?
+    public let rowsNeededHigh: Double?
+    /// The baseline's time to the target, over that of these workers.
+    public let sooner: Double?
+    public let soonerStandardError: Double?
+    /// If the search ended before the target was reached, these bounds replace `rowsNeeded` and `sooner`.
+    public let rowsNeededAtLeast: Double?
+    public let soonerAtMost: Double?
+    /// The geometric mean of the rows to the target.
+    public let rowsToTarget: Double?
+    public let baseline: String?
+    public let targetLoss: Double?
+    /// The rows on which `targetLoss` is judged: `test` or `training`.
+    public let targetRows: String?
+    /// The constant delay at which plain SGD needs twice the rows, or else a lower bound on it. Both are simulated.
+    public let toleratedTau: Double?
+    public let toleratedTauAtLeast: Double?
     public let loss: Double?
     public let pricePercent: Double?
     /// The ends of the 95% interval of the price.
@@ -53,6 +75,23 @@ public struct StudyRow: Codable, Sendable {
         updatesPerSecond = series.updatesPerSecond
         speedUp = series.speedUp?.value
         speedUpStandardError = series.speedUp?.standardError
+        let isBound = series.arrival?.own.isLowerBound == true
+        let found = isBound ? nil : series.arrival
+        rowsNeeded = found?.rowsNeeded.value
+        rowsNeededStandardError = found?.rowsNeeded.standardError
+        rowsNeededLow = found?.rowsNeeded.interval.lowerBound
+        rowsNeededHigh = found?.rowsNeeded.interval.upperBound
+        sooner = found?.sooner?.value
+        soonerStandardError = found?.sooner?.standardError
+        rowsNeededAtLeast = isBound ? series.arrival?.rowsNeeded.value : nil
+        soonerAtMost = isBound ? series.arrival?.sooner?.value : nil
+        rowsToTarget = found?.own.meanRows
+        baseline = series.arrival?.baseline
+        targetLoss = series.race?.target?.loss
+        targetRows = series.race?.target.map { $0.isOnTestRows ? "test" : "training" }
+        let tolerated = series.race?.toleratedDelay
+        toleratedTau = tolerated?.isLowerBound == false ? tolerated?.tau : nil
+        toleratedTauAtLeast = tolerated?.isLowerBound == true ? tolerated?.tau : nil
         loss = series.loss
         pricePercent = percent(price?.value)
         priceLowPercent = percent(price?.interval?.lowerBound)

@@ -16,46 +16,88 @@ struct StudyTable {
         let cell: (StudiedSeries) -> String?
     }
 
+    /// Which columns a table has.
+    enum Content { case answer, price, all }
+
     /// Never empty.
     let series: [StudiedSeries]
+    var content = Content.answer
 
     private var columns: [Column] {
         let first = series[0].runs[0]
-        // A table of ratings shows the root of the mean squared error.
-        let loss = first.points[0].rmse == nil ? "loss" : "squared error"
-        let sameSteps = first.varied?[Setting.stepSize.name] == nil ? "" : ", at the same step size"
-        let all = [
-            Column(header: "N") {
-                "\($0.workers)" + ($0.runs.contains(where: \.workersTookTurns) ? StalenessRemarks.turnsMark : "")
-            },
-            Column(header: "speed-up", meaning: "rows per second over \(baseline)") { one in
-                one.speedUp.map { Quantity.estimate($0.value, $0.standardError) }
-            },
-            Column(header: RunColumn.loss(of: first).header(for: first), cell: Self.lossCell),
-            Column(header: "price", meaning: "extra \(loss) over one worker on equally many rows\(sameSteps)") { one in
-                one.workers > 1 && one.divergedRuns > 0 ? "diverges" : one.price.map { LossPercent.cell($0.ratio) }
-            },
-            Column(header: "staleness cost", meaning: "the part of the price that stale gradients cause") { one in
-                if PriceVerdict(one)?.divergesFromStaleness == true { return "diverges" }
-                return one.cost.map { LossPercent.cell($0.ratio) }
-            },
-            Column(header: "to target", meaning: "the updates that a run needed") { one in
-                one.runs[0].hasTarget ? one.updatesToTarget.map { Quantity.count($0) } ?? "missed" : nil
-            },
+        let workers = Column(header: "N") {
+            "\($0.workers)" + ($0.runs.contains(where: \.workersTookTurns) ? StalenessRemarks.turnsMark : "")
+        }
+        let loss = Column(header: RunColumn.loss(of: first).header(for: first), cell: Self.lossCell)
+        let all =
+            switch content {
+            case .answer: [workers] + ofDelays + ofTime + [loss, toTarget]
+            case .price: [workers, loss] + ofPrice
+            case .all: [workers] + ofDelays + ofTime + [loss] + ofPrice + [toTarget]
+            }
+        return all.filter { column in series.contains { column.cell($0) != nil } }
+    }
+
+    private var ofDelays: [Column] {
+        [
             Column(header: "mean tau", meaning: "updates that a gradient missed") { one in
-                one.meanTau.map { $0.value == 0 ? "0" : Self.text(ofTau: $0.value, $0.standardError ?? 0) }
+                one.meanTau.map { Quantity.short($0.value, error: $0.standardError ?? 0) }
             },
             Column(header: "p99", isOptional: true) { $0.p99Tau.map { Quantity.grouped($0) } },
             Column(header: "lost", meaning: "overwritten writes", isOptional: true) {
                 StalenessTable.lostWrites(of: $0.runs.map(\.staleness))
             },
         ]
-        return all.filter { column in series.contains { column.cell($0) != nil } }
     }
 
-    /// An error of under a thousandth of the mean would only widen the column.
-    private static func text(ofTau mean: Double, _ standardError: Double) -> String {
-        Quantity.mean(mean, standardError: standardError < mean / 1000 ? 0 : standardError, digits: 1)
+    private var ofTime: [Column] {
+        func cell(_ one: StudiedSeries, _ ratio: MeasuredRatio?, bound: String) -> String? {
+            ratio.map {
+                one.arrival?.own.isLowerBound == true
+                    ? bound + Quantity.shortest($0.value, digits: 2) : Quantity.short($0)
+            }
+        }
+        let arrivals = series.compactMap(\.arrival)
+        let targets = arrivals.map(\.target).distinct
+        let baselines = arrivals.map(\.baseline).distinct
+        let target = targets.count == 1 ? "the target (\(targets[0].text))" : "each problem's target"
+        let single = baselines.count == 1 ? "one worker of \(baselines[0].printable)" : "its best single worker"
+        let isReplayed = series.contains { $0.workers > 1 && $0.arrival?.own.isReplayed == true }
+        let replay = isReplayed ? ", with the delays replayed on one thread" : ""
+        return [
+            Column(header: "speed-up", meaning: "rows per second over \(baseline)") { one in
+                one.speedUp.map { Quantity.short($0.value, error: $0.standardError ?? 0) }
+            },
+            Column(header: "rows needed", meaning: "to reach \(target), over \(single)\(replay)") {
+                cell($0, $0.arrival?.rowsNeeded, bound: "> ")
+            },
+            Column(header: "sooner", meaning: "that worker's time over this line's") {
+                cell($0, $0.arrival?.sooner, bound: "< ")
+            },
+        ]
+    }
+
+    private var ofPrice: [Column] {
+        let first = series[0].runs[0]
+        // A table of ratings shows the root of the mean squared error.
+        let loss = first.points[0].rmse == nil ? "loss" : "squared error"
+        let sameSteps = first.varied?[Setting.stepSize.name] == nil ? "" : ", at the same step size"
+        let meaning = "extra \(loss) over one worker on equally many rows, of the same algorithm\(sameSteps)"
+        return [
+            Column(header: "price", meaning: meaning) { one in
+                one.workers > 1 && one.divergedRuns > 0 ? "diverges" : one.price.map { LossPercent.cell($0.ratio) }
+            },
+            Column(header: "staleness cost", meaning: "the part of the price that stale gradients cause") { one in
+                if PriceVerdict(one)?.divergesFromStaleness == true { return "diverges" }
+                return one.cost.map { LossPercent.cell($0.ratio) }
+            },
+        ]
+    }
+
+    private var toTarget: Column {
+        Column(header: "to target", meaning: "the updates that a run needed") { one in
+            one.runs[0].hasTarget ? one.updatesToTarget.map { Quantity.count($0) } ?? "missed" : nil
+        }
     }
 
     private static func lossCell(_ series: StudiedSeries) -> String {
@@ -128,7 +170,8 @@ struct StudyTable {
 
     private func legend(of columns: [Column]) -> String {
         let meanings = columns.compactMap { column in column.meaning.map { "\(column.header): \($0)" } }
-        return (meanings + [errors, lengthOfRepeats, lengthOfBaseline].compactMap(\.self)).joined(separator: "; ")
+        let ofPrice = content == .answer ? [] : [lengthOfRepeats, lengthOfBaseline]
+        return (meanings + ([errors] + ofPrice).compactMap(\.self)).joined(separator: "; ")
     }
 
     private var baseline: String {
@@ -140,6 +183,7 @@ struct StudyTable {
     }
 
     private var errors: String? {
+        if content != .price && series.contains(where: { $0.arrival != nil }) { return "± standard error" }
         let counts = series.map(\.repeats).filter { $0 > 1 }
         guard let least = counts.min(), let most = counts.max() else { return nil }
         return "± standard error of \(least == most ? "" : "\(least) to ")\(most) repeats"

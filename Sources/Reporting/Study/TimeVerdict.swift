@@ -68,12 +68,12 @@ struct TimeVerdict {
     /// The sentence that offers an algorithm which is clearly faster and reaches the run's loss; nil if there is none.
     var remedy: String? {
         guard let trial, trial.failure == nil else { return nil }
-        let gain = "\(Quantity.shortest(trial.gain.value, digits: 2)) times as fast as \(series.title)"
+        let gain = "\(Quantity.shortest(trial.gain.value, digits: 2)) times sooner than \(series.title)"
         let updatesPerRow = series.runs[0].updatesPerSecond / series.runs[0].samplesPerSecond
         let alone = series.rowsPerSecondAlone?.value ?? 1 / (updatesPerRow * mean.aloneSeconds)
         let speedUp = Quantity.shortest(trial.updatesPerSecond / updatesPerRow / alone, digits: 2)
         return
-            "Remedy: \(trial.algorithm) reaches the same loss. It is \(gain), and \(speedUp) times as fast as one worker."
+            "Remedy: \(trial.algorithm) reaches the same loss \(gain). Its speed-up is \(speedUp)."
     }
 
     /// What the trials of a possible remedy have shown.
@@ -90,7 +90,8 @@ struct TimeVerdict {
         let trials = remedies.filter { $0.algorithm == remedies[0].algorithm }
         // Records of earlier versions have no gains, because their trials had no control.
         guard let gain = MeanRatio(trials.flatMap { $0.gains ?? [] }), let interval = gain.interval else { return nil }
-        let speed = "\(trials[0].algorithm) is \(Quantity.estimate(gain.value, gain.standardError)) times as fast"
+        let speed =
+            "\(trials[0].algorithm) has \(Quantity.estimate(gain.value, gain.standardError)) times the rows per second"
         let reason =
             interval.lowerBound > 1 ? doubt(aboutLosses: trials.flatMap { $0.losses ?? [] }) : "that is no clear gain"
         return Trial(

@@ -39,7 +39,7 @@ public struct PointRow: Encodable {
 public struct StalenessRow: Encodable {
     private enum CodingKeys: String, CodingKey {
         case counts, standardErrorUpdates, concurrencyUpdates, concurrencyStandardErrorUpdates
-        case interruptionUpdates, interruptionStandardErrorUpdates, unit
+        case interruptionUpdates, interruptionStandardErrorUpdates, unit, unfinished
     }
 
     private let key: RunKey
@@ -47,6 +47,7 @@ public struct StalenessRow: Encodable {
     private let counts: StalenessSummary.Counted
     private let parts: StalenessParts?
     private let unit: String
+    private let unfinished: String?
 
     public static func all(of records: [RunRecord]) -> [StalenessRow] {
         records.flatMap { record in
@@ -55,7 +56,7 @@ public struct StalenessRow: Encodable {
             func row(_ distribution: StalenessSummary.Distribution, _ parts: StalenessParts?) -> StalenessRow {
                 StalenessRow(
                     key: key, distribution: distribution, counts: staleness.counts, parts: parts,
-                    unit: record.delayUnit ?? "updates")
+                    unit: record.delayUnit ?? "updates", unfinished: record.unfinished)
             }
             return staleness.perWorker.map { row($0, nil) } + [row(staleness.all, staleness.parts)]
         }
@@ -74,5 +75,6 @@ public struct StalenessRow: Encodable {
             (parts?.interruption.standardErrorUpdates, .interruptionStandardErrorUpdates),
         ] { try container.encode(value, forKey: key) }
         try container.encode(unit, forKey: .unit)
+        try container.encodeIfPresent(unfinished, forKey: .unfinished)
     }
 }

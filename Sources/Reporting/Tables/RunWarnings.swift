@@ -5,7 +5,13 @@ import Platform
 
 /// The warnings that the terminal, the record's summary and the page all show.
 enum RunWarnings {
-    static let busyMachine = "over a quarter of tau comes from interruptions: the machine was busy"
+    /// The warning that other programs disturbed runs that differ only in their seeds; nil if they did not.
+    static func busyMachine(during runs: [RunRecord]) -> String? {
+        let load = MachineLoad(during: runs)
+        guard let finding = load.finding else { return nil }
+        let isProbed = MachineLoad(mean: load.mean, worst: 0).isBusy
+        return (isProbed ? finding : "over a quarter of tau comes from interruptions") + ": the machine was busy"
+    }
 
     /// The warnings on runs that differ only in their seeds.
     static func on(seeds runs: [RunRecord]) -> [String] {
@@ -18,7 +24,7 @@ enum RunWarnings {
             takesTurns ? "more workers than cores took turns: this is not the tau or loss of N cores" : nil,
             !takesTurns && runs.contains { $0.exchange?.figures["workersPerCPU"] ?? 0.0 > 1 }
                 ? "more workers than cores took turns: this is not the time of N cores" : nil,
-            MachineLoad(during: runs).isBusy ? busyMachine : nil,
+            busyMachine(during: runs),
             runs.contains { $0.status != .diverged && $0.isSampled($0.kept) }
                 ? "the loss is that of a sample of the rows" : nil,
         ]

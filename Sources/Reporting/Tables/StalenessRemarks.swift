@@ -25,8 +25,8 @@ package enum StalenessRemarks {
     }
 
     private static func interruptions(_ records: [RunRecord]) -> String? {
-        guard RunWarnings.wasBusy(duringAnyOf: records) else { return nil }
-        return (records.count > 1 ? "in some runs, " : "") + RunWarnings.busyMachine
+        let warning = records.lazy.compactMap { RunWarnings.busyMachine(during: [$0]) }.first
+        return warning.map { (records.count > 1 ? "in some runs, " : "") + $0 }
     }
 
     /// The remark that the server's ports limit tau in some runs; nil if they do not. A worker that queues for a port
@@ -47,16 +47,23 @@ package enum StalenessRemarks {
             + (adjustable.map { ", and \($0):read=asked makes them read before they queue" } ?? "")
     }
 
-    /// A line for each algorithm whose step size was found by tuning or a pilot run, with the step size at each N.
+    /// The step sizes that tuning or a pilot has found, by algorithm and N.
     package static func tunedStepSizes(of records: [RunRecord]) -> String {
-        var lines: [(name: String, steps: [String])] = []
-        for record in records
-        where record.settings.options?["tune"] != nil || record.pilot != nil && record.speedUp != nil {
-            if lines.last?.name != record.variantName { lines.append((record.variantName, [])) }
-            let step = "\(record.settings.stepSize) (N = \(record.settings.workers))"
-            if lines[lines.count - 1].steps.last != step { lines[lines.count - 1].steps.append(step) }
+        let tuned = records.filter { $0.isTuned || $0.pilot != nil && $0.speedUp != nil }
+        if tuned.isEmpty { return "" }
+        let falling = "*linear"
+        let isLinear = tuned.allSatisfy { $0.settings.stepSize.hasSuffix(falling) }
+        let parts = tuned.grouped(by: \.variantName).map { runs in
+            var steps: [(step: String, workers: Int)] = []
+            for run in runs.sorted(by: { $0.settings.workers < $1.settings.workers }) {
+                let first = Double(run.settings.stepSize.dropLast(isLinear ? falling.count : 0))
+                let step = first.map { Quantity.shortest($0, digits: 2) } ?? run.settings.stepSize
+                if steps.last?.step != step { steps.append((step, run.settings.workers)) }
+            }
+            let later = steps.dropFirst().map { "\($0.step) from N = \($0.workers)" }
+            return "\(runs[0].variantName) " + ([steps[0].step] + later).joined(separator: ", ")
         }
-        return lines.map { "\($0): tuned step size \($1.joined(separator: ", "))\n" }.joined()
+        return "tuned step size\(isLinear ? ", falling to 0" : ""): \(parts.joined(separator: "; "))\n"
     }
 
     /// A line for each algorithm whose batch size was not the same for all N.

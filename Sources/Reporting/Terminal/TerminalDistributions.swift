@@ -4,7 +4,7 @@ package import Measurement
 import Platform
 import Writers
 
-/// A small histogram for each algorithm at its largest N, with the updates of all its seeds.
+/// A small histogram for each algorithm at its largest N, with the updates of all its seeds and repeats.
 package struct TerminalDistributions {
     private struct Series {
         let name: String
@@ -32,7 +32,7 @@ package struct TerminalDistributions {
                 return run.settings.workers == most && hasDelays && isMeasured
             }
             return runs.first.map {
-                Series(name: name, workers: most, unit: $0.delayUnit, histograms: runs.map(\.staleness.all.histogram))
+                Series(name: name, workers: most, unit: $0.delayUnit, histograms: runs.map(\.delaysOfRepeats))
             }
         }
     }
