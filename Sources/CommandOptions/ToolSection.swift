@@ -134,12 +134,15 @@ public final class ToolSection: OptionSection {
             soughtAs: ["max-seconds", "timeout", "time"],
             help: [
                 .staleness:
-                    "The time to plan for. Default epochs and pairs are reduced to fit. Default: 1min per point of a sweep."
+                    "The time to plan for. Default epochs, searches and pairs are reduced to fit. Default: 1min per point of a sweep."
             ]), in: 1e-3...1e6)
     public let pairs = count(
         "pairs", in: 0...1_000,
-        "Measure the price of N workers with this many repeats of each run; 0 for none. Default: 3 to 24.",
+        "Measure the price of N workers with this many repeats of each run. 0 also turns off the search for the rows needed. Default: 3 to 16.",
         [.staleness], OptionTraits(rare: true, soughtAs: ["twins", "repeats"]))
+    package let defaultsOf = file(
+        "defaults-of", "Use the defaults with which the study in this record was made, as --resume does.", [.staleness],
+        OptionTraits(rare: true))
 
     // For `relaxed machine`.
     public let machineRoot = file(

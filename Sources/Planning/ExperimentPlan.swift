@@ -21,10 +21,16 @@ package struct ExperimentPlan {
     package var series: [Series] = []
     /// Text for the top of the output: why N was chosen, or how the workers are divided among MPI processes.
     package private(set) var head = ""
+    /// For a study: when its searches and repeats should have ended, and the note that it will exceed its budget.
+    var deadline: Deadline?
+    package internal(set) var overrun: String?
     private var variants: [LoadedVariant]
 
     /// Reads the data and checks all runs. If `resumed` names a record, the runs get the same defaults as its runs had.
-    package init(_ requests: [VariantRequest], resuming resumed: String?) throws {
+    /// `checked` gets the runs before a study times any of them.
+    package init(_ requests: [VariantRequest], resuming resumed: String?, checked: ([PreparedRun]) -> Void = { _ in })
+        throws
+    {
         let first = requests[0]
         let machine = try Topology.ofThisMachine()
         if first.clock == .mpi { Blocks.limitThreads(to: WorkerCount.usual) }
@@ -37,7 +43,10 @@ package struct ExperimentPlan {
             version = try group.share(ControlMessage(version))[0].first(DefaultsVersion.self)
         }
         var requests = requests
-        for index in requests.indices { requests[index].data.defaults = version }
+        for index in requests.indices {
+            requests[index].data.defaults = version
+            requests[index].scaleDataOfStudy()
+        }
         self.machine = machine
         team = try WorkerTeam(placement: Self.readerPlacement(of: first, on: machine))
         variants = try LoadedVariant.all(of: requests, on: machine, team: team)
@@ -47,7 +56,19 @@ package struct ExperimentPlan {
             return bases.count == 1 || Set(series.flatMap(\.runs).map(\.identity)).isSuperset(of: finished)
         }
         if matching == nil { try plan(for: bases[0]) }
+        checked(series.flatMap(\.runs))
         try fitToBudget(from: matching ?? bases[0], isResumed: stored?.runs.isEmpty == false)
+    }
+
+    /// The experiment that makes the runs. `adjusted` may add to what a run records.
+    package func experiment(adjusted: (PreparedRun, LoadedVariant) -> PreparedRun = { run, _ in run }) -> Experiment {
+        let runs = series.map { loaded, runs in runs.map { adjusted($0, loaded) } }
+        let experiment = Experiment(runs, on: machine, team: team, deadline: deadline)
+        // Runs of a host program's model never overlap, because the model may have state, such as batch normalisation.
+        let request = variants[0].request
+        experiment.mostAtOnce =
+            runs[0][0].callsHost ? 1 : request.jobs ?? request.placement.defaultWorkerCount(on: machine)
+        return experiment
     }
 
     /// The notes on all runs, without duplicates.
@@ -201,30 +222,6 @@ package struct ExperimentPlan {
             return first != run.swept
         }
         add(notes.distinct, to: 0..<1)
-    }
-
-    /// Adds a note if a pilot search finds that the default step size is far too small. With steps that small,
-    /// staleness would seem harmless.
-    package mutating func noteSmallSteps() throws {
-        let request = variants[0].request
-        guard request.stepSizeChoice == nil, request.tuning == nil, request.parts.isEmpty, request.modelIn == nil,
-            !variants.contains(where: \.hasPilot),
-            let run = series.map({ $0.runs[0] }).min(by: {
-                ($0.needs.isInPlace ? 0 : $0.workers) < ($1.needs.isInPlace ? 0 : $1.workers)
-            }),
-            // Trials with many workers would take about as long as the runs.
-            run.needs.isInPlace || run.workers <= WorkerCount.usual
-        else { return }
-        var pilot = Pilot(on: machine)
-        let result = try Stage.pilot.time {
-            try pilot.search(for: run, mostAtOnce: machine.defaultWorkerCount, stop: request.stop ?? StopRequest())
-        }
-        guard let factor = result?.factor.rounded(), factor >= 4 else { return }
-        add(
-            [
-                "small steps hide what staleness costs; \(Setting.stepSize) pilot takes steps \(Int(factor)) times as large"
-            ],
-            to: series.indices)
     }
 
     /// The main loop of MPI processes other than process 0: joins each run that process 0 starts, until there are no

@@ -198,8 +198,7 @@ package struct LoadedVariant {
                 at: Setting("target-accuracy"), "needs a model that predicts classes; use \(Setting.targetLoss)")
         }
         return try runOptions(workers: workers).enumerated().map { index, options in
-            var runs = try PreparedRun.all(
-                of: runRequest(options, workers: workers, team: team), on: machine, stop: request.stop)
+            var runs = try runs(options, workers: workers, team: team)
             for seed in runs.indices {
                 runs[seed].place = (number, workers, index * runs.count + seed)
                 recordOrigin(&runs[seed])
@@ -212,8 +211,22 @@ package struct LoadedVariant {
     func seriesWithOneWorker(like run: PreparedRun, algorithm number: Int, team: Placement) throws -> [PreparedRun] {
         // Options that name ranks, such as a straggler, may not suit one worker. `forOneWorker` removes them.
         let options = (try? runOptions(workers: 1)[number]) ?? run.options
-        let request = runRequest(options.forOneWorker(on: rows.problem), workers: 1, team: team)
-        return try PreparedRun.all(of: request, on: machine, stop: self.request.stop)
+        return try runs(options.forOneWorker(on: rows.problem), workers: 1, team: team)
+    }
+
+    /// The checked runs with `options`, one for each seed.
+    private func runs(_ options: TrainingOptions, workers: Int, team: Placement) throws -> [PreparedRun] {
+        let usual = runRequest(options, workers: workers, team: team)
+        if findsBestSteps && options.algorithm.facts.rowUse != .allRows {
+            var tuned = usual
+            tuned.findsBestStep = true
+            tuned.options.stepSize = StepSize(options.stepSize.start, annealing: .linear())
+            tuned.options.derived.epochsOfStepSize = nil
+            tuned.options.attached.annealedShare = 1 / Double(options.derived.epochParts ?? 1)
+            // An algorithm whose step size cannot fall keeps its default.
+            if let runs = try? PreparedRun.all(of: tuned, on: machine, stop: request.stop) { return runs }
+        }
+        return try PreparedRun.all(of: usual, on: machine, stop: request.stop)
     }
 
     private func runRequest(_ options: TrainingOptions, workers: Int, team: Placement) -> RunRequest {
@@ -222,7 +235,9 @@ package struct LoadedVariant {
         run.options.attached.rowGroups = groups
         run.options.attached.maxComparedWorkers = largestWorkerCount ?? 1
         if request.purpose == .staleness, request.workers?.contains(1) ?? true {
-            run.options.attached.probing = .forSpeedUp
+            // The time to a loss within one run varies so much that only several seeds are worth extra evaluations.
+            run.options.attached.probing =
+                request.seeds.count >= StudyReport.seedsForTimeToLoss ? .forSpeedUp : .besideSpeedUp
         }
         run.options.attached.isOnlyRun =
             algorithms.count == 1 && request.seeds.count == 1 && request.purpose == .training
@@ -239,6 +254,8 @@ package struct LoadedVariant {
         run.heldOut = heldOut
         run.namesSchedule = request.stepSizeChoice != nil
         run.pilotsStepSize = hasPilot
+        run.hasGivenStep = request.hasGivenStep
+        run.hasHostedParts = !request.parts.isEmpty
         run.pilotsMomentum = pilotsMomentum
         run.survey = request.usesTheoreticalStepSize ? survey : nil
         run.pilotStepFactor = pilotedContinuation?.stepShare

@@ -43,6 +43,9 @@ package struct VariantRequest {
     /// For a staleness study: the seconds to plan for, and the number of pairs of a run and its twin.
     package var budget: Double?
     package var pairs: Int?
+    /// The clock of the budget, and the memory that the process can still use. Tests supply their own.
+    package var now = Deadline.realClock
+    package var freeBytes: () -> Int? = { availableMemoryBytes() }
     /// False if a study neither shows nor saves the gradient error.
     package var needsGradientError = true
     /// The files of a saved model and of a recorded order.
@@ -73,6 +76,8 @@ package struct VariantRequest {
     package var parts = HostedParts()
     package var stop: StopRequest?
 
+    /// The most runs in virtual time that are made at once. Default: one for each core.
+    package var jobs: Int?
     /// Whether the experiment has other variants.
     package var hasOtherVariants = false
     /// Whether a run's identity needs the checksum of the rows, because the run may be compared with runs on other

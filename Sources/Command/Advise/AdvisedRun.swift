@@ -74,7 +74,7 @@ struct AdvisedRun {
         command = ShellCommand(["relaxed", "train"] + (data.map { [$0] } ?? []), texts)
 
         set(Options.output.quiet, "")
-        let plan = try CheckedVariant(GivenOptions(texts, for: .train), data: data ?? Self.standIn?.path).request
+        let plan = try VariantRequest(GivenOptions(texts, for: .train), data: data ?? Self.standIn?.path)
         let machine = try Topology.ofThisMachine()
         let loaded =
             try rows.map { LoadedVariant(plan, on: machine, rows: $0) }

@@ -29,18 +29,30 @@ final class ExperimentRun {
     private let kept: Int
     private let claim: FileClaim?
 
+    /// The errors of files that could not be written. The other files and the tables are written anyway.
+    private var failures: [any Error] = []
+
+    /// Reads the data and plans the runs. The other processes of MPI join these runs, and then get nil.
+    static func plan(_ requests: [VariantRequest], _ output: OutputPlan) throws -> ExperimentPlan? {
+        let plan = try Stage.preparing.time {
+            try ExperimentPlan(requests, resuming: output.resumedRecord() ?? output.given.defaultsOf) {
+                console.host?.begin($0)
+            }
+        }
+        guard Processes.isFollower else { return plan }
+        try plan.follow(stop: console.stopRequest())
+        return nil
+    }
+
     /// Throws if there are too many runs, or if the record cannot be resumed. All series have equally many seeds.
     init(
-        _ grid: OptionGrid, _ variants: [CheckedVariant], _ planned: ExperimentPlan, environment: RunEnvironment,
+        _ grid: OptionGrid, _ planned: ExperimentPlan, _ output: OutputPlan, environment: RunEnvironment,
         file: @escaping ([[RunRecord]]) -> RunRecords
     ) throws {
         let given = grid.given
-        let plan = variants[0]
         let series = planned.series
-        let seeds = plan.request.seeds.count
-        let experiment = Experiment(
-            series.map { loaded, runs in runs.map(variants[loaded.number].withTypedOptions) }, on: planned.machine,
-            team: planned.team)
+        let seeds = series[0].runs.count
+        let experiment = planned.experiment { run, loaded in run.recording(grid.given(of: loaded), of: loaded.request) }
         let runs = experiment.runs
         try OptionGrid.check(runs: Double(runs.count))
         if given.jobs ?? 1 > 1 && !runs.contains(where: \.options.clock.kind.isVirtual) {
@@ -48,30 +60,25 @@ final class ExperimentRun {
                 at: "\(Options.run.jobs)",
                 "needs \(Options.clock.clock) virtual: runs on real clocks would disturb each other's times")
         }
-        claim = try plan.output.recordFile.map { try FileClaim($0, isExclusive: given.resume != nil) }
-        var kept = try host?.plan(experiment, seeds: seeds) ?? 0
-        if let path = try plan.output.resumedRecord() {
+        claim = try output.recordFile.map { try FileClaim($0, isExclusive: given.resume != nil) }
+        var kept = try host?.plan(experiment, seeds: seeds, overrun: planned.overrun) ?? 0
+        if let path = try output.resumedRecord() {
             kept = try experiment.resume(RunRecords.runs(in: path), of: path) { index in
-                runs[index].formerIdentity(variants[series[index / seeds].loaded.number].given)
+                runs[index].formerIdentity(grid.given(of: series[index / seeds].loaded))
             }
         }
-        if kept == runs.count, let option = CheckedVariant.fileOptions(given).first, plan.request.purpose == .training {
+        if kept == runs.count, let option = given.fileOptions.first, series[0].loaded.request.purpose == .training {
             throw InputError(at: "\(option)", "needs a run, but \(Options.output.resume) has found it finished")
         }
         if kept > 0 && host == nil {
-            plan.output.note("resuming: the record has \(kept) of \(Quantity.plural(runs.count, "run"))")
+            output.note("resuming: the record has \(kept) of \(Quantity.plural(runs.count, "run"))")
         }
-        // Runs of a host program's model never overlap, because the model may have state, such as batch normalisation.
-        experiment.mostAtOnce =
-            host?.problem == nil && console.parts.isEmpty
-            ? given.jobs ?? plan.request.placement.defaultWorkerCount(on: planned.machine) : 1
         stop = console.stopRequest()
-        line = ProgressLine(isQuiet: plan.output.isQuiet || host != nil)
-        host?.begin(runs)
+        line = ProgressLine(isQuiet: output.isQuiet || host != nil)
         self.experiment = experiment
         self.series = series
         self.grid = grid
-        output = plan.output
+        self.output = output
         self.environment = environment
         self.file = file
         self.kept = kept
@@ -90,7 +97,7 @@ final class ExperimentRun {
     /// Executes the runs that have no record yet. `show` gets all records in the order of the runs, each as early as
     /// possible.
     func run(
-        evaluated: ((TrainingPoint) -> Void)? = nil, trained: @escaping (TrainedModel) -> Void = { _ in },
+        evaluated: ((TrainingPoint) -> Void)? = nil, trained: @escaping (TrainedModel) -> [any Error] = { _ in [] },
         show: @escaping (RunRecord) -> Void
     ) throws {
         var shown = 0
@@ -125,7 +132,7 @@ final class ExperimentRun {
             host?.show(finished: result, index)
             made += 1
             showNext(skipsMissing: false)
-            if let team { trained(TrainedModel(result, rows: loaded(index).rows, team: team)) }
+            if let team { failures += trained(TrainedModel(result, rows: loaded(index).rows, team: team)) }
         }
         if kept == 1, let evaluated { records.first?.points.forEach(evaluated) }
         let saved = output.recordFile.map { RecordFile($0, environment, arrange: file) }
@@ -180,15 +187,20 @@ final class ExperimentRun {
         try host.finish(runs, file: file(groups), environment)
     }
 
+    /// Calls `write`, and keeps its error for `end`. So a full disk loses neither the other files nor the tables.
+    func attempt(_ write: () throws -> Void) { do { try write() } catch { failures.append(error) } }
+
     /// Writes the record to --json.
-    func save() throws {
+    func save() {
         guard let json = grid.given.json else { return }
-        try file(experiment.series.map(\.records)).write(environment, to: console.file(json))
+        attempt { try file(experiment.series.map(\.records)).write(environment, to: console.file(json)) }
     }
 
-    /// Throws the exit code if the command has failed. A sweep fails only if all its runs do, because finding values
-    /// that fail is part of its purpose.
+    /// Throws if a file could not be written, or else the exit code if the command has failed. A sweep fails only if all
+    /// its runs do, because finding values that fail is part of its purpose.
     func end() throws {
+        for error in failures.dropLast() { Relaxed.say(error) }
+        if let last = failures.last { throw last }
         let usable = records.filter { $0.status != .diverged && $0.status != .unchanged }
         try Interruption.endOfRuns(grid.swept.isEmpty || usable.isEmpty ? records : usable, stop: stop)
     }
@@ -205,11 +217,13 @@ extension OutputPlan {
     }
 }
 
-extension CheckedVariant {
+extension PreparedRun {
     /// Adds to the run's record the options that would repeat this run alone.
-    fileprivate func withTypedOptions(_ run: PreparedRun) -> PreparedRun {
-        var run = run
-        var texts = given.texts(without: [Options.run.jobs.facts, Options.output.resume.facts])
+    fileprivate func recording(_ given: GivenOptions, of request: VariantRequest) -> PreparedRun {
+        var run = self
+        var texts = given.texts(without: [
+            Options.run.jobs.facts, Options.output.resume.facts, Options.tools.defaultsOf.facts,
+        ])
         if request.hasOtherVariants {
             // If the algorithm was chosen automatically, leave it out. Naming it would change the other defaults.
             texts[Setting.algorithm.name] =

@@ -105,7 +105,7 @@ struct OptionGrid {
     private func repeats(_ texts: [String: String]) throws(InputError) -> Int {
         let names = [Options.run.seed.facts, Options.run.seeds.facts, Options.run.workers.facts].flatMap(\.allNames)
         let given = try GivenOptions(texts.filter { names.contains($0.key) }, for: verb)
-        return try CheckedVariant.seeds(given).count * (verb == .staleness ? given.workerCounts()?.count ?? 1 : 1)
+        return try given.seedList().count * (verb == .staleness ? given.workerCounts()?.count ?? 1 : 1)
     }
 
     /// Throws if `axis` changes nothing, or if something else sets the same option.

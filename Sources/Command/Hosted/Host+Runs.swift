@@ -10,7 +10,7 @@ import Training
 extension Host {
     /// Sends the host the call RELAXED_PLAN (see relaxed.h). Returns the number of runs that the host has supplied or
     /// skipped.
-    func plan(_ experiment: Experiment, seeds: Int) throws -> Int {
+    func plan(_ experiment: Experiment, seeds: Int, overrun: String?) throws -> Int {
         struct Answer: Decodable {
             let records: [RunRecord?]
             let skipped: Set<Int>
@@ -21,6 +21,7 @@ extension Host {
             return [
                 "identity": run.identity, "series": index / seeds, "isTuned": run.isTuned,
                 "measuresCompute": clock.kind.isModel && clock.computeSeconds == nil,
+                "overrun": index == 0 ? overrun : nil,
             ]
         }
         guard let text = follower.ask(.plan(json: try JSONOutput.text(of: planned)), serial: 0)?.text else { return 0 }

@@ -30,6 +30,8 @@ extension VariantRequest {
         epochs = given.epochs
         budget = given.budget
         pairs = given.pairs
+        jobs = given.jobs
+        needsGradientError = output.isDetailed || given.json != nil || console.host != nil
         order = given.order.flatMap(RowOrder.init)
         hasGivenOptimizer = given.optimizer != nil || given.momentum != nil
         modelIn = given.modelIn

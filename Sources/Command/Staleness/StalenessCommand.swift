@@ -13,7 +13,7 @@ import Training
 struct StalenessCommand: VerbCommand {
     static let verb = Verb.staleness
     static let configuration = described(
-        "Measure how stale gradients are, and what N workers gain and lose.",
+        "Measure how stale gradients are, and how much sooner N workers reach a good model.",
         usage: "[DATA] [OPTIONS] [@FILE of options]",
         more: """
             The staleness tau of a gradient is the number of updates that the model received between the worker's read \
@@ -28,42 +28,35 @@ struct StalenessCommand: VerbCommand {
     func run() throws {
         if let log = given.log { return try show(log: log) }
         let grid = try arguments.grid()
-        let plans = try CheckedVariant.all(of: grid, data: data, purpose: .staleness)
-        let output = plans[0].output
-        let seeds = plans[0].request.seeds
-        let environment = console.environment(seed: seeds[0])
-        var requests = plans.map(\.request)
-        let keepsDetails = output.isDetailed || output.given.json != nil || console.host != nil
-        for index in requests.indices { requests[index].needsGradientError = keepsDetails }
-        var plan = try Stage.preparing.time { try ExperimentPlan(requests, resuming: output.resumedRecord()) }
-        if Processes.isFollower { return try plan.follow(stop: console.stopRequest()) }
-        try plan.noteSmallSteps()
-        let making = try ExperimentRun(grid, plans, plan, environment: environment) { groups in
-            let summary = seeds.count > 1 ? groups.compactMap(RunSummary.init(of:)) : nil
-            let runs = StalenessSpeedUps(groups.flatMap(\.self)).runs
-            return RunRecords(byWorkers: runs, summary: summary)
+        let (requests, output) = try grid.requests(data: data, purpose: .staleness)
+        let environment = console.environment(seed: requests[0].seeds[0])
+        guard let plan = try ExperimentRun.plan(requests, output) else { return }
+        let runs = plan.series.flatMap(\.runs)
+        let stop = console.stopRequest()
+        let making = try ExperimentRun(grid, plan, output, environment: environment) {
+            StalenessResult($0, of: runs, wasStopped: stop.isRequested).file
         }
-        let display = StalenessDisplay(output)
+        let display = StalenessDisplay(output, namedCounts: requests[0].workers ?? [])
         try making.run(show: display.show)
 
-        let records = StalenessSpeedUps(making.records).runs
-        let sorted = RunRecords(byWorkers: records)
-        noteMissingPairs(in: records, of: plans[0])
-        try making.handOver(records)
-        try making.save()
-        try output.writeCSV(StalenessRow.all(of: sorted.runs))
-        if let path = given.stalenessOut { try StalenessFile.write(sorted, to: path) }
+        let result = StalenessResult(making.experiment, wasStopped: stop.isRequested)
+        if given.resume != nil { noteMissingPairs(in: result.records, of: requests[0]) }
+        try making.handOver(result.records)
+        making.save()
+        making.attempt { try output.writeCSV(StalenessRow.all(of: result.file.runs)) }
+        if let path = given.stalenessOut {
+            making.attempt { try StalenessFile.write(RunRecords(byWorkers: result.records), to: path) }
+        }
         // End the display last, because it ends the process if the reader of standard output has closed the pipe.
-        display.end(records, notes: making.notes.count)
+        display.end(result.records, notes: making.notes.count)
         try making.end()
     }
 
     /// A resumed study does not repeat its finished runs, even if they have fewer pairs than it now asks for.
-    private func noteMissingPairs(in records: [RunRecord], of plan: CheckedVariant) {
-        guard plan.output.given.resume != nil, let wanted = plan.request.pairs else { return }
-        let counts = records.map(\.pairs.count).filter { $0 > 0 }
-        guard counts.contains(where: { $0 < wanted / plan.request.seeds.count }) else { return }
-        plan.output.note("resumed runs keep their repeats; for more, run the study without \(Options.output.resume)")
+    private func noteMissingPairs(in records: [RunRecord], of request: VariantRequest) {
+        let wanted = (request.pairs ?? 0) / request.seeds.count
+        guard records.contains(where: { !$0.pairs.isEmpty && $0.pairs.count < wanted }) else { return }
+        given.note("resumed runs keep their repeats; for more, run the study without \(Options.output.resume)")
     }
 
     /// Shows the staleness of another program's run, from its log of updates.

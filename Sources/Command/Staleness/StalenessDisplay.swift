@@ -15,7 +15,11 @@ struct StalenessDisplay {
     private let isDetailed: Bool
     private let writesRecord: Bool
 
-    init(_ output: OutputPlan) {
+    /// The worker counts that the user has named. Each gets a line.
+    private let namedCounts: [Int]
+
+    init(_ output: OutputPlan, namedCounts: [Int]) {
+        self.namedCounts = namedCounts
         running = output.running()
         isDetailed = output.isDetailed
         writesRecord = output.given.json != nil
@@ -44,12 +48,12 @@ struct StalenessDisplay {
             running.show(report.table { _ in true } + report.details + StagesTable.text())
         } else {
             let counts = Set(records.map(\.settings.workers)).sorted()
-            let shown = Self.spread(over: counts)
+            let shown = Set(Self.spread(over: counts) + namedCounts + report.bestWorkerCounts)
             running.show(report.table(shown.contains))
             let used = notes + running.lines + 1
             let wanted = counts.count <= 2 ? Self.linesOfSmallStudy : Self.screenLines
             running.show(report.conclusions(in: Self.screenLines - used, wantedRoom: wanted - used))
-            let hidden = shown.count < counts.count ? "all \(counts.count) worker counts" : "all findings"
+            let hidden = !shown.isSuperset(of: counts) ? "all \(counts.count) worker counts" : "all findings"
             let saving = writesRecord ? "" : "; \(Options.output.json) saves all results"
             running.show("\(Options.output.details) shows \(hidden)\(saving)\n")
         }

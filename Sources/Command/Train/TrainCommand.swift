@@ -33,20 +33,16 @@ struct TrainCommand: VerbCommand {
 
     func run() throws {
         let grid = try arguments.grid()
-        let plans = try CheckedVariant.all(of: grid, data: data, purpose: .training)
-        let output = plans[0].output
-        let seeds = plans[0].request.seeds
+        let (requests, output) = try grid.requests(data: data, purpose: .training)
+        let seeds = requests[0].seeds
         let environment = console.environment(seed: seeds[0])
-        var plan = try Stage.preparing.time {
-            try ExperimentPlan(plans.map(\.request), resuming: output.resumedRecord())
-        }
-        if Processes.isFollower { return try plan.follow(stop: console.stopRequest()) }
+        guard var plan = try ExperimentRun.plan(requests, output) else { return }
         let series = plan.series
         let isList = series.count > 1 || seeds.count > 1 || !grid.swept.isEmpty
         // Warn about too few updates only for a single series. A comparison prints this warning with its verdict.
         let warning = series.count == 1 ? series[0].loaded.fewUpdates(in: series[0].runs[0]) : nil
         if let warning { plan.series[0].runs[0].origin.notes.append(warning) }
-        let making = try ExperimentRun(grid, plans, plan, environment: environment) { groups in
+        let making = try ExperimentRun(grid, plan, output, environment: environment) { groups in
             let summary = seeds.count > 1 ? groups.compactMap(RunSummary.init(of:)) : nil
             var records = RunRecords(groups.flatMap(\.self), summary: summary, isList: isList)
             records.verdict = RunVerdict(of: groups)
@@ -57,15 +53,13 @@ struct TrainCommand: VerbCommand {
             series[0].loaded.rows, plan.team.placement,
             plan.head + (warning.map { $0.description.wrapped() + "\n" } ?? ""))
 
-        // If a file cannot be written, the record and the other files are still written.
-        var failures: [any Error] = []
         try making.run(
             evaluated: display.evaluations(of: series[0].runs[0], series[0].loaded.rows),
-            trained: { failures += $0.write(output) },
+            trained: { $0.write(output) },
             show: display.show)
         try making.handOver(making.records)
-        do { try making.save() } catch { failures.append(error) }
-        do { try output.writeCSV(PointRow.all(of: making.records)) } catch { failures.append(error) }
+        making.save()
+        making.attempt { try output.writeCSV(PointRow.all(of: making.records)) }
         // End the display after the files are written, because it ends the process if the reader has closed the pipe.
         display.end(making.experiment)
         let restarts = making.experiment.series.lazy.compactMap { index, records in
@@ -73,8 +67,6 @@ struct TrainCommand: VerbCommand {
                 ?? series[index].loaded.forgettingWarning(records[0])
         }
         if let note = restarts.first { output.note([note]) }
-        for error in failures.dropLast() { Relaxed.say(error) }
-        if let last = failures.last { throw last }
         try making.end()
     }
 }

@@ -1,4 +1,4 @@
-// Checks the options of one variant of `train` or `staleness`. Runs on the main thread.
+// Checks the options of `train` or `staleness`, and turns them into typed requests. Runs on the main thread.
 
 import CommandOptions
 import Planning
@@ -6,61 +6,61 @@ import Platform
 import Preparation
 import Training
 
-/// The options of one variant, checked as far as possible without data. `init` reads no data and writes nothing.
-struct CheckedVariant {
-    let given: GivenOptions
-    let output: OutputPlan
-    private(set) var request: VariantRequest
-
-    /// The plans of all variants.
-    static func all(of grid: OptionGrid, data path: String?, purpose: RunPurpose) throws(InputError) -> [CheckedVariant]
-    {
-        let count = grid.variants.count
-        if count > 1, let option = fileOptions(grid.given).first {
+extension OptionGrid {
+    /// The typed request of each variant, and the files that all of them write. Throws if an option is invalid, as far as
+    /// this can be checked without data. It reads no data and writes nothing.
+    func requests(data path: String?, purpose: RunPurpose) throws(InputError) -> (
+        requests: [VariantRequest], output: OutputPlan
+    ) {
+        let count = variants.count
+        if count > 1, let option = given.fileOptions.first {
             throw InputError(
                 at: option.description,
-                grid.swept.isEmpty ? "needs one algorithm, not \(count)" : "cannot be combined with a sweep")
+                swept.isEmpty ? "needs one algorithm, not \(count)" : "cannot be combined with a sweep")
         }
-        var variants = try grid.variants.enumerated().map { index, variant throws(InputError) in
-            try CheckedVariant(
-                variant, data: path, purpose: purpose, hasOtherVariants: !grid.isSingleVariant, isFirst: index == 0)
+        let checked = try variants.enumerated().map { index, variant throws(InputError) in
+            try variant.request(data: path, purpose: purpose, hasOtherVariants: !isSingleVariant, isFirst: index == 0)
         }
-        guard grid.given.withTrain != nil else { return variants }
-        if !grid.isSingleVariant { throw InputError(at: "\(Options.run.withTrain)", "cannot be combined with a sweep") }
-        variants.append(variants[0])
-        variants[1].request.algorithms = try grid.given.algorithmChoice(nil, focus: nil, purpose: .training)
-        variants[1].request.algorithms.keepFastestLayout()
-        return variants
+        var requests = checked.map(\.request)
+        if given.withTrain != nil {
+            if !isSingleVariant { throw InputError(at: "\(Options.run.withTrain)", "cannot be combined with a sweep") }
+            requests.append(requests[0])
+            requests[1].algorithms = try given.algorithmChoice(nil, focus: nil, purpose: .training)
+            requests[1].algorithms.keepFastestLayout()
+        }
+        return (requests, checked[0].output)
     }
 
-    /// Checks the options of a command without a sweep.
+    /// The options of the request that `loaded` comes from. `--with-train` adds a request with the same options.
+    func given(of loaded: LoadedVariant) -> GivenOptions { variants[min(loaded.number, variants.count - 1)].given }
+}
+
+extension VariantRequest {
+    /// The request of `relaxed train` without a sweep.
     init(_ given: GivenOptions, data path: String?) throws(InputError) {
-        try self.init(
-            OptionGrid.Variant(given: given), data: path, purpose: .training, hasOtherVariants: false, isFirst: true)
+        self = try OptionGrid.Variant(given: given)
+            .request(data: path, purpose: .training, hasOtherVariants: false, isFirst: true).request
     }
+}
 
-    /// Throws if an option is invalid, as far as this can be checked without data. All variants write the same
-    /// files, so only the first one checks that they are writable.
-    private init(
-        _ variant: OptionGrid.Variant, data path: String?, purpose: RunPurpose, hasOtherVariants: Bool, isFirst: Bool
-    )
-        throws(InputError)
+extension OptionGrid.Variant {
+    /// All variants write the same files, so only the first one checks that they are writable.
+    fileprivate func request(data path: String?, purpose: RunPurpose, hasOtherVariants: Bool, isFirst: Bool)
+        throws(InputError) -> (request: VariantRequest, output: OutputPlan)
     {
-        let given = variant.given
-        self.given = given
         let data = try DataPlan(
             given, path: path,
             hasAutomaticAlgorithm: purpose == .training && given.algorithm == nil || given.withTrain != nil)
         let named = try given.algorithm.map { text throws(InputError) in
-            if let listed = variant.algorithms { listed } else { try Algorithm.list(parsing: text) }
+            if let listed = algorithms { listed } else { try Algorithm.list(parsing: text) }
         }
-        let seeds = try Self.seeds(given)
-        request = VariantRequest(
-            data, try given.algorithmChoice(named, focus: variant.focus, purpose: purpose), seeds: seeds,
+        let seeds = try given.seedList()
+        var request = VariantRequest(
+            data, try given.algorithmChoice(named, focus: focus, purpose: purpose), seeds: seeds,
             purpose: purpose)
         request.hasOtherVariants = hasOtherVariants || given.withTrain != nil
-        request.names = (variant.label, variant.swept, variant.own)
-        if purpose == .training { try Self.checkFiles(named ?? [], given, seeds) }
+        request.names = (label, swept, own)
+        if purpose == .training { try given.checkFiles(named ?? [], seeds) }
         if given.nesterov != nil, given.momentum == 0 {
             throw InputError(at: "\(Options.run.nesterov)", "needs \(Options.run.momentum) above 0")
         }
@@ -71,7 +71,7 @@ struct CheckedVariant {
         }
         _ = try given.networkCost()
         _ = try given.codingTime()
-        output = try OutputPlan(
+        let output = try OutputPlan(
             given, inputs: data.inputs + (named ?? []).flatMap(\.tree.paths) + given.tracePaths,
             skipsWriteCheck: !isFirst)
         if given.modelIn == "-" && (path == "-" || given.test == "-") {
@@ -80,18 +80,21 @@ struct CheckedVariant {
         }
         try request.fill(from: given, output)
         try request.check()
+        return (request, output)
     }
+}
 
+extension GivenOptions {
     /// The given options that name a file of a single run.
-    static func fileOptions(_ given: GivenOptions) -> [OptionFacts] {
-        Options.files.options.map(\.facts).filter { given.has($0) && $0.setting != .modelIn }
+    var fileOptions: [OptionFacts] {
+        Options.files.options.map(\.facts).filter { has($0) && $0.setting != .modelIn }
     }
 
     /// Throws if there are several runs and an option names a file that can hold only one.
-    private static func checkFiles(_ algorithms: [Algorithm], _ given: GivenOptions, _ seeds: [UInt64])
+    fileprivate func checkFiles(_ algorithms: [Algorithm], _ seeds: [UInt64])
         throws(InputError)
     {
-        for option in fileOptions(given) {
+        for option in fileOptions {
             if algorithms.count > 1 {
                 throw InputError(at: option.description, "needs one algorithm, not \(algorithms.count)")
             }
@@ -99,11 +102,9 @@ struct CheckedVariant {
         }
     }
 
-    // MARK: Seeds
-
-    static func seeds(_ given: GivenOptions) throws(InputError) -> [UInt64] {
-        let first = given.seed ?? 1
-        guard let text = given.seeds else { return [first] }
+    func seedList() throws(InputError) -> [UInt64] {
+        let first = self.seed ?? 1
+        guard let text = self.seeds else { return [first] }
         let place = "\(Options.run.seeds)"
         func invalid(_ found: String) -> InputError {
             InputError(at: place, found: found, expected: "a count from 1 to 10000, or a list of seeds such as 1,2,7")
@@ -114,7 +115,7 @@ struct CheckedVariant {
             if isTooLarge { throw invalid("\"\(text)\"") }
             return Array(first..<last)
         }
-        if given.seed != nil {
+        if self.seed != nil {
             throw InputError(at: "\(Options.run.seed)", "cannot be combined with a list of \(place)")
         }
         var list: [UInt64] = []
@@ -125,9 +126,7 @@ struct CheckedVariant {
         }
         return list
     }
-}
 
-extension GivenOptions {
     /// The files of --straggler and --faults.
     var tracePaths: [String] {
         SettingValue(parsing: self.straggler ?? "").paths

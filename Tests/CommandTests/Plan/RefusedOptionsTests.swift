@@ -8,10 +8,10 @@ import Training
 @testable import Command
 
 /// Tests which options a plan refuses before anything is read or written.
-struct CheckedVariantTests {
+struct RefusedOptionsTests {
     private func refusal(_ texts: [String: String], data: String? = "data") -> String? {
         do {
-            _ = try CheckedVariant(GivenOptions(texts, for: .train), data: data)
+            _ = try VariantRequest(GivenOptions(texts, for: .train), data: data)
             return nil
         } catch { return "\(error)" }
     }
@@ -48,7 +48,7 @@ struct CheckedVariantTests {
 
     @Test func `the default algorithm can use the options that are given`() throws {
         func chosen(_ texts: [String: String], _ isDense: Bool) throws -> [String] {
-            try CheckedVariant(GivenOptions(texts, for: .train), data: "data").request.algorithms.running(
+            try VariantRequest(GivenOptions(texts, for: .train), data: "data").algorithms.running(
                 on: isDense ? .dense : .sparse
             )
             .map(\.name)

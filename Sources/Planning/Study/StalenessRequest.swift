@@ -1,0 +1,150 @@
+// Runs the staleness study for a Swift program, with the same plan as `relaxed staleness`. The caller's thread waits
+// for it.
+
+public import DataRows
+internal import Experiments
+internal import Measurement
+internal import Messaging
+public import Platform
+public import Preparation
+internal import Reporting
+internal import SwitchModel
+public import Training
+
+/// A study of staleness and its cost, by algorithm and number of workers. Nil stands for the command's default.
+///
+/// ```swift
+/// var request = StalenessRequest(DataPlan(path: "clicks.libsvm"))
+/// request.workers = [1, 8]
+/// print(try request.run())
+/// ```
+public struct StalenessRequest: Sendable {
+    /// The file, how to read it, and the model. A nil path stands for the bundled flights.
+    public var data: DataPlan
+    /// Your own problem, which replaces `data`.
+    public private(set) var problem: (any MinibatchProblem)?
+    public var algorithms: [Algorithm]?
+    /// The numbers of workers, N.
+    public var workers: [Int]?
+    public var epochs: Int?
+    public var batchSize: Int?
+    /// Default: each algorithm and N gets its best step size.
+    public var stepSize: StepSize?
+    public var order: RowOrder?
+    /// The number of repeats at each N. Each compares the run with one worker, and with its twins. With 0, the study does not search for the rows needed either.
+    public var pairs: Int?
+    /// The time to plan for, in seconds.
+    public var budgetSeconds: Double?
+    public var seeds: [UInt64] = [1]
+    public var placement = PlacementPolicy.physicalFirst
+    /// All other options of the runs, such as the clock, the optimizer, the codec and the stop rules. Their algorithm,
+    /// epochs, batch size, step size, order and seed are ignored: the properties above set these.
+    public var options = TrainingOptions()
+    /// Changes the options for each N. Stragglers and faults need this, because they name ranks.
+    public var adjust: (@Sendable (_ options: inout TrainingOptions, _ workers: Int) throws(InputError) -> Void)?
+    /// For a sweep: the values that distinguish this request from the others, by name.
+    public var swept: [String: String] = [:]
+    /// See `VariantRequest.now`.
+    package var now = Deadline.realClock
+    package var freeBytes: @Sendable () -> Int? = { availableMemoryBytes() }
+
+    public init(_ data: DataPlan) { self.data = data }
+
+    /// A study of your own problem. Several threads compute its gradients at the same time.
+    public init(problem: any MinibatchProblem) {
+        data = DataPlan(path: nil)
+        self.problem = problem
+    }
+
+    /// Makes all runs and their twins. When `stop` is requested, it returns what it has. Throws `InputError` if the
+    /// request or the data is unusable.
+    public func run(stop: StopRequest = StopRequest()) throws -> StalenessResult {
+        try Self.run([self], stop: stop)
+    }
+
+    /// Makes the studies of a sweep as one. The first request sets the budget. `planned` gets the notes before the first
+    /// run starts, such as that the study will take longer than its budget.
+    public static func run(
+        _ requests: [StalenessRequest], stop: StopRequest = StopRequest(), planned: ([String]) -> Void = { _ in }
+    ) throws -> StalenessResult {
+        guard !requests.isEmpty else {
+            throw InputError(at: "the study", found: "no requests", expected: "one or more")
+        }
+        var variants = try requests.map { try $0.variant(stop: stop) }
+        for index in variants.indices { variants[index].hasOtherVariants = requests.count > 1 }
+        let plan = try ExperimentPlan(variants, resuming: nil)
+        planned(plan.notes.map(\.text))
+        let experiment = plan.experiment()
+        try experiment.run(stop: stop)
+        return StalenessResult(experiment, wasStopped: stop.isRequested)
+    }
+
+    private var clock: ClockKind {
+        if options.clock.kind.isVirtual { .virtual } else if options.clock.kind.isModel { .wall } else { .native }
+    }
+
+    /// The settings in which `options` differ from the defaults, so that the algorithms can be checked against them.
+    private var givenSettings: Set<Setting> {
+        var own = options
+        var usual = TrainingOptions()
+        own.algorithm = Algorithm(GradientAggregation.self)
+        usual.algorithm = own.algorithm
+        let identities = [own, usual].map { options in
+            var identity = RunIdentity()
+            identity.add(options)
+            return identity
+        }
+        return Set(RunIdentity.differences(among: identities)).subtracting([.epochs, .batchSize, .stepSize, .order])
+    }
+
+    private func variant(stop: StopRequest) throws(InputError) -> VariantRequest {
+        func require(_ condition: Bool, _ place: String, _ problem: String) throws(InputError) {
+            if !condition { throw InputError(at: place, problem) }
+        }
+        try require(!seeds.isEmpty && Set(seeds).count == seeds.count, "seeds", "needs at least one, and each once")
+        try require(algorithms?.isEmpty != true, "algorithms", "needs at least one")
+        try require(
+            workers?.isEmpty != true && workers?.allSatisfy { $0 > 0 } != false, "workers", "needs positive numbers")
+        try require(epochs ?? 1 > 0, "epochs", "needs a positive number")
+        try require(batchSize ?? 1 > 0, "batchSize", "needs a positive number")
+        try require(pairs ?? 0 >= 0, "pairs", "needs a number of at least 0")
+        try require(budgetSeconds.map { $0 > 0 && $0 <= 1e9 } ?? true, "budgetSeconds", "needs a positive number")
+        try data.check()
+        let choice = try AlgorithmChoice(
+            algorithms, focus: nil, given: givenSettings, clock: clock, purpose: .staleness, isHosted: false)
+        var request = VariantRequest(data, choice, seeds: seeds, purpose: .staleness)
+        request.workers = workers.map { Set($0).sorted() }
+        request.problem = problem
+        request.epochs = epochs
+        request.batchSize = batchSize
+        request.stepSizeChoice = stepSize.map { .given($0) }
+        request.pairs = pairs
+        request.budget = budgetSeconds
+        request.stop = stop
+        request.now = now
+        request.freeBytes = freeBytes
+        request.order = order
+        request.placement = .policy(placement)
+        request.clock = clock
+        request.names.swept = swept
+        let source = problem == nil ? "\(data)" : "own"
+        request.keys = (source, source)
+        request.commonOptions = options
+        request.commonOptions.limitsEvaluation = options.evaluationsPerEpoch == 1 && !options.asksForEvaluations
+        if options.recordingCost == .never { request.commonOptions.recordingCost = .whereCheap }
+        request.addClock = { [adjust] (options, workers, _) throws(InputError) in
+            options.clock.kind = options.clock.kind.placingServers(after: workers)
+            try adjust?(&options, workers)
+        }
+        try request.check()
+        return request
+    }
+}
+
+extension FabricClock {
+    /// The same clock, on whose network the servers follow N `workers`.
+    fileprivate func placingServers(after workers: Int) -> FabricClock {
+        guard let cost = cost?.placingServers(after: workers) else { return self }
+        return isVirtual ? .virtual(cost) : .wall(cost)
+    }
+}
