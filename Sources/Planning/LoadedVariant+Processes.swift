@@ -89,10 +89,10 @@ extension ProcessGroup {
 }
 
 extension RankLayout {
-    /// A note if this process has fewer CPUs than ranks; nil otherwise.
+    /// A note if ranks must share cores, within this process or between processes; nil otherwise.
     package var bindingNote: String? {
         let cpus = Affinity.processCPUCount
-        guard cpus < ranksPerProcess else { return nil }
+        guard cpus < ranksPerProcess else { return SharedCPUs.crowdingNote(ranksPerProcess: ranksPerProcess) }
         let isBound = cpus < sysconf(Int32(_SC_NPROCESSORS_ONLN))
         return "process 0 has \(Quantity.plural(cpus, "CPU")) for \(Quantity.plural(ranksPerProcess, "rank")), "
             + "so they take turns" + (isBound ? "; try mpirun --bind-to none" : "")

@@ -69,7 +69,8 @@ public struct Placement: Sendable, Equatable, Encodable {
     /// around. Default: as many workers as the policy suggests.
     ///
     /// If there are more CPUs than workers, the placement avoids CPUs that other processes have claimed, and then CPUs
-    /// on which other programs run. An explicit list is used as it is.
+    /// on which other programs run. `compact` and `physicalFirst` then take the free CPUs that span the fewest sockets,
+    /// nodes and caches. An explicit list is used as it is.
     ///
     /// Throws for fewer than one worker, and for a CPU in an explicit list that is missing, offline or not usable.
     public init(_ policy: PlacementPolicy, workers: Int? = nil, on topology: Topology) throws(InputError) {
@@ -148,6 +149,15 @@ public struct Placement: Sendable, Equatable, Encodable {
             notices.append(
                 "\(count) workers on \(usedCPUs) CPU\(usedCPUs == 1 ? "" : "s"): up to \(oversubscription) workers take turns on one CPU"
             )
+        } else if !pinned.isEmpty, rule != .distance(.smtSiblings) {
+            let sharing = cores.grouped { $0?.cpus }.filter { $0.count > 1 }.joined().count
+            if sharing > 0 { notices.append("\(sharing) of \(count) workers share a core with another worker (SMT)") }
+        }
+        if rule.gathersWorkers, earlier == nil, case let usual = try rule.order(on: topology).prefix(count),
+            !usual.elementsEqual(order.prefix(count)),
+            let excess = CPUSpan(of: pinned, on: topology).excess(over: CPUSpan(of: usual, on: topology))
+        {
+            notices.append("other programs keep some CPUs busy, so the \(count) workers span \(excess)")
         }
         let usable = topology.usableCoreCount
         if workers == nil, !rule.hasOwnCPUs, count < usable, count == topology.grantedCPUs {

@@ -42,6 +42,9 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
         }
     }
 
+    /// Whether the rule keeps the workers close together.
+    var gathersWorkers: Bool { self == .policy(.compact) || self == .policy(.physicalFirst) }
+
     /// The default number of workers. For a distance, it is the number that fit at that distance, and at least 2.
     package func defaultWorkerCount(on topology: Topology) -> Int {
         switch self {
@@ -63,15 +66,27 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
     /// The CPUs in the order in which `workers` workers are assigned to them. If the workers do not need all CPUs, it
     /// also claims the ones that they get.
     ///
-    /// In that case the order is rotated so that the workers get the CPUs with the fewest claims of other processes.
-    /// Ties go to the CPUs that run the fewest threads of other programs.
+    /// If other programs use the first CPUs of the order, a rule that gathers workers takes the free cores that are
+    /// closest together. For other rules, and if too few cores are free, the order is rotated so that the workers get
+    /// the CPUs with the fewest claims of other processes. Ties go to the CPUs that run the fewest threads of other
+    /// programs.
     func order(on topology: Topology, workers: Int) throws(InputError) -> (cpus: [Int], claim: CPUClaims.Claim?) {
         var order = try order(on: topology)
         if order.isEmpty || Set(order.prefix(workers)).count == topology.usableCPUs.count { return (order, nil) }
         func choose(claimed: [Int: Int]) -> Set<Int> {
             if hasOwnCPUs { return Set(order.prefix(workers)) }
-            let claims = Self.sums(of: claimed, in: order, window: workers, on: topology)
-            let threads = Self.sums(of: topology.busyCPUs, in: order, window: workers, on: topology)
+            let claimLoads = Self.loads(of: claimed, on: topology)
+            let threadLoads = Self.loads(of: topology.busyCPUs, on: topology)
+            let taken = Set(claimLoads.keys).union(threadLoads.keys)
+            if gathersWorkers, !taken.isDisjoint(with: order.prefix(workers)) {
+                let free = FreeCores(on: topology, taken: taken, usesSiblings: self == .policy(.compact))
+                if let closest = free.closestCPUs(for: workers) {
+                    order = closest
+                    return Set(closest)
+                }
+            }
+            let claims = Self.sums(of: claimLoads, in: order, window: workers)
+            let threads = Self.sums(of: threadLoads, in: order, window: workers)
             let start = claims.indices.min { (claims[$0], threads[$0]) < (claims[$1], threads[$1]) } ?? 0
             order = Array(order[start...] + order[..<start])
             return Set(order.prefix(workers))
@@ -81,17 +96,21 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
         return (order, claim)
     }
 
-    /// Returns the total load of every `window` consecutive CPUs in `order`. `counts` has the number of claims or
-    /// threads on each CPU.
+    /// Returns the load of each CPU that has any. `counts` has the number of claims or threads on each CPU.
     ///
     /// A CPU's load is the sum of the counts on its whole core, because SMT siblings slow each other down. The CPU's
     /// own count is added once more, so that a free sibling is preferred to a busy CPU.
-    private static func sums(of counts: [Int: Int], in order: [Int], window: Int, on topology: Topology) -> [Int] {
+    private static func loads(of counts: [Int: Int], on topology: Topology) -> [Int: Int] {
         var load = counts
         for core in topology.cores where !counts.isEmpty {
             let ofCore = core.cpus.reduce(0) { $0 + counts[$1, default: 0] }
             for cpu in core.cpus { load[cpu, default: 0] += ofCore }
         }
+        return load.filter { $0.value > 0 }
+    }
+
+    /// Returns the total load of every `window` consecutive CPUs in `order`.
+    private static func sums(of load: [Int: Int], in order: [Int], window: Int) -> [Int] {
         var before = [0]
         for cpu in order { before.append(before[before.count - 1] + load[cpu, default: 0]) }
         return zip(before, before.dropFirst(window)).map { $1 - $0 }

@@ -37,7 +37,7 @@ import Testing
             return try Placement(policy, workers: workers, on: topology).workers.map(\.cpu)
         }
         #expect(try cpus(.physicalFirst, 1, [0: 1]) == [1])
-        #expect(try cpus(.physicalFirst, 2, [0: 1, 130: 3]) == [3, 4])
+        #expect(try cpus(.physicalFirst, 2, [0: 1, 130: 3]) == [1, 3])
         #expect(try cpus(.compact, 3, [128: 1]) == [1, 129, 2])
         #expect(try cpus(.scatter, 2, [0: 1]) == [16, 32])
         #expect(try cpus(.explicit([0, 1]), 1, [0: 1]) == [0])
