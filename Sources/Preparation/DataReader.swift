@@ -35,6 +35,8 @@ package final class DataReader {
 
     /// How the training data were read; nil if there are none yet.
     private(set) var earlier: ReadingRules?
+    /// The test file, if `countTestRows` has already opened it. A pipe cannot be opened again.
+    private(set) var openedTest: (input: DataInput, sparseRows: SparseDataset?)?
 
     package init(_ plan: DataPlan, team: WorkerTeam, after earlier: ReadingRules? = nil) {
         self.plan = plan
@@ -109,7 +111,8 @@ package final class DataReader {
     }
 
     private func features(of input: DataInput, _ known: ColumnMap?, _ purpose: Purpose) throws -> File {
-        let rows = try sparseFile(input, fromZero: known?.countsFromZero ?? false, for: purpose).dataset
+        let loaded = purpose == .testing ? openedTest.take()?.sparseRows : nil
+        let rows = try loaded ?? sparseFile(input, fromZero: known?.countsFromZero ?? false, for: purpose).dataset
         let hasLabels = !input.isSparseMatrix || label(of: input, for: purpose) != nil
         if let known, rows.countsFromZero, known.countsFromZero != true, !plan.countsFromZero,
             purpose == .inspecting || purpose == .predicting
@@ -131,7 +134,8 @@ package final class DataReader {
                 let new = Quantity.last(rows.featureCount - count, "feature")
                 add(["new, and left out because a network keeps its inputs: \(new)"], on: rows.name)
             }
-            let dense = try rows.asDense(columns: count, hasLabels: hasLabels)
+            let testRows = purpose == .training ? try countTestRows(like: input, fromZero: fromZero) : 0
+            let dense = try rows.asDense(columns: count, hasLabels: hasLabels, testRows: testRows)
             columns = .denseFeatures(fromZero: fromZero, count: dense.columnCount)
             return File(rows: .dense(dense), columns: columns, hasLabels: hasLabels)
         case .sparseTable(let encoding):
@@ -145,6 +149,18 @@ package final class DataReader {
         case .features, .dense, .sparseArray: break
         }
         return File(rows: .sparse(rows), columns: columns, hasLabels: hasLabels)
+    }
+
+    /// Reads a sparse test file before the training rows become dense, so that the memory for both is checked together.
+    /// Returns its number of rows, or 0 if there is no such file.
+    private func countTestRows(like train: DataInput, fromZero: Bool) throws -> Int {
+        guard let path = try plan.testPath() else { return 0 }
+        var rules = earlier ?? ReadingRules()
+        rules.addFormat(of: train)
+        let input = try plan.openUnchecked(path, after: rules)
+        let rows = input.format == .libsvm ? try sparseFile(input, fromZero: fromZero, for: .testing).dataset : nil
+        openedTest = (input, rows)
+        return rows?.rowCount ?? 0
     }
 
     // MARK: Tables and arrays

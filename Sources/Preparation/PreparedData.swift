@@ -64,6 +64,8 @@ public struct PreparedData {
         reader.notes += [train, test].compactMap { $0?.dense?.missingNote }
         holdOut = test == nil ? plan.holdOut : nil
         if let holdOut { (train, test) = try train.split(holdOut, seed: plan.seed, groups: &file.groups) }
+        // Here and after scaling, free the earlier copy of the rows before the next one is made.
+        file.rows = train
         if start == nil { try (union.map { try labels.applied(to: $0.rows) } ?? train).refuseOneClass() }
         if start != nil, union == nil, let note = train.absentClassesNote { reader.notes.append(note) }
         let mismatch = train.dense.flatMap { test?.dense.flatMap($0.classMismatch) }
@@ -100,6 +102,7 @@ public struct PreparedData {
         let used = scaleChanges.filter { unused?.contains($0.feature) != true }
         if let note = preparation.note(on: used, of: train) { reader.notes.append(note) }
         train = try scales.applied(to: train)
+        file.rows = train
         test = try test.map(scales.applied)
         if !plan.hasOwnFile, let rows = train.sparse {
             constants = start == nil ? ConstantFeatures(of: rows) : start?.constants?.remaining(in: rows)
@@ -125,7 +128,7 @@ public struct PreparedData {
     {
         guard let path = try reader.plan.testPath() else { return nil }
         guard case .features = train.columns, let rows = train.rows.sparse else {
-            let input = try reader.plan.openUnchecked(path, after: reader.earlier)
+            let input = try reader.openedTest?.input ?? reader.plan.openUnchecked(path, after: reader.earlier)
             return try reader.read(input, like: train.columns, for: .testing).rows
         }
         let test = try reader.read(DataInput(path, format: .libsvm), like: train.columns, for: .testing)

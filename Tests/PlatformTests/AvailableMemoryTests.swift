@@ -78,6 +78,41 @@ import Testing
         #expect(availableAddressBytes(machineRoot: try self.machine().root) == nil)
     }
 
+    @Test func `limits that only slow a process down or are only announced count, too`() throws {
+        let machine = try machine()
+        try machine.write("proc/mounts", "none /cg cgroup2 rw 0 0")
+        try machine.write("proc/self/cgroup", "0::/")
+        try machine.write("cg/memory.max", "max")
+        try machine.write("cg/memory.high", "\(900 * mebibyte)")
+        #expect(availableMemoryBytes(machineRoot: machine.root) == 900 * mebibyte)
+        try machine.write("proc/self/limits", "Max resident set          \(500 * mebibyte)    unlimited    bytes")
+        try machine.write("proc/self/status", "VmRSS:\t 102400 kB")
+        #expect(availableMemoryBytes(machineRoot: machine.root) == 400 * mebibyte)
+        #expect(availableAddressBytes(machineRoot: machine.root) == nil)
+    }
+
+    @Test(arguments: [("0", nil), ("2", 3 << 20)] as [(String, Int?)])
+    func `the commit limit counts only if the kernel never overcommits`(mode: String, bytes: Int?) throws {
+        let machine = try DescribedMachine()
+        try machine.write("proc/meminfo", "CommitLimit:  4096 kB\nCommitted_AS:  1024 kB")
+        try machine.write("proc/sys/vm/overcommit_memory", mode)
+        #expect(availableAddressBytes(machineRoot: machine.root) == bytes)
+    }
+
+    @Test func `a process that is confined to some nodes has only their memory`() throws {
+        let machine = try machine()
+        try machine.write("sys/devices/system/node/has_memory", "0-2")
+        for node in 0...2 {
+            let lines = ["MemFree", "Active(file)", "Inactive(file)", "SReclaimable", "AnonPages"]
+                .map { "Node \(node) \($0):   \(1_024 << node) kB" }
+            try machine.write("sys/devices/system/node/node\(node)/meminfo", lines.joined(separator: "\n"))
+        }
+        try machine.write("proc/self/status", "Mems_allowed_list:\t0,2")
+        #expect(availableMemoryBytes(machineRoot: machine.root) == 20 * mebibyte)
+        try machine.write("proc/self/status", "Mems_allowed_list:\t0-2")
+        #expect(availableMemoryBytes(machineRoot: machine.root) == 16 << 30)
+    }
+
     @Test func `numbers that cannot be are not heeded`() throws {
         let machine = try machine()
         try machine.write("proc/mounts", "none /cg cgroup2 rw 0 0")

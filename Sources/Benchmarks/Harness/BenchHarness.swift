@@ -1,6 +1,7 @@
 // Runs the rounds of every benchmark, and watches the machine meanwhile. The main thread uses this code.
 
 @_spi(Bench) import Measurement
+import Messaging
 package import Platform
 import Reporting
 package import Training

@@ -126,6 +126,7 @@ extension Double: DenseElement {
     }
 
     fileprivate func copy(_ count: Int, width: Int, row: (Int) -> Int) throws(InputError) -> ValuePages {
+        try MemoryEstimate.requireRoomForCopy(of: count * width, bytes: MemoryLayout<Value>.stride, at: "the data")
         let copied = try PageBuffer<Value>(count: count * width, hugePages: true)
         let source = unsafe buffer.pointer
         let target = unsafe copied.pointer

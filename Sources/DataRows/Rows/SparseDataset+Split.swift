@@ -37,6 +37,7 @@ extension SparseDataset {
         let starts = Blocks.starts(of: chosen.count, length: length) { places in
             places.reduce(0) { unsafe $0 + from.rowOffsets[chosen[$1] + 1] - from.rowOffsets[chosen[$1]] }
         }
+        try MemoryEstimate.requireRoomForCopy(of: starts[starts.count - 1] + chosen.count, bytes: 8, at: name)
         let offsets = try PageBuffer<Int>(count: chosen.count + 1)
         let indices = try PageBuffer<UInt32>(count: starts[starts.count - 1], hugePages: true)
         let values = try PageBuffer<Float>(count: indices.count, hugePages: true)

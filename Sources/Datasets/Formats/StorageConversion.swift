@@ -7,16 +7,17 @@ extension SparseDataset {
 
     /// Converts to dense rows, leaving out features beyond `columns`. A feature that is always 0 or 1 becomes an
     /// indicator, which is not standardised.
-    package func asDense(columns: Int?, hasLabels: Bool) throws(InputError) -> DenseDataset {
+    ///
+    /// Throws unless there is also room for `testRows` rows that will be converted next, and for standardising both.
+    package func asDense(columns: Int?, hasLabels: Bool, testRows: Int = 0) throws(InputError) -> DenseDataset {
         let width = columns ?? featureCount
         guard (1...Self.mostColumns).contains(width) else {
             throw InputError(
                 at: name, found: "\(width) features", expected: "1 to \(Self.mostColumns) for a network")
         }
-        var memory = MemoryEstimate()
-        // Count the matrix twice, because standardising makes a copy.
-        memory.add(8 * width, times: rowCount)
-        try memory.requireFit(at: name, "\(rowCount) dense rows")
+        // Standardising copies the training rows and the test rows, one after the other.
+        let memory = MemoryEstimate(4 * width, times: rowCount + testRows + max(rowCount, testRows))
+        try memory.requireFit(at: name, "\(rowCount) dense rows" + (testRows > 0 ? " and \(testRows) test rows" : ""))
         let values = try PageBuffer<Float>(count: rowCount * width, hugePages: true)
         let source = unsafe rows
         let target = unsafe values.pointer
@@ -59,6 +60,7 @@ extension DenseDataset {
             (rows.lowerBound * width..<rows.upperBound * width).count { unsafe source[$0] != 0 }
         }
         let count = starts[starts.count - 1]
+        try MemoryEstimate.requireRoomForCopy(of: count + rowCount, bytes: 8, at: name)
         let offsets = try PageBuffer<Int>(count: rowCount + 1)
         let indices = try PageBuffer<UInt32>(count: count, hugePages: true)
         let numbers = try PageBuffer<Float>(count: count, hugePages: true)

@@ -66,6 +66,7 @@ package struct ConstantFeatures: Codable, Sendable, Equatable {
         }
         let length = data.blockRows
         let starts = Blocks.starts(of: data.rowCount, length: length) { $0.reduce(0) { $0 + row($1).count } }
+        try MemoryEstimate.requireRoomForCopy(of: starts[starts.count - 1] + data.rowCount, bytes: 8, at: data.name)
         let rowOffsets = try PageBuffer<Int>(count: data.rowCount + 1)
         let indices = try PageBuffer<UInt32>(count: starts[starts.count - 1], hugePages: true)
         let values = try PageBuffer<Float>(count: indices.count, hugePages: true)

@@ -34,6 +34,7 @@ extension DenseDataset {
         let chosen = Set(chosen)
         let places = packing == nil ? chosen : Set(measurements.filter { chosen.contains($0.column) }.map(\.place))
         let scales = (0..<width).map { TableEncoding.Scale(isLogarithmic: places.contains($0)) }
+        try MemoryEstimate.requireRoomForCopy(of: values.count, bytes: 8, at: name)
         let changed = try PageBuffer<Double>(count: values.count)
         let source = unsafe values.numbers
         let target = unsafe changed.pointer

@@ -122,6 +122,7 @@ package struct FeatureScales: Codable, Sendable, Equatable {
             let others = own.count { k in unsafe place(rows.indices[k]).map { offsets[$0] == 0 } ?? true }
             return others + (centred.count - 1) * block.count
         }
+        try MemoryEstimate.requireRoomForCopy(of: starts[starts.count - 1] + data.rowCount, bytes: 8, at: data.name)
         let rowOffsets = try PageBuffer<Int>(count: data.rowCount + 1)
         let indices = try PageBuffer<UInt32>(count: starts[starts.count - 1], hugePages: true)
         let values = try PageBuffer<Float>(count: indices.count, hugePages: true)

@@ -114,6 +114,7 @@ public struct Standardisation: Codable, Sendable, Equatable {
             return dataset.with(values: .bytes(pages, divisor: divisor))
         }
         if let packing = dataset.packing { return try applied(to: dataset, packing) }
+        try MemoryEstimate.requireRoomForCopy(of: dataset.rowCount * width, bytes: 4, at: dataset.name)
         let scaled = try PageBuffer<Float>(count: dataset.rowCount * width, hugePages: true)
         switch dataset.values {
         case .bytes(let pages, let divisor):
@@ -133,6 +134,7 @@ public struct Standardisation: Codable, Sendable, Equatable {
         }
         let values = unsafe dataset.values.numbers
         let fields = packing.fields
+        try MemoryEstimate.requireRoomForCopy(of: dataset.values.count, bytes: 4, at: dataset.name)
         let target = try PageBuffer<Float>(count: dataset.values.count, hugePages: true)
         let floats = unsafe target.pointer
         // Stored category numbers must stay unchanged, so they get offset 0, scale 1 and no fill value.

@@ -3,9 +3,9 @@
 import Foundation
 import Measurement
 import Messaging
-import Platform
+package import Platform
 import Reporting
-import Training
+package import Training
 
 extension PreparedRun {
     /// The real time for a run and its extra runs, and the clock that measures it.
@@ -46,6 +46,17 @@ extension PreparedRun {
         return hasStopRule ? min(rows, Self.epochsBeforeStop * Double(problem.rowCount)) : rows
     }
 
+    /// Returns `scope` with its estimate of memory. Throws if its extra runs do not fit.
+    package func checkingMemory(of scope: StudyScope) throws(InputError) -> StudyScope {
+        guard needs.mayBeRepeated, scope.explainsRun || scope.pairCount > 0 else { return scope }
+        var memory = MemoryEstimate(needs.bytes)
+        memory.add(needs.studyBytes)
+        try memory.requireFit(at: problem.summary.train.name, "a study of \(options.algorithm.name) at N = \(workers)")
+        var scope = scope
+        scope.peakBytes = memory.peakBytes
+        return scope
+    }
+
     /// The run's options. They collect the order of the updates if a twin is to follow it.
     func options(for scope: StudyScope?) -> TrainingOptions {
         var options = options
@@ -60,7 +71,8 @@ extension PreparedRun {
         _ record: inout RunRecord, _ options: TrainingOptions, _ scope: StudyScope, race: Race?, team: WorkerTeam,
         stop: StopRequest
     ) throws -> [Note] {
-        try Stage.controls.time {
+        record.estimatedMemoryBytes = record.estimatedMemoryBytes.map { max($0, scope.peakBytes) }
+        return try Stage.controls.time {
             let limits = SearchLimits(deadline: scope.deadline, mostAtOnce: team.count, stop: stop)
             // Only a stop request makes the search throw, and the record then says what is missing.
             record.race = try? race?.result(for: self, record, limits.share(Self.shareOfSearch))

@@ -90,7 +90,7 @@ extension ExperimentPlan {
         let loaded = series[index].loaded
         let request = loaded.request
         let run = series[index].runs[0]
-        let scope = loaded.studyScope(of: run, counts: counts)
+        let scope = try run.checkingMemory(of: loaded.studyScope(of: run, counts: counts))
         let mayCompare = loaded.mayCompare(run, counts: counts)
         let isCompared = counts.contains { $0 > 1 } || loaded.algorithms.contains(where: \.facts.isSerial)
         let entersRace = mayCompare && isCompared && request.pairs != 0

@@ -34,8 +34,10 @@ struct ControlGroup: Equatable {
                 for folder in folders {
                     let path = folder + "/cpu.max"
                     if let text = files.text(path) { limitTime(text, unlimited: "max", path) }
+                    // Above `memory.high`, the kernel slows the group down so much that a job hardly advances.
                     limitBytes(
-                        files.integer(folder + "/memory.max"), held: files.integer(folder + "/memory.current"),
+                        ["/memory.max", "/memory.high"].compactMap { files.integer(folder + $0) }.min(),
+                        held: files.integer(folder + "/memory.current"),
                         cached: Self.sum(files.text(folder + "/memory.stat"), of: Self.reclaimable))
                 }
             case "cgroup":

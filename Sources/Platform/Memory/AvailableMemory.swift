@@ -2,8 +2,9 @@
 
 /// The number of bytes that this process can still use before the kernel refuses more or kills the process.
 ///
-/// This is the smallest of three numbers: the free memory of the machine, the headroom under the control groups'
-/// limits, and the headroom under the process's own limits. Returns nil if the kernel reports none of them.
+/// This is the smallest of these numbers: the free memory of the machine and of the memory nodes that the process may
+/// use, the headroom under the control groups' limits, and the headroom under the process's own limits. Returns nil if
+/// the kernel reports none of them.
 ///
 /// - Parameter machineRoot: the folder that has `proc` and the control groups: `/` for this machine, or a folder with
 ///   copies of another machine's files.
@@ -13,19 +14,22 @@ public func availableMemoryBytes(machineRoot: String = "/") -> Int? {
     var free: [Int] = []
     if let available = files.kilobytes("/proc/meminfo", "MemAvailable") { free.append(available) }
     if let available = ControlGroup(of: files).availableBytes { free.append(available) }
+    if let available = files.bytesOfAllowedNodes(bound: machineRoot == "/" ? NUMA.boundNodes : nil) {
+        free.append(available)
+    }
+    // Linux does not enforce `ulimit -m`, but batch systems announce their limit with it.
+    if let available = files.headroom("Max resident set", held: "VmRSS") { free.append(available) }
     if let available = availableAddressBytes(machineRoot: machineRoot) { free.append(available) }
     return free.min().map { max(0, $0) }
 }
 
 /// The number of bytes that this process can still map, whether it touches them or not; nil if no limit such as
-/// `ulimit -v` applies.
+/// `ulimit -v`, `ulimit -d` or strict overcommit accounting applies.
 @_documentation(visibility: internal)
 public func availableAddressBytes(machineRoot: String = "/") -> Int? {
     let files = MachineFiles(root: machineRoot)
-    // Each limit in /proc/self/limits, with the field of /proc/self/status that counts towards it.
-    return [("Max address space", "VmSize"), ("Max data size", "VmData")].compactMap { limit, held in
-        limitBytes(limit, files).map { max(0, $0 - (files.kilobytes("/proc/self/status", held) ?? 0)) }
-    }.min()
+    let limits = [files.headroom("Max address space", held: "VmSize"), files.headroom("Max data size", held: "VmData")]
+    return (limits + [files.uncommittedBytes]).compactMap(\.self).min()
 }
 
 /// Bytes of memory that this process holds now; 0 if unknown.
@@ -36,20 +40,47 @@ public func residentMemoryBytes() -> Int { MachineFiles(root: "/").kilobytes("/p
 @_documentation(visibility: internal)
 public func peakMemoryBytes() -> Int { MachineFiles(root: "/").kilobytes("/proc/self/status", "VmHWM") ?? 0 }
 
-/// The soft limit from a line of `/proc/self/limits`, in bytes; nil for `unlimited`.
-private func limitBytes(_ name: String, _ files: MachineFiles) -> Int? {
-    let lines = (files.text("/proc/self/limits") ?? "").split(separator: "\n")
-    guard let line = lines.first(where: { $0.hasPrefix(name + " ") }) else { return nil }
-    return line.dropFirst(name.count).split(separator: " ").first.flatMap { Int($0) }
-}
-
 extension MachineFiles {
-    /// The number on a line `NAME: number kB`, in bytes; nil if there is no such line or the number overflows.
+    /// The soft limit `name` of `/proc/self/limits`, minus the field `held` of `/proc/self/status`. Nil for `unlimited`.
+    fileprivate func headroom(_ name: String, held: String) -> Int? {
+        let lines = (text("/proc/self/limits") ?? "").split(separator: "\n")
+        guard let line = lines.first(where: { $0.hasPrefix(name + " ") }),
+            let limit = line.dropFirst(name.count).split(separator: " ").first.flatMap({ Int($0) })
+        else { return nil }
+        return max(0, max(0, limit) - (kilobytes("/proc/self/status", held) ?? 0))
+    }
+
+    /// The bytes that the kernel will still promise if it never overcommits memory (mode 2); nil in the other modes.
+    fileprivate var uncommittedBytes: Int? {
+        guard integer("/proc/sys/vm/overcommit_memory") == 2, let limit = kilobytes("/proc/meminfo", "CommitLimit")
+        else { return nil }
+        return max(0, limit - (kilobytes("/proc/meminfo", "Committed_AS") ?? 0))
+    }
+
+    /// The free and reclaimable memory of the nodes to which a control group or `numactl --membind` confines the
+    /// process. Nil if it may use all nodes, or if their memory is unknown.
+    fileprivate func bytesOfAllowedNodes(bound: Set<Int>?) -> Int? {
+        let folder = "/sys/devices/system/node"
+        guard let all = list(folder + "/has_memory"), all.count > 1 else { return nil }
+        let limits = [SysfsReader(self).processStatus().memoryNodes, bound].compactMap(\.self)
+        let allowed = limits.reduce(all) { $0.intersection($1) }
+        if allowed == all || allowed.isEmpty { return nil }
+        var sum = MemoryEstimate()
+        for node in allowed {
+            for name in ["MemFree", "Active(file)", "Inactive(file)", "SReclaimable"] {
+                guard let bytes = kilobytes("\(folder)/node\(node)/meminfo", "Node \(node) \(name)") else { return nil }
+                sum.add(bytes)
+            }
+        }
+        return sum.bytes
+    }
+
+    /// The number on a line `NAME: number kB`, in bytes; nil if there is no such line or the number is invalid.
     fileprivate func kilobytes(_ path: String, _ name: String) -> Int? {
         let lines = (text(path) ?? "").split(separator: "\n")
         guard let line = lines.first(where: { $0.hasPrefix(name + ":") }) else { return nil }
         guard let number = line.dropFirst(name.count + 1).split(whereSeparator: { $0 == " " || $0 == "\t" }).first,
-            let kilobytes = Int(number)
+            let kilobytes = Int(number), kilobytes >= 0
         else { return nil }
         let (bytes, overflow) = kilobytes.multipliedReportingOverflow(by: 1_024)
         return overflow ? nil : bytes

@@ -13,9 +13,6 @@ package enum MemoryCount {
     /// The bytes that the calling thread has allocated and not yet freed.
     package static var bytes: Int { unsafe Int(relaxed_thread_memory().pointee.bytes) }
 
-    /// Runs below this size skip the check of free memory, which takes longer than a short run.
-    private static let smallBytes: Int64 = 4 << 20
-
     /// Calls `body`, which creates the buffers of a run without touching them. Returns its result and the total size of
     /// the buffers.
     ///
@@ -29,7 +26,7 @@ package enum MemoryCount {
     ) throws(InputError) -> (made: Made, bytes: Int) {
         let count = unsafe relaxed_thread_memory()!
         let before = unsafe count.pointee
-        unsafe count.pointee.most = before.bytes + smallBytes
+        unsafe count.pointee.most = before.bytes + Int64(MemoryEstimate.smallBytes)
         unsafe count.pointee.start = before.bytes
         unsafe count.pointee.refused = .min
         unsafe count.pointee.reserved = 0
@@ -103,10 +100,11 @@ package enum MemoryCount {
         return true
     }
 
-    /// Sets the thread's limit to the free memory. Until the first call, the limit is only `smallBytes`.
+    /// Sets the thread's limit to the free memory. Until the first call, the limit is only a few MiB.
     private static func readFreeMemory(_ count: UnsafeMutablePointer<relaxed_memory_count>) {
         guard unsafe count.pointee.start != .min else { return }
-        unsafe count.pointee.most = count.pointee.start + Int64(min(availableMemoryBytes() ?? .max, 1 << 61))
+        let free = min(availableMemoryBytes() ?? .max, 1 << 61)
+        unsafe count.pointee.most = count.pointee.start + Int64(max(0, free - MemoryEstimate.unreportedBytes))
         unsafe count.pointee.start = .min
     }
 

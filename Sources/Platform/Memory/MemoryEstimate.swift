@@ -6,7 +6,14 @@ public struct MemoryEstimate: Sendable {
     /// The bytes still to be allocated; `Int.max` if the sum overflows.
     public private(set) var bytes = 0
 
+    /// The memory that no part reports: code that is not yet loaded, small arrays, and the text of the output.
+    static let unreportedBytes = 16 << 20
+    /// Smaller requests skip the check of free memory, which takes longer than a short run.
+    static let smallBytes = 4 << 20
+
     public init() {}
+
+    package init(_ bytes: Int, times: Int = 1) { add(bytes, times: times) }
 
     /// Adds `more` bytes, `times` times.
     public mutating func add(_ more: Int, times: Int = 1) {
@@ -16,9 +23,13 @@ public struct MemoryEstimate: Sendable {
 
     /// The expected peak memory of the process: the estimate plus the memory in use now. If an earlier peak was higher,
     /// for example while reading the data, it returns that peak.
-    public var peakBytes: Int {
-        let (sum, overflow) = bytes.addingReportingOverflow(residentMemoryBytes())
-        return overflow ? .max : max(sum, peakMemoryBytes())
+    public var peakBytes: Int { max(totalBytes, peakMemoryBytes()) }
+
+    /// The memory of the process once the estimate has been allocated.
+    private var totalBytes: Int {
+        var total = self
+        total.add(Self.unreportedBytes + residentMemoryBytes())
+        return total.bytes
     }
 
     /// Throws if the estimate exceeds the free memory, so that the kernel does not kill the process in the middle of
@@ -28,16 +39,22 @@ public struct MemoryEstimate: Sendable {
     ///   - place: the option or file that requires the memory.
     ///   - what: what needs the memory, such as `a model of 5 parameters`.
     public func requireFit(at place: String, _ what: String) throws(InputError) {
-        guard let available = availableMemoryBytes(), bytes > available else { return }
+        guard bytes > Self.smallBytes, let available = availableMemoryBytes(), bytes > available - Self.unreportedBytes
+        else { return }
         throw Self.refusal(at: place, "\(what), which takes about", bytes, free: available)
     }
 
+    /// Throws unless there is room for a copy of rows with `count` elements of `bytes` bytes. A copy is filled at once,
+    /// and under a control group's limit the kernel would not refuse it, but kill the process.
+    package static func requireRoomForCopy(of count: Int, bytes: Int, at place: String) throws(InputError) {
+        try MemoryEstimate(bytes, times: count).requireFit(at: place, "a prepared copy of the rows")
+    }
+
     static func refusal(at place: String, _ what: String, _ bytes: Int, free: Int) -> InputError {
-        let held = residentMemoryBytes()
-        let (sum, overflow) = bytes.addingReportingOverflow(held)
-        return InputError(
-            at: place, found: "\(what) \((overflow ? .max : sum) >> 20) MiB of memory",
-            expected: "at most \(free >> 20) MiB (free memory) plus \(held >> 20) MiB (already in use)")
+        InputError(
+            at: place, found: "\(what) \(MemoryEstimate(bytes).totalBytes >> 20) MiB of memory",
+            expected: "at most \(free >> 20) MiB (free memory) plus \(residentMemoryBytes() >> 20) MiB (already in use)"
+        )
     }
 }
 

@@ -59,8 +59,8 @@ struct MemoryBudget {
         // evaluated, add a gradient in double precision.
         all.add(options.gradientNorm == .never ? 12 : 20, times: d)
         if options.algorithm.facts.evaluates.isMean && options.clock.evaluatesHere {
-            // The sum of the models, and a copy of each worker's model. In virtual time, fast workers also keep a copy
-            // for each evaluation that the slowest worker has not reached yet.
+            // The mean, and a copy of each worker's model. In virtual time, fast workers keep one such copy for each
+            // evaluation that the slowest worker has not reached yet. Processes exchange sums in double precision.
             let segments = max(1, options.evaluationsPerEpoch)
             let segment = max(1, plan.steps.segmentLength(perEpoch: segments))
             let apart =
@@ -70,8 +70,8 @@ struct MemoryBudget {
             let ahead =
                 isVirtual && options.algorithm.facts.evaluates == .mean
                 ? min(apart / segment + 1, plan.steps.total / segment + 1) + min(apart, plan.steps.probes.count) : 0
-            all.add(16, times: d)
-            all.add((4 * d).multiplied(by: 1 + ahead), times: plan.run.workers)
+            all.add(options.clock.processes == nil ? 4 : 16, times: d)
+            all.add((4 * d).multiplied(by: max(1, ahead)), times: plan.run.workers)
         }
         // Asynchronous workers access windows without mailboxes.
         let pattern = exchange.isAsynchronous ? nil : exchange.pattern

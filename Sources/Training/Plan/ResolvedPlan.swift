@@ -125,6 +125,6 @@ struct ResolvedPlan {
                 return ReplayRunner(try plan.layOut(threads: nil, evaluators: team, stop: stop), order)
             }
         }
-        return (runner, max(residentMemoryBytes() + bytes, peakMemoryBytes()))
+        return (runner, MemoryEstimate(max(0, bytes)).peakBytes)
     }
 }

@@ -19,6 +19,8 @@ package struct StudyScope: Sendable {
     package var deadline: Deadline?
     /// Whether the user gave the number of pairs, so that `deadline` does not reduce it.
     package var hasGivenPairs = false
+    /// The expected peak memory of the process during the extra runs.
+    package var peakBytes = 0
 
     package init() {}
 }

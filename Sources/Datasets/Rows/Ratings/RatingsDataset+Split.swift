@@ -32,6 +32,7 @@ extension RatingsDataset {
         let users = Remaining(users, isHeld: isHeld) { unsafe rows[$0].user }
         let items = Remaining(items, isHeld: isHeld) { unsafe rows[$0].item }
         let heldStarts = Blocks.starts(of: rowCount) { block in block.count { isHeld[$0] } }
+        try MemoryEstimate.requireRoomForCopy(of: rowCount, bytes: MemoryLayout<Rating>.stride, at: name)
         let held = try PageBuffer<Rating>(count: heldStarts[heldStarts.count - 1])
         let rest = try PageBuffer<Rating>(count: rowCount - held.count)
         let heldRows = unsafe held.pointer

@@ -17,6 +17,8 @@ package struct RunNeeds: Sendable {
     package private(set) var coding: MessageCoding?
     /// The bytes that the run takes in addition to its problem.
     package let bytes: Int
+    /// The bytes that the extra runs of a study take in addition to `bytes`.
+    package let studyBytes: Int
     /// The initial step size, with `auto` resolved to a number.
     package let stepSize: Double
     /// The updates or rounds that the run is to make; nil if they are not known in advance.
@@ -66,5 +68,6 @@ package struct RunNeeds: Sendable {
         let before = MemoryCount.bytes
         let runner = try plan.layOut(team: team, ranks: nil, stop: StopRequest()).runner
         bytes = withExtendedLifetime(runner) { MemoryCount.bytes - before }
+        studyBytes = plan.studyBytes
     }
 }
