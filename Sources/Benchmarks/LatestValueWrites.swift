@@ -56,12 +56,7 @@ package struct LatestValueWrites: JSONRecord {
     private var slowWrites: Int { writes(from: Int(5e8 * Self.heldSeconds)) }
 
     private func quantile(_ share: Double) -> Double {
-        var left = Int((share * Double(writes())).rounded(.up))
-        let place = counts.firstIndex { count in
-            left -= Int(count)
-            return left <= 0
-        }
-        return Double(place ?? 0) / 1e9
+        Double(counts.quantile(share) { Double($0) } ?? 0) / 1e9
     }
 
     package var json: JSONObject {

@@ -74,7 +74,7 @@ import Synchronization
             if partner == rank { return }
             let shared = lines[min(rank, partner)]
             let times = shared.counters.indices.map { pass(shared.counters[$0], firstTurn: rank < partner ? 0 : 1) }
-            if rank < partner { found.withLock { $0[rank] = times.sorted()[times.count / 2] } }
+            if rank < partner { found.withLock { $0[rank] = times.median } }
         }
         return found.withLock { $0 }
     }

@@ -337,7 +337,7 @@ public struct MeasurementCost: Codable, Sendable, Equatable {
     public init(secondsWith: [Double], secondsWithout: [Double]) {
         precondition(!secondsWith.isEmpty && secondsWith.count == secondsWithout.count, "passes must come in pairs")
         let sorted = zip(secondsWith, secondsWithout).map { 1 - $1 / $0 }.sorted()
-        shareOfThroughput = sorted[sorted.count / 2]
+        shareOfThroughput = sorted.median!
         lowerQuartile = sorted[sorted.count / 4]
         upperQuartile = sorted[(3 * sorted.count) / 4]
         pairs = sorted.count

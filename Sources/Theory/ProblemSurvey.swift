@@ -136,7 +136,7 @@ public final class ProblemSurvey {
             source.write(rows, at: start, into: &gradient)
             return Double(monotonicNanoseconds() - begin) / 1e9
         }
-        return times.sorted()[5]
+        return times.median!
     }
 
     // MARK: Gradients

@@ -132,6 +132,8 @@ import Testing
     }
 
     @Test func `the details of staleness`() throws {
+        let noisy = MeasurementCost(secondsWith: [4, 2, 8], secondsWithout: [3, 3, 4])
+        #expect(TrainingTables.text(noisy).hasPrefix("the cost of recording staleness is undecided: "))
         let lines = cells(TrainingTables.staleness(of: try knownRun()))
         let expected = [
             "mean tau 4.62 ± 0.37: 3.41 ± 0.12 from concurrency, 1.21 ± 0.35 from interruption (19 updates)",

@@ -1,6 +1,7 @@
 // Estimates the parameters of a distribution from a histogram of the staleness tau.
 
 internal import Glibc
+internal import Platform
 
 /// The minimum density power divergence estimator with exponent 1/2 (Basu et al. 1998).
 ///
@@ -27,12 +28,7 @@ struct DelayEstimator {
     /// `cells` are in increasing order, and must not be empty.
     init(_ cells: [Cell]) {
         func quantile(_ share: Double) -> Int {
-            var sum = 0.0
-            for cell in cells {
-                sum += cell.share
-                if sum >= share { return min(cell.middle, DelayDistribution.longest) }
-            }
-            return 0
+            cells.quantile(share, weight: \.share).map { min(cells[$0].middle, DelayDistribution.longest) } ?? 0
         }
         self.cells = cells
         median = quantile(0.5)

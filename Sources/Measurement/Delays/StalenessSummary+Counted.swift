@@ -1,5 +1,7 @@
 // Summarises delays that are all in memory. Time and memory follow their number, however many workers there are.
 
+internal import Platform
+
 extension StalenessSummary {
     /// A number of updates with the same staleness.
     package typealias Delay = (tau: UInt64, count: UInt64)
@@ -42,12 +44,6 @@ extension StalenessSummary.Distribution {
 
     /// The smallest value that at least this percentage of the updates do not exceed.
     private func value(atPercentile percent: Double) -> UInt64 {
-        let wanted = (percent.nextDown * Double(count) / 100).rounded(.up)
-        var seen: UInt64 = 0
-        for pair in histogram {
-            seen &+= pair[1]
-            if Double(seen) >= wanted { return pair[0] }
-        }
-        return max
+        histogram.quantile(percent / 100) { Double($0[1]) }.map { histogram[$0][0] } ?? max
     }
 }

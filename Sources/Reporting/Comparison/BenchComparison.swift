@@ -82,7 +82,7 @@ package struct BenchComparison: Sendable {
     /// The accepted probability that a row at the threshold is called the same.
     private static let falseEquality = 0.05
 
-    package var medianNoiseRatio: Double { BenchNoise.median(rows.map(\.noiseRatio)) ?? 1 }
+    package var medianNoiseRatio: Double { rows.map(\.noiseRatio).median ?? 1 }
 
     package func count(_ verdict: Verdict) -> Int { rows.count { $0.verdict == verdict } }
 

@@ -1,6 +1,8 @@
 // Estimates how much the times of two runs of a benchmark differ by chance.
 
 import Glibc
+import Measurement
+import Platform
 
 /// Estimates the standard error of log(new time / old time) for each row of a benchmark.
 ///
@@ -45,9 +47,9 @@ struct BenchNoise {
         changes = pairs.map { log($0.new.seconds / $0.old.seconds) }
         let steps = zip(changes, changes.dropFirst()).map { abs($0 - $1) }
         // For independent normal numbers a and b, the median of |a - b| is 0.954 standard deviations.
-        scatter = pairs.count < Self.leastRowsForScatter ? nil : Self.median(steps).map { $0 / 0.954 }
+        scatter = pairs.count < Self.leastRowsForScatter ? nil : steps.median.map { $0 / 0.954 }
         rounds = pairs.map { Self.error(ofRounds: [$0.old, $0.new].map { $0.roundSeconds.map(log) }) }
-        let explained = Self.median(rounds.map(\.standardError)) ?? 0
+        let explained = rounds.map(\.standardError).median ?? 0
         furtherScatter = scatter.map { max(0, $0 * $0 - explained * explained).squareRoot() } ?? 0
         var relatives = pairs.map { _ in [Int]() }
         for series in Dictionary(grouping: pairs.indices, by: { pairs[$0].new.subject.series }).values {
@@ -61,7 +63,7 @@ struct BenchNoise {
         let copies = pairs.map {
             isSameMachine ? Self.ratio($0.old.copyBytesPerSecond, $0.new.copyBytesPerSecond) : nil
         }
-        let typical = Self.median(copies.compactMap(\.self))
+        let typical = copies.compactMap(\.self).median
         copyTimeRatio = typical
         copyChanges = zip(pairs, copies).map { pair, copy in
             let isPrecise = pair.new.subject.algorithm == nil || pair.new.subject.bytes >= Self.leastCopyBytes
@@ -74,10 +76,7 @@ struct BenchNoise {
     }
 
     /// The logarithm of the median time ratio of all rows.
-    var shift: Double {
-        let sorted = changes.sorted()
-        return (sorted[(sorted.count - 1) / 2] + sorted[sorted.count / 2]) / 2
-    }
+    var shift: Double { changes.midpointMedian ?? 0 }
 
     func error(ofRow row: Int) -> RatioError {
         // Use the memcpy of the adjacent rows, too. They ran at about the same time, and so under the same load.
@@ -141,21 +140,17 @@ struct BenchNoise {
     }
 
     /// The error of the difference between the medians of two runs. `runs` has the logarithms of each run's round
-    /// times. The degrees of freedom come from Welch's formula.
+    /// times.
     private static func error(ofRounds runs: [[Double]]) -> RatioError.Part {
-        var sum = 0.0
-        var squares = 0.0
-        for run in runs where run.count > 1 {
+        let medians = runs.filter { $0.count > 1 }.map { run -> (variance: Double, count: Int) in
             var rounds = run.sorted()
             // Drop one round if it is far slower than all others. It was disturbed, and it has not moved the median.
             let last = rounds.count - 1
             if last >= 4, rounds[last] - rounds[last - 1] > 3 * (rounds[last - 1] - rounds[0]) { rounds.removeLast() }
-            let part = medianFactor * medianFactor * variance(rounds) / Double(rounds.count)
-            sum += part
-            squares = squares + part * part / Double(rounds.count - 1)
+            return (medianFactor * medianFactor * variance(rounds) / Double(rounds.count), rounds.count)
         }
-        return .init(
-            source: .rounds, standardError: sum.squareRoot(), freedom: squares > 0 ? sum * sum / squares : .infinity)
+        let error = WelchError(medians)
+        return .init(source: .rounds, standardError: error.standardError, freedom: error.freedom)
     }
 
     private static func variance(_ values: [Double]) -> Double {
@@ -164,8 +159,4 @@ struct BenchNoise {
     }
 
     private static func ratio(_ a: Double?, _ b: Double?) -> Double? { a.flatMap { a in b.map { a / $0 } } }
-
-    static func median(_ values: [Double]) -> Double? {
-        values.isEmpty ? nil : values.sorted()[(values.count - 1) / 2]
-    }
 }

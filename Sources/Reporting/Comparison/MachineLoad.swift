@@ -1,6 +1,7 @@
 // Decides whether other programs have disturbed a benchmark, a survey or a training run.
 
 import Measurement
+import Platform
 
 /// The share of the workers' time that other programs took.
 package struct MachineLoad: Sendable {
@@ -34,7 +35,7 @@ package struct MachineLoad: Sendable {
     /// Each probe has the share that each of the same cores has lost. A core's median counts, so that a single
     /// interruption does not.
     package init(probes: [[Double]]) {
-        let cores = (probes.first ?? []).indices.compactMap { core in BenchNoise.median(probes.map { $0[core] }) }
+        let cores = (probes.first ?? []).indices.compactMap { core in probes.map { $0[core] }.median }
         self.init(mean: cores.isEmpty ? 0 : Double.mean(of: cores), worst: cores.max() ?? 0)
     }
 

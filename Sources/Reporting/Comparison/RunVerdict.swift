@@ -135,13 +135,12 @@ package struct RunVerdict: Encodable, Sendable {
         let lead = second.mean - first.mean
         // Runs without any noise still differ by rounding.
         guard lead > 1e-5 * abs(first.mean) else { return false }
-        let variances = [first, second].map { $0.standardError ?? 0 }.map { $0 * $0 }
-        let sum = variances[0] + variances[1]
-        guard sum > 0 else { return true }
-        let share = variances[0] / sum
-        let freedom = 1 / (share * share / Double(a.count - 1) + (1 - share) * (1 - share) / Double(b.count - 1))
+        let errors = [first, second].map { $0.standardError ?? 0 }
+        let error = WelchError([(errors[0] * errors[0], a.count), (errors[1] * errors[1], b.count)])
+        guard error.standardError > 0 else { return true }
         // Round the degrees of freedom up, unless they are barely above a whole number. With few seeds, Welch's formula
         // underestimates them on average.
-        return lead > sum.squareRoot() * StudentT.quantile(above: 0.025, freedom: (freedom - 0.05).rounded(.up))
+        let freedom = (error.freedom - 0.05).rounded(.up)
+        return lead > error.standardError * StudentT.quantile(above: 0.025, freedom: freedom)
     }
 }

@@ -54,10 +54,10 @@ package struct CoreLatencies: Codable, Sendable {
         self.seconds = seconds
         cpus = workers.compactMap(\.cpu)
         byDistance = Distance.allCases.compactMap { distance in
-            guard let sorted = times[distance]?.sorted() else { return nil }
+            guard let sorted = times[distance]?.sorted(), let median = sorted.median else { return nil }
             return Summary(
                 distance: distance, pairs: sorted.count, minimumSeconds: sorted[0],
-                p50Seconds: sorted[(sorted.count - 1) / 2], maximumSeconds: sorted[sorted.count - 1])
+                p50Seconds: median, maximumSeconds: sorted[sorted.count - 1])
         }
     }
 

@@ -22,8 +22,7 @@ extension ReportFigures {
             caption: "How many times as fast as one worker of the same algorithm N workers reach its final loss. "
                 + "Points are medians, and bars span all seeds. An N is left out unless each seed has a time."
         ) { series in
-            guard let gains = series.speedUpsToLoss?.sorted() else { return nil }
-            let median = (gains[(gains.count - 1) / 2] + gains[gains.count / 2]) / 2
+            guard let gains = series.speedUpsToLoss?.sorted(), let median = gains.midpointMedian else { return nil }
             return Figure.Point(Double(series.workers), median, low: gains.first, high: gains.last)
         }
     }

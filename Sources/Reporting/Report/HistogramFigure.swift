@@ -192,11 +192,6 @@ struct TauBins {
 
     private static func quantile(_ share: Double, of distribution: StalenessSummary.Distribution) -> Int {
         let counts = counts(of: distribution)
-        var rest = share * counts.reduce(0) { $0 + $1.count }
-        for (tau, count) in counts {
-            rest -= count
-            if rest <= 0 { return tau }
-        }
-        return counts.last?.tau ?? 0
+        return counts.quantile(share, weight: \.count).map { counts[$0].tau } ?? 0
     }
 }

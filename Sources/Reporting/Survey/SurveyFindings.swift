@@ -97,7 +97,7 @@ extension ReportFigures {
             guard let best = ranked.first else { return nil }
             let rivals = ranked.dropFirst().filter { $0.standing ?? "slower" != "slower" }.map(\.contestant).listed(
                 "and")
-            let doubt = best.standing == "equal" ? "; equal within 5 percent to " : "; undecided against "
+            let doubt = best.standing == "equal" ? "; a tie with " : "; undecided against "
             return "\(best.contestant) for \(best.size(bytes)) (\(Quantity.seconds(best.time ?? 0))"
                 + (rivals.isEmpty ? ")" : doubt + rivals + ")")
         }

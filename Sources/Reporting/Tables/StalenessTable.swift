@@ -1,6 +1,7 @@
 // Formats the table of staleness against the number of workers. It is at most 80 characters wide.
 
 public import Measurement
+internal import Platform
 
 /// A table with one line per worker count. A line describes one run, or several that differ only in their seeds.
 @_documentation(visibility: internal)
@@ -87,6 +88,6 @@ public struct StalenessTable: Sendable {
     static func percentiles(_ shares: [Double], of histograms: [[[UInt64]]]) -> [UInt64] {
         let counts = histograms.joined().reduce(into: [UInt64: UInt64]()) { $0[$1[0], default: 0] += $1[1] }
             .sorted { $0.key < $1.key }
-        return shares.map { share in counts.quantile(share, count: { $0.value }).map { counts[$0].key } ?? 0 }
+        return shares.map { share in counts.quantile(share, weight: { Double($0.value) }).map { counts[$0].key } ?? 0 }
     }
 }

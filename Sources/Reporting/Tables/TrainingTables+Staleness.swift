@@ -1,6 +1,7 @@
 // Formats everything that was recorded on the staleness of a run.
 
 public import Measurement
+internal import Platform
 
 extension TrainingTables {
     /// The staleness of one run: percentiles by worker, other measurements, histogram, distribution function, and which
@@ -116,7 +117,7 @@ extension TrainingTables {
 
     static func text(_ cost: MeasurementCost) -> String {
         guard cost.isTelling else {
-            return "the cost of recording staleness is unclear: too much noise in \(cost.pairs) pairs of passes"
+            return "the cost of recording staleness is undecided: too much noise in \(cost.pairs) pairs of passes"
         }
         let share = cost.shareOfThroughput > 0 ? percent(cost.shareOfThroughput) : "no measurable part"
         return "recording staleness takes \(share) of throughput (quartiles \(percent(cost.lowerQuartile)) to "
@@ -155,7 +156,9 @@ extension TrainingTables {
             return Quantity.number(
                 part.reduce(0.0) { $0 + $1.meanStaleness * Double($1.count) } / max(1, count), digits: 3)
         }
-        guard let half = waits.quantile(0.5, count: \.count), let most = waits.quantile(0.9, count: \.count) else {
+        guard let half = waits.quantile(0.5, weight: { Double($0.count) }),
+            let most = waits.quantile(0.9, weight: { Double($0.count) })
+        else {
             return nil
         }
         return "waits for the lock: 50% below \(Quantity.seconds(2 * waits[half].atLeastSeconds)), 90% below "

@@ -1,6 +1,7 @@
 // Draws the empirical distribution function of whole numbers on a terminal.
 
 internal import Glibc
+import Platform
 import Writers
 
 /// A plot of the share of values that are at most x, against x.
@@ -18,7 +19,7 @@ public struct TerminalECDF: Sendable {
         let sorted = counts.filter { $0.count > 0 }.sorted { $0.value < $1.value }
         self.counts = sorted
         isLinear =
-            sorted.quantile(0.5, count: { $0.count }).map {
+            sorted.quantile(0.5, weight: { Double($0.count) }).map {
                 sorted[sorted.count - 1].value / 8 < max(1, sorted[$0].value)
             } ?? true
         self.valueHeader = valueHeader

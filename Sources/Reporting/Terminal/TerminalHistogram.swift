@@ -1,5 +1,6 @@
 // Draws a histogram of whole numbers with horizontal bars on a terminal.
 
+import Platform
 import Writers
 
 /// A histogram with at most `maximumLines` bars.
@@ -29,7 +30,7 @@ public struct TerminalHistogram: Sendable {
         self.valueHeader = valueHeader
         self.countHeader = countHeader
         let present = counts.filter { $0.count > 0 }.sorted { $0.value < $1.value }
-        guard let median = present.quantile(0.5, count: { $0.count }) else {
+        guard let median = present.quantile(0.5, weight: { Double($0.count) }) else {
             bins = []
             return
         }
@@ -103,19 +104,5 @@ public struct TerminalHistogram: Sendable {
             let start = index * width
             return start...(start + min(width - 1, .max - start))
         }
-    }
-}
-
-extension RandomAccessCollection {
-    /// The first element at which the sum of `count` reaches this share of the total, such as 0.5 for the median. Nil
-    /// without elements.
-    func quantile(_ share: Double, count: (Element) -> UInt64) -> Index? {
-        let total = reduce(0.0) { $0 + Double(count($1)) }
-        var sum = 0.0
-        let place = firstIndex {
-            sum += Double(count($0))
-            return sum >= share * total
-        }
-        return place ?? indices.last
     }
 }

@@ -28,7 +28,9 @@ import Testing
         }
     }
 
-    private func report(load: Double = 0, gains: [Int: Double] = [1: 1, 8: 4, 64: 12, 128: 12.3]) throws
+    private func report(
+        load: Double = 0, gains: [Int: Double] = [1: 1, 8: 4, 64: 12, 128: 12.3], collectives: [JSONObject]? = nil
+    ) throws
         -> ReportFigures
     {
         let all =
@@ -52,10 +54,20 @@ import Testing
         var facts = SurveyFacts(try Topology.ofThisMachine(), workers: 192, budgetSeconds: 60)
         facts.loadOfOthers = load
         var survey = SurveyRecord(facts)
-        let part: JSONObject = ["runs": all, "rows": rows, "latency": latency]
+        let part: JSONObject = ["runs": all, "rows": collectives ?? rows, "latency": latency]
         try survey.add(Array(JSONOutput.text(of: part).utf8), of: .init(name: "all", command: "relaxed", seconds: 1))
         let text = try JSONOutput.text(of: HeadedRecord(environment: RunEnvironment(seed: nil), body: survey))
         return try ReportFigures([StoredRecord(Array(text.utf8), name: "survey.json")])
+    }
+
+    @Test(arguments: [("equal", "a tie with"), ("undecided", "undecided against")])
+    func `collectives without a winner are a tie or undecided`(standing: String, words: String) throws {
+        let rows: [JSONObject] = [("direct", 3e-6), ("ring-allreduce", 3.1e-6)].map {
+            ["algorithm": $0, "workers": 4, "bytes": 64, "seconds": ["p50Seconds": $1], "standing": standing]
+        }
+        let texts = try report(collectives: rows).findings.map(\.text)
+        #expect(
+            texts.contains("The fastest AllReduce of 4 workers is direct for 64 B (3 us; \(words) ring-allreduce)."))
     }
 
     @Test func `each finding has the figures of the record`() throws {

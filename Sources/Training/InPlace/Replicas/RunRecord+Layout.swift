@@ -1,6 +1,7 @@
 // Defines how the record of a `hogwild` run describes the copies of the model.
 
 public import Measurement
+internal import Platform
 
 extension RunRecord {
     /// The copies of the model that the workers of `hogwild` updated.
@@ -53,7 +54,7 @@ extension RunRecord {
         public mutating func note(
             rowsBetweenMerges rows: [Int], merges: [Int], ticks: [(merging: UInt64, training: UInt64)]
         ) {
-            rowsBetweenMerges = rows.sorted()[rows.count / 2]
+            rowsBetweenMerges = rows.median!
             self.merges = merges.reduce(0, +)
             let merging = ticks.reduce(0.0) { $0 + Double($1.merging) }
             let training = ticks.reduce(0.0) { $0 + Double($1.training) }

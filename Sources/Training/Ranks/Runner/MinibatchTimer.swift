@@ -55,6 +55,6 @@ struct MinibatchTimer: @unchecked Sendable {
             }
         }
         // Drop the first two timings, which ran with cold caches.
-        return times.withLock { $0.dropFirst(2).sorted()[4] }
+        return times.withLock { $0.dropFirst(2).median! }
     }
 }

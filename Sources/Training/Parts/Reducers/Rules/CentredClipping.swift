@@ -19,7 +19,7 @@ struct CentredClipping: RobustRule {
     func apply(to vectors: [Vector], updating result: Vector, scratch: Vector) -> Bool {
         let distances = vectors.map { $0.distance(from: result, scratch: scratch) }
         // Take the lower median, which Byzantine workers cannot raise above all honest distances.
-        let radius = radius ?? distances.sorted()[(distances.count - 1) / 2]
+        let radius = radius ?? distances.median!
         let weights = distances.map { ($0 > radius ? radius / $0 : 1) / Double(vectors.count) }
         result.scale(by: Float(1 - weights.reduce(0, +)))
         for (weight, vector) in zip(weights, vectors) { result.add(Float(weight), times: vector) }
