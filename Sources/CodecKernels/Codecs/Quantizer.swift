@@ -30,13 +30,15 @@ public import Platform
     /// The number of floats in the vector, and in a bucket. A bucket has at least one.
     public private(set) var count, bucket: Int
     private let stepBits: Int
-    /// log2 of `floatsPerUnit`. A unit is the smallest group of floats that the SIMD kernels encode.
+    /// log2 of `floatsPerUnit`. A unit is the smallest group of floats whose codes are interleaved.
     private let unitShift: Int
     private let instructions: InstructionSet
     /// The constants of the current bucket, indexed by `BucketConstant`.
     private let constants: UnsafeMutablePointer<Float>
     /// The base and the key of the current `DrawBits`, in the form that the SIMD kernels read.
     private let randomState: UnsafeMutablePointer<UInt64>
+    /// Workspace for the constants of a batch of short buckets.
+    private let work: UnsafeMutablePointer<Float>
 
     /// A quantizer to 2^bits evenly spaced values between the minimum and the maximum of each bucket.
     public init(bits: Int, count: Int, bucket: Int, instructions: InstructionSet = .best) {
@@ -62,6 +64,7 @@ public import Platform
         self.instructions = instructions
         unsafe constants = .allocate(capacity: BucketConstant.count)
         unsafe randomState = .allocate(capacity: 4)
+        unsafe work = .allocate(capacity: 3 * bucketsPerBatch)
     }
 
     /// Changes the length of the vectors and of their buckets.
@@ -74,6 +77,7 @@ public import Platform
     deinit {
         unsafe constants.deallocate()
         unsafe randomState.deallocate()
+        unsafe work.deallocate()
     }
 
     /// The number of encoded bytes of a vector.
@@ -89,6 +93,13 @@ public import Platform
     /// The encoder computes each code as a fixed-point number with this many fraction bits.
     private var fractionBits: Int { bits == 16 ? 15 : 16 }
     private var floatsPerUnit: Int { 1 << unitShift }
+    /// Whether the codes of a bucket are one string, and the SIMD kernels take all whole buckets in one call.
+    private var hasShortBuckets: Bool {
+        scaling == .range && bucket < floatsPerUnit && stringFloats(of: bucket) == bucket
+    }
+
+    /// How many floats of a string of `count` codes the SIMD kernels take.
+    private func stringFloats(of count: Int) -> Int { bits <= 8 ? count & ~31 : 0 }
 
     // MARK: Encoding
 
@@ -114,27 +125,35 @@ public import Platform
         // Encodes all whole buckets in one call: for buckets of 512 floats, separate calls and their checks would take
         // a fifth of the time.
         let isPacked = scaling == .range && bits <= 8 && 8 % bits == 0 && bucket % floatsPerUnit == 0
-        let wholeBuckets = isPacked ? count / bucket : 0
-        let finishedBuckets =
-            unsafe wholeBuckets == 0
-            ? 0
-            : encodeUnits(
+        let wholeBuckets = isPacked || hasShortBuckets ? count / bucket : 0
+        var finishedBuckets = 0
+        // The floats before this index have had their residual added.
+        var summed = 0
+        if wholeBuckets > 0 && isPacked {
+            finishedBuckets = unsafe encodeUnits(
                 values, wholeBuckets, bucket / floatsPerUnit, nil, random, 0, residual, feedback, x, findsRangeEarly,
                 out)
+            // If `encodeUnits` stopped early at a bucket, it has already added the residual to that bucket.
+            summed = min(finishedBuckets + 1, wholeBuckets) * bucket
+        } else if wholeBuckets > 0 {
+            summed = wholeBuckets * bucket
+            if let residual = unsafe residual { _ = unsafe feedbackRange(x, residual, feedback, summed) }
+            finishedBuckets = unsafe encodeStrings(values, wholeBuckets, bucket, nil, random, 0, residual, out)
+        }
+        func bucketRange(at start: Int) -> (low: Float, high: Float, limit: Double) {
+            unsafe start < summed ? findRange(values, nil, 0, start) : findRange(x, residual, feedback, start)
+        }
         var start = finishedBuckets * bucket
         if start == count { return nil }
         unsafe out += finishedBuckets * encodedBytes(ofBucket: bucket)
         var block = UInt64(finishedBuckets) * blocksPerBucket
-        // If `encodeUnits` stopped early at a bucket, it has already added the residual to that bucket.
-        var next =
-            unsafe finishedBuckets < wholeBuckets
-            ? findRange(values, nil, 0, start) : findRange(x, residual, feedback, start)
+        var next = bucketRange(at: start)
         while start < count {
             let size = min(bucket, count &- start)
             let (low, high, limit) = next
             guard low.isFinite && high.isFinite && limit.isFinite else { return start }
             let end = start &+ size
-            if findsRangeEarly && end < count { next = unsafe findRange(x, residual, feedback, end) }
+            if findsRangeEarly && end < count { next = bucketRange(at: end) }
             if scaling == .range {
                 setConstants(low: low, high: high)
                 unsafe out.storeBytes(of: constants[BucketConstant.low], as: Float.self)
@@ -154,16 +173,23 @@ public import Platform
                 if finishedBuckets == 0 { return unsafe firstNaN(values, from: start) }
                 unsafe out += units &* floatsPerUnit &* bits / 8
             }
-            if units &* floatsPerUnit < size {
-                guard
-                    let tailEnd = unsafe encodeTail(
-                        values + start, units &* floatsPerUnit, size, draws, block, error, out)
+            let done = units &* floatsPerUnit
+            let string = stringFloats(of: size &- done)
+            if string > 0 {
+                let finishedBuckets = unsafe encodeStrings(
+                    values + start + done, 1, string, constants, random, block &+ UInt64(done / 8),
+                    error?.advanced(by: done), out)
+                if finishedBuckets == 0 { return unsafe firstNaN(values, from: start) }
+                unsafe out += string &* bits / 8
+            }
+            if done &+ string < size {
+                guard let tailEnd = unsafe encodeTail(values + start, done &+ string, size, draws, block, error, out)
                 else {
                     return unsafe firstNaN(values, from: start)
                 }
                 unsafe out = tailEnd
             }
-            if !findsRangeEarly && end < count { next = unsafe findRange(x, residual, feedback, end) }
+            if !findsRangeEarly && end < count { next = bucketRange(at: end) }
             start = end
             block &+= blocksPerBucket
         }
@@ -240,7 +266,7 @@ public import Platform
         unsafe constants[BucketConstant.factor] = factor
     }
 
-    /// Encodes the tail of a bucket, which does not fill a unit, as one string of bits. The tail begins at index
+    /// Encodes the tail of a bucket, which the SIMD kernels have left, one float at a time. The tail begins at index
     /// `from`. Returns the end of the output, or nil if a float is not finite.
     private func encodeTail(
         _ values: UnsafePointer<Float>, _ from: Int, _ size: Int, _ draws: DrawBits?, _ block: UInt64,
@@ -281,17 +307,21 @@ public import Platform
     public func decode(
         _ bytes: UnsafeRawPointer, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
     ) -> Int? {
+        // Non-temporal stores need aligned addresses, in every bucket.
+        let isAligned = UInt(bitPattern: y) % 16 == 0 && (bucket % 4 == 0 || bucket >= count)
         let streaming =
-            !adding && count >= StreamingStore.leastCount && UInt(bitPattern: y) % 16 == 0 && floatsPerUnit <= bucket
+            !adding && count >= StreamingStore.leastCount && isAligned && (floatsPerUnit <= bucket || hasShortBuckets)
         defer { if streaming { relaxed_store_fence() } }
         var from = unsafe bytes
         var start = 0
-        if scaling == .range && bucket % floatsPerUnit == 0 {
+        if hasShortBuckets || scaling == .range && bucket % floatsPerUnit == 0 {
             // Decodes all whole buckets in one call: for buckets of 512 floats, separate calls and their checks would
             // take a sixth of the time.
             let wholeBuckets = count / bucket
-            let finishedBuckets = unsafe decodeUnits(
-                from, wholeBuckets, bucket / floatsPerUnit, nil, streaming, adding, scale, y)
+            let finishedBuckets =
+                unsafe hasShortBuckets
+                ? decodeStrings(from, wholeBuckets, bucket, nil, streaming, adding, scale, y)
+                : decodeUnits(from, wholeBuckets, bucket / floatsPerUnit, nil, streaming, adding, scale, y)
             unsafe from += finishedBuckets * encodedBytes(ofBucket: bucket)
             if finishedBuckets < wholeBuckets { return unsafe from - bytes }
             start = wholeBuckets * bucket
@@ -335,8 +365,12 @@ public import Platform
         _ bytes: UnsafeRawPointer, _ first: Int, _ size: Int, _ adding: Bool, _ scale: Float,
         _ y: UnsafeMutablePointer<Float>
     ) -> UnsafeRawPointer? {
-        var bitString = unsafe BitStringReader(bytes)
-        for i in first..<size {
+        let string = stringFloats(of: size - first)
+        if string > 0, unsafe decodeStrings(bytes, 1, string, constants, false, adding, scale, y + first) == 0 {
+            return nil
+        }
+        var bitString = unsafe BitStringReader(bytes + string * bits / 8)
+        for i in first + string..<size {
             let code = unsafe bitString.next(bits: bits)
             guard code <= lastCode else { return nil }
             let value = decoded(code)
@@ -414,6 +448,39 @@ public import Platform
             bits: bits, x, buckets: buckets, units: units, map: constants, draw: randomState, block: block,
             residual: residual,
             feedback: feedback, gradient: gradient, isAhead: findsRangeEarly, into: out)
+    }
+
+    private func encodeStrings(
+        _ x: UnsafePointer<Float>, _ buckets: Int, _ size: Int, _ constants: UnsafePointer<Float>?,
+        _ randomState: UnsafePointer<UInt64>?, _ block: UInt64, _ residual: UnsafeMutablePointer<Float>?,
+        _ out: UnsafeMutableRawPointer
+    ) -> Int {
+        #if arch(x86_64)
+            if instructions == .avx512 {
+                return unsafe KernelsAVX512.wideQuantizeStrings(
+                    bits: bits, x, buckets: buckets, size: size, map: constants, draw: randomState, block: block,
+                    residual: residual, work: work, into: out)
+            }
+        #endif
+        return unsafe wideQuantizeStrings(
+            bits: bits, x, buckets: buckets, size: size, map: constants, draw: randomState, block: block,
+            residual: residual, work: work, into: out)
+    }
+
+    private func decodeStrings(
+        _ from: UnsafeRawPointer, _ buckets: Int, _ size: Int, _ constants: UnsafePointer<Float>?, _ streaming: Bool,
+        _ adding: Bool, _ scale: Float, _ y: UnsafeMutablePointer<Float>
+    ) -> Int {
+        #if arch(x86_64)
+            if instructions == .avx512 {
+                return unsafe KernelsAVX512.wideDequantizeStrings(
+                    bits: bits, from, buckets: buckets, size: size, map: constants, lastCode: UInt32(lastCode),
+                    streaming: streaming, adding: adding, scale: scale, into: y)
+            }
+        #endif
+        return unsafe wideDequantizeStrings(
+            bits: bits, from, buckets: buckets, size: size, map: constants, lastCode: UInt32(lastCode),
+            streaming: streaming, adding: adding, scale: scale, into: y)
     }
 
     private func decodeUnits(

@@ -494,7 +494,7 @@ public func wideDequantize(
 }
 
 /// The quantization values (knobs) of a bucket, as `low` and `step` in every lane.
-private struct Knobs {
+struct Knobs {
     let low, step: Floats
     let bits: UInt32
 

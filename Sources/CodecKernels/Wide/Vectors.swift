@@ -24,6 +24,12 @@ internal import CPlatformShims
     unsafe relaxed_stream4(target + 12, values.highHalf.highHalf)
 }
 
+/// Prefetches the two rows that lie `prefetchDistance` floats after `x`.
+@inline(__always) func prefetchTwoRows(after x: UnsafePointer<Float>) {
+    unsafe relaxed_prefetch(x + prefetchDistance)
+    unsafe relaxed_prefetch(x + (prefetchDistance &+ 16))
+}
+
 /// The sum of the lanes, computed by repeatedly adding the upper half to the lower half.
 @inline(__always) func total(_ sums: SIMD8<Double>) -> Double {
     let four = sums.lowHalf + sums.highHalf

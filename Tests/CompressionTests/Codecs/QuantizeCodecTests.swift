@@ -1,4 +1,6 @@
+import CodecKernels
 import Compression
+import Glibc
 import Kernels
 import Platform
 import Testing
@@ -37,7 +39,8 @@ import Testing
     private func checkBytes(_ instructions: InstructionSet) throws {
         for bits in 1...16 {
             for (count, bucket) in [
-                (0, 0), (1, 512), (70, 0), (513, 512), (1_100, 513), (1_030, 64), (130, 1), (4_200, 0),
+                (0, 0), (1, 512), (70, 0), (513, 512), (1_100, 513), (1_030, 64), (130, 1), (4_200, 0), (620, 32),
+                (500, 96),
             ] {
                 let input = (0..<count).map { i in CodecSamples.heavyTailed(i) }
                 for rounding in [Rounding.stochastic, .nearest] {
@@ -74,6 +77,36 @@ import Testing
                 }
             }
         }
+    }
+
+    @Test(arguments: InstructionSet.allCases.filter(\.isAvailable), [Float.nan, .infinity, -.infinity])
+    func `in short buckets, a float that is not finite is refused wherever it is`(
+        instructions: InstructionSet, value: Float
+    ) throws {
+        let codec = QuantizeCodec(count: 600, bits: 4, bucket: 32, instructions: instructions)
+        let finite = (0..<600).map(CodecSamples.heavyTailed)
+        for bad in stride(from: 0, to: 600, by: 7) {
+            var input = finite
+            input[bad] = value
+            let errors = [
+                #expect(throws: CodecError.self) { try codec.encoded(input) },
+                #expect(throws: CodecError.self) { try codec.fused(input, residual: finite, scale: 1) },
+            ]
+            #expect(errors.allSatisfy { $0?.description.hasPrefix("element \(bad):") == true }, "\(errors)")
+        }
+    }
+
+    /// Such a vector is written with non-temporal stores, which need aligned addresses.
+    @Test(arguments: [32, 513]) func `a large vector is decoded with any bucket`(bucket: Int) throws {
+        let count = StreamingStore.leastCount
+        let codec = QuantizeCodec(count: count, bits: 4, bucket: bucket)
+        var input = [Float](repeating: 1, count: count)
+        input[count / 2] = 16
+        let decoded = try codec.decoded(codec.encoded(input))
+        #expect(
+            decoded.withUnsafeBytes { found in
+                input.withUnsafeBytes { memcmp(found.baseAddress!, $0.baseAddress!, $0.count) }
+            } == 0)
     }
 
     /// Ranges that overflow or underflow in float arithmetic.
@@ -121,23 +154,23 @@ import Testing
 
     @Test(arguments: [8, 4, 2, 1, 5])
     func `feedback keeps exactly what decoding loses`(bits: Int) throws {
-        try checkFeedback(bits: bits, .baseline)
+        for bucket in [512, 32, 160] { try checkFeedback(bits: bits, bucket: bucket, .baseline) }
     }
 
     @Test(.enabled(if: InstructionSet.avx512.isAvailable, "no AVX-512 here"), arguments: [8, 4, 2, 1, 5])
     func `with AVX-512, feedback also keeps exactly what decoding loses`(bits: Int) throws {
-        try checkFeedback(bits: bits, .avx512)
+        for bucket in [512, 32, 160] { try checkFeedback(bits: bits, bucket: bucket, .avx512) }
     }
 
-    private func checkFeedback(bits: Int, _ instructions: InstructionSet) throws {
-        // The values of the third bucket are so small that it needs more care. The buckets after it must still get
+    private func checkFeedback(bits: Int, bucket: Int, _ instructions: InstructionSet) throws {
+        // Some values are so small that their buckets need more care. The buckets after them must still get
         // their feedback only once.
         let count = 2_200
         func scale(_ i: Int) -> Float { i / 512 == 2 ? 0x1p-110 : 1 }
         let gradient = (0..<count).map { scale($0) * CodecSamples.heavyTailed($0) }
         let start = (0..<count).map { scale($0) * CodecSamples.heavyTailed($0 + 7_000) }
         let expected = zip(gradient, start).map { $0.addingProduct(0.75, $1) }
-        let codec = QuantizeCodec(count: count, bits: bits, instructions: instructions)
+        let codec = QuantizeCodec(count: count, bits: bits, bucket: bucket, instructions: instructions)
         var residual = start
         var bytes = [UInt8](repeating: 0, count: codec.maximumEncodedBytes)
         var space = bytes.mutableSpan
@@ -150,14 +183,19 @@ import Testing
         #expect(residual == zip(expected, try codec.decoded(bytes)).map { $0 - $1 })
     }
 
-    @Test func `messages with other buckets or bits, or with impossible steps, are refused`() throws {
+    @Test(arguments: [(5, 40), (4, 32)])
+    func `messages with other buckets or bits, or with impossible steps, are refused`(bits: Int, bucket: Int) throws {
         let input = (0..<40).map { Float($0) }
-        let codec = QuantizeCodec(count: 40, bits: 5, bucket: 40)
+        let codec = QuantizeCodec(count: 40, bits: bits, bucket: bucket)
         let bytes = try codec.encoded(input)
-        for other in [QuantizeCodec(count: 40, bits: 5, bucket: 0), QuantizeCodec(count: 40, bits: 4, bucket: 40)] {
+        for other in [
+            QuantizeCodec(count: 40, bits: bits, bucket: 0), QuantizeCodec(count: 40, bits: 3, bucket: bucket),
+        ] {
             #expect(throws: CodecError.self) { try other.decoded(bytes) }
         }
-        for (at, value) in [(12, Float.nan), (12, -.infinity), (16, .infinity), (16, -1), (16, .nan), (16, 1e38)] {
+        for (at, value) in [
+            (12, Float.nan), (12, -.infinity), (16, .infinity), (16, -1), (16, .nan), (16, 1e38), (16, -1e37),
+        ] {
             var changed = bytes
             withUnsafeBytes(of: value.bitPattern.littleEndian) { changed.replaceSubrange(at..<at + 4, with: $0) }
             let error = #expect(throws: CodecError.self) { try codec.decoded(changed) }

@@ -46,8 +46,6 @@ RELAXED_VECTOR uint64_t relaxed_top_bits32(relaxed_word8 a, relaxed_word8 b, rel
     const words packed = (words)__builtin_ia32_packsswb256(ab, cd);
     return (uint32_t)__builtin_ia32_pmovmskb256((bytes)__builtin_shufflevector(packed, packed, 0, 4, 1, 5, 2, 6, 3, 7));
 }
-#define RELAXED_LOW(v) __builtin_shufflevector(v, v, 0, 1, 2, 3, 4, 5, 6, 7)
-#define RELAXED_HIGH(v) __builtin_shufflevector(v, v, 8, 9, 10, 11, 12, 13, 14, 15)
 #endif
 
 /// Packs the top bit of every lane of four vectors into a mask; the first lane of `a` goes to bit 0. These bits are the

@@ -389,6 +389,105 @@ RELAXED_VECTOR relaxed_word16 relaxed_look_up16(relaxed_word8 table, relaxed_wor
 #endif
 }
 
+/// The lower and the upper eight of sixteen lanes, and the sixteen lanes of two halves.
+#define RELAXED_LOW(v) __builtin_shufflevector(v, v, 0, 1, 2, 3, 4, 5, 6, 7)
+#define RELAXED_HIGH(v) __builtin_shufflevector(v, v, 8, 9, 10, 11, 12, 13, 14, 15)
+#define RELAXED_JOIN(low, high) __builtin_shufflevector(low, high, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15)
+
+/// The minimum, or maximum, of each of eight lanes; b if either is a NaN.
+RELAXED_VECTOR relaxed_float8 relaxed_min8(relaxed_float8 a, relaxed_float8 b) {
+    typedef float lanes __attribute__((ext_vector_type(8)));
+    return (relaxed_float8)((lanes)a < (lanes)b ? (lanes)a : (lanes)b);
+}
+RELAXED_VECTOR relaxed_float8 relaxed_max8(relaxed_float8 a, relaxed_float8 b) {
+    typedef float lanes __attribute__((ext_vector_type(8)));
+    return (relaxed_float8)((lanes)a > (lanes)b ? (lanes)a : (lanes)b);
+}
+
+/// The smallest, or largest, lane of each of four vectors. The vectors share their shuffles, so this is faster than four
+/// separate reductions. The result for a vector with a NaN is any of its lanes.
+typedef uint32_t relaxed_word4 __attribute__((vector_size(16)));  // SIMD4<UInt32>
+#define RELAXED_REDUCE_FOUR(name, lanes, pick)                                                                                \
+    RELAXED_VECTOR lanes##4 name(lanes##16 a, lanes##16 b, lanes##16 c, lanes##16 d) {                                        \
+        const lanes##8 e = pick(RELAXED_LOW(a), RELAXED_HIGH(a)), f = pick(RELAXED_LOW(b), RELAXED_HIGH(b));                  \
+        const lanes##8 g = pick(RELAXED_LOW(c), RELAXED_HIGH(c)), h = pick(RELAXED_LOW(d), RELAXED_HIGH(d));                  \
+        const lanes##8 ef = pick(                                                                                             \
+            __builtin_shufflevector(e, f, 0, 8, 1, 9, 4, 12, 5, 13), __builtin_shufflevector(e, f, 2, 10, 3, 11, 6, 14, 7, 15)); \
+        const lanes##8 gh = pick(                                                                                             \
+            __builtin_shufflevector(g, h, 0, 8, 1, 9, 4, 12, 5, 13), __builtin_shufflevector(g, h, 2, 10, 3, 11, 6, 14, 7, 15)); \
+        const lanes##8 all = pick(                                                                                            \
+            __builtin_shufflevector(ef, gh, 0, 1, 8, 9, 4, 5, 12, 13),                                                        \
+            __builtin_shufflevector(ef, gh, 2, 3, 10, 11, 6, 7, 14, 15));                                                     \
+        const lanes##8 found = pick(all, __builtin_shufflevector(all, all, 4, 5, 6, 7, 0, 1, 2, 3));                          \
+        return __builtin_shufflevector(found, found, 0, 1, 2, 3);                                                             \
+    }
+RELAXED_REDUCE_FOUR(relaxed_minima16, relaxed_float, relaxed_min8)
+RELAXED_REDUCE_FOUR(relaxed_maxima16, relaxed_float, relaxed_max8)
+RELAXED_REDUCE_FOUR(relaxed_word_maxima16, relaxed_word, relaxed_max_words8)
+
+/// All ones in the lanes where a > b, and zero in the others.
+RELAXED_VECTOR relaxed_word16 relaxed_exceeds16(relaxed_float16 a, relaxed_float16 b) {
+#if defined(__AVX2__) && !defined(__AVX512F__)
+    // Written in assembly, because the compiler would narrow the two masks into one register, only to widen them again.
+    relaxed_word8 low, high;
+    __asm__("vcmpgtps %2, %1, %0" : "=x"(low) : "x"(RELAXED_LOW(a)), "x"(RELAXED_LOW(b)));
+    __asm__("vcmpgtps %2, %1, %0" : "=x"(high) : "x"(RELAXED_HIGH(a)), "x"(RELAXED_HIGH(b)));
+    return RELAXED_JOIN(low, high);
+#else
+    return (relaxed_word16)(a > b);
+#endif
+}
+
+/// table[index & 15] for each lane.
+RELAXED_VECTOR relaxed_float16 relaxed_look_up_floats16(relaxed_float16 table, relaxed_word16 index) {
+#if defined(__AVX512F__)
+    return __builtin_ia32_permvarsf512(table, (int32_t __attribute__((vector_size(64))))index);
+#elif defined(__AVX2__)
+    const relaxed_float8 first = RELAXED_LOW(table), second = RELAXED_HIGH(table);
+    const relaxed_word8 i = RELAXED_LOW(index), j = RELAXED_HIGH(index);
+    const relaxed_float8 low = __builtin_ia32_blendvps256(__builtin_ia32_permvarsf256(first, (relaxed_integer8)i),
+        __builtin_ia32_permvarsf256(second, (relaxed_integer8)i), (relaxed_float8)(i << 28));
+    const relaxed_float8 high = __builtin_ia32_blendvps256(__builtin_ia32_permvarsf256(first, (relaxed_integer8)j),
+        __builtin_ia32_permvarsf256(second, (relaxed_integer8)j), (relaxed_float8)(j << 28));
+    return RELAXED_JOIN(low, high);
+#else
+    relaxed_float16 result;
+    for (int i = 0; i < 16; i++) result[i] = table[index[i] & 15];
+    return result;
+#endif
+}
+
+/// Packs 32 bytes below 16 in pairs. The first of a pair goes to the low half of a byte.
+RELAXED_VECTOR relaxed_byte16 relaxed_nibbles_of32(relaxed_byte32 v) {
+    const relaxed_half16 pairs = (relaxed_half16)v;
+    return __builtin_convertvector(pairs | pairs >> 4, relaxed_byte16);
+}
+
+/// Loads 16 codes of 4 bits, and keeps the bits of each lane that are in `mask`. Other codes follow above the low four.
+RELAXED_VECTOR relaxed_word16 relaxed_load_nibbles16(const void *from, uint32_t mask) {
+    uint32_t first, second;
+    __builtin_memcpy(&first, from, 4);
+    __builtin_memcpy(&second, (const char *)from + 4, 4);
+    const relaxed_word8 shifts = {0, 4, 8, 12, 16, 20, 24, 28};
+    relaxed_word8 low = (relaxed_word8){0} + first, high = (relaxed_word8){0} + second;
+#if defined(__AVX2__)
+    // The empty assembly makes the compiler broadcast each word as it loads it, which needs no shuffle.
+    __asm__("" : "+x"(low), "+x"(high));
+#endif
+    return RELAXED_JOIN(low >> shifts & mask, high >> shifts & mask);
+}
+
+/// Converts 16 signed bytes to floats.
+RELAXED_VECTOR relaxed_float16 relaxed_float_of_signed_bytes16(relaxed_byte16 v) {
+    return __builtin_convertvector((int8_t __attribute__((vector_size(16))))v, relaxed_float16);
+}
+
+/// The maximum of a and (b ^ flip) & mask for each byte, and the largest of all bytes.
+RELAXED_VECTOR relaxed_byte32 relaxed_max_bytes32(relaxed_byte32 a, relaxed_byte32 b, uint8_t flip, uint8_t mask) {
+    return __builtin_elementwise_max(a, (b ^ flip) & mask);
+}
+RELAXED_VECTOR uint8_t relaxed_largest_byte32(relaxed_byte32 v) { return __builtin_reduce_max(v); }
+
 /// A non-temporal store, which bypasses the caches. The address must be a multiple of 16. Call relaxed_store_fence
 /// before other threads read the values.
 RELAXED_VECTOR void relaxed_stream4(float *to, relaxed_float4 v) { __builtin_nontemporal_store(v, (relaxed_float4 *)to); }
