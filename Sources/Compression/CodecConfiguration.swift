@@ -69,7 +69,7 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
     /// Maps the names that papers and other programs use for a codec (in lower case, without hyphens) to our names.
     private static let namesElsewhere = [
         "powersgd": "low-rank", "signsgd": "sign", "1bit": "sign", "onebit": "sign", "terngrad": "ternary",
-        "int8": "quantize:bits=8", "int4": "quantize:bits=4", "half": "fp16", "none": "identity",
+        "fp4": "mxfp4", "int4": "quantize:bits=4", "half": "fp16", "none": "identity",
         "randomk": "random-k", "sketch": "count-sketch",
     ]
 

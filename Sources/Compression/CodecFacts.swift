@@ -19,7 +19,8 @@ public struct CodecFacts: Sendable {
     /// Formulas for the message size, bias and error bound. There are several entries if the formulas depend on the
     /// settings.
     public let forms: [Form]
-    /// Example configurations of the codec, which `bench codecs` measures by default.
+    /// Example configurations of the codec, which `bench codecs` measures by default. If there are none, it measures
+    /// the codec only on request.
     public let examples: [String]
 
     public init(

@@ -18,31 +18,32 @@ public struct CodecKind: Sendable {
     }
 
     /// The built-in codecs, in the order of their numbers.
-    public static let builtIn = [
-        CodecKind(IdentityCodec.facts) { IdentityCodec(count: $1) },
-        CodecKind(HalfCodec.facts(of: .fp16)) { settings, count throws(InputError) in
-            try HalfCodec(.fp16, &settings, count: count)
-        },
-        CodecKind(HalfCodec.facts(of: .bf16)) { settings, count throws(InputError) in
-            try HalfCodec(.bf16, &settings, count: count)
-        },
-        CodecKind(MantissaTruncationCodec.facts, makeCodec: MantissaTruncationCodec.init),
-        CodecKind(QuantizeCodec.facts, makeCodec: QuantizeCodec.make),
-        CodecKind(QSGDCodec.facts, makeCodec: QSGDCodec.init),
-        CodecKind(NaturalCodec.facts) { NaturalCodec(count: $1) },
-        CodecKind(TernaryCodec.facts, makeCodec: TernaryCodec.init),
-        CodecKind(SignCodec.facts, makeCodec: SignCodec.init),
-        CodecKind(RandomKCodec.facts, makeCodec: RandomKCodec.init),
-        CodecKind(SparsifyCodec.facts, makeCodec: SparsifyCodec.init),
-        CodecKind(TopKCodec.facts, makeCodec: TopKCodec.init),
-        CodecKind(ThresholdCodec.facts, makeCodec: ThresholdCodec.init),
-        CodecKind(LowRankCodec.facts, makeCodec: LowRankCodec.init),
-        CodecKind(CountSketchCodec.facts, makeCodec: CountSketchCodec.init),
-        CodecKind(CompositionCodec.facts) { settings, _ throws(InputError) in
-            throw InputError(at: settings.place, found: "\"composition\"", expected: "FIRST+SECOND, two codecs")
-        },
-        CodecKind(NonzerosCodec.facts) { _, count throws(InputError) in try NonzerosCodec(count: count) },
-        CodecKind(EdenCodec.facts, makeCodec: EdenCodec.init),
-        CodecKind(Float8Codec.facts, makeCodec: Float8Codec.init),
-    ]
+    public static let builtIn: [CodecKind] =
+        [
+            CodecKind(IdentityCodec.facts) { IdentityCodec(count: $1) },
+            CodecKind(HalfCodec.facts(of: .fp16)) { settings, count throws(InputError) in
+                try HalfCodec(.fp16, &settings, count: count)
+            },
+            CodecKind(HalfCodec.facts(of: .bf16)) { settings, count throws(InputError) in
+                try HalfCodec(.bf16, &settings, count: count)
+            },
+            CodecKind(MantissaTruncationCodec.facts, makeCodec: MantissaTruncationCodec.init),
+            CodecKind(QuantizeCodec.facts, makeCodec: QuantizeCodec.make),
+            CodecKind(QSGDCodec.facts, makeCodec: QSGDCodec.init),
+            CodecKind(NaturalCodec.facts) { NaturalCodec(count: $1) },
+            CodecKind(TernaryCodec.facts, makeCodec: TernaryCodec.init),
+            CodecKind(SignCodec.facts, makeCodec: SignCodec.init),
+            CodecKind(RandomKCodec.facts, makeCodec: RandomKCodec.init),
+            CodecKind(SparsifyCodec.facts, makeCodec: SparsifyCodec.init),
+            CodecKind(TopKCodec.facts, makeCodec: TopKCodec.init),
+            CodecKind(ThresholdCodec.facts, makeCodec: ThresholdCodec.init),
+            CodecKind(LowRankCodec.facts, makeCodec: LowRankCodec.init),
+            CodecKind(CountSketchCodec.facts, makeCodec: CountSketchCodec.init),
+            CodecKind(CompositionCodec.facts) { settings, _ throws(InputError) in
+                throw InputError(at: settings.place, found: "\"composition\"", expected: "FIRST+SECOND, two codecs")
+            },
+            CodecKind(NonzerosCodec.facts) { _, count throws(InputError) in try NonzerosCodec(count: count) },
+            CodecKind(EdenCodec.facts, makeCodec: EdenCodec.init),
+            CodecKind(Float8Codec.facts, makeCodec: Float8Codec.init),
+        ] + BlockCodec.kinds
 }

@@ -32,20 +32,24 @@ package func wideFloat8s(
     return unsafe draw == nil ? rows.writeE4M3() : rows.writeE4M3Stochastic()
 }
 
-/// The limits of a format, as bit patterns of float32.
-private struct Float8Limits {
-    let fractionBits, leastNormal, largest: UInt32
+/// A format of floats with at most 8 bits. Its limits are bit patterns of float32.
+struct SmallFloat {
+    let width, fractionBits, leastNormal, largest: UInt32
 
+    /// The smallest normal number is 1, and the largest number is 6.
+    static var e2m1: Self {
+        @inline(__always) get { Self(width: 4, fractionBits: 1, leastNormal: 0x3F80_0000, largest: 0x40C0_0000) }
+    }
     /// The smallest normal number is 2^-6, and the largest number is 448.
     static var e4m3: Self {
-        @inline(__always) get { Self(fractionBits: 3, leastNormal: 0x3C80_0000, largest: 0x43E0_0000) }
+        @inline(__always) get { Self(width: 8, fractionBits: 3, leastNormal: 0x3C80_0000, largest: 0x43E0_0000) }
     }
     /// The smallest normal number is 2^-14, and the largest number is 57344.
     static var e5m2: Self {
-        @inline(__always) get { Self(fractionBits: 2, leastNormal: 0x3880_0000, largest: 0x4760_0000) }
+        @inline(__always) get { Self(width: 8, fractionBits: 2, leastNormal: 0x3880_0000, largest: 0x4760_0000) }
     }
 
-    /// Converts a row of 16 floats to 8-bit floats. `dither` has 16 random bits in each lane; nil to round to nearest.
+    /// Converts a row of 16 floats to the format. `dither` has 16 random bits in each lane; nil to round to nearest.
     ///
     /// It expresses each magnitude as a number of steps of the format. The implicit leading bit and any carry from
     /// rounding then flow into the exponent, so subnormal numbers need no special case.
@@ -63,7 +67,7 @@ private struct Float8Limits {
             let large = power &+ dropped &<< 23
             steps = bits(of: floats(of: magnitude) + floats(of: large)) &- large
         }
-        let sign = relaxed_shift_right16(bits(of: row), 24) & 0x80
+        let sign = relaxed_shift_right16(bits(of: row), 32 &- width) & (1 &<< (width &- 1))
         return (steps &+ relaxed_shift_right16(power &- leastNormal, dropped)) | sign
     }
 }
@@ -83,7 +87,7 @@ private struct Float8Limits {
     @inline(never) func writeE5M2() { unsafe write(.e5m2, stochastic: false) }
     @inline(never) func writeE5M2Stochastic() { unsafe write(.e5m2, stochastic: true) }
 
-    @inline(__always) private func write(_ format: Float8Limits, stochastic: Bool) {
+    @inline(__always) private func write(_ format: SmallFloat, stochastic: Bool) {
         var words = unsafe RandomWords(stochastic ? draw : nil, block: block)
         var i = 0
         while unsafe i < 32 &* pairs {
@@ -92,8 +96,7 @@ private struct Float8Limits {
                 load(x + i) * factor, dither: stochastic ? relaxed_shift_right16(drawn, 16) : nil)
             let b = unsafe format.codes(load(x + (i &+ 16)) * factor, dither: stochastic ? drawn & 0xFFFF : nil)
             unsafe out.storeBytes(of: relaxed_bytes_of32(a, b), toByteOffset: i, as: SIMD32<UInt8>.self)
-            unsafe relaxed_prefetch(x + (i &+ prefetchDistance))
-            unsafe relaxed_prefetch(x + (i &+ prefetchDistance &+ 16))
+            unsafe prefetchTwoRows(after: x + i)
             i &+= 32
         }
     }
@@ -114,6 +117,13 @@ package func wideFloatsOfFloat8s(
     return unsafe e5m2 ? rows.readE5M2(sink) : rows.readE4M3(sink)
 }
 
+/// Loads 16 8-bit floats as float16. An E5M2 number is the upper byte of a float16. An E4M3 number becomes a float16 if
+/// a zero bit is inserted before its exponent, but the result is 256 times too small, and the caller must scale it.
+@inline(__always) func halvesOfFloat8s(at from: UnsafeRawPointer, e5m2: Bool) -> SIMD16<UInt16> {
+    let bytes = unsafe relaxed_signed_halves16(from.loadUnaligned(as: SIMD16<UInt8>.self))
+    return e5m2 ? bytes &<< 8 : bytes &<< 7 & 0xBFFF
+}
+
 @unsafe private struct WidenedRows {
     let from: UnsafeRawPointer
     let count: Int
@@ -131,17 +141,13 @@ package func wideFloatsOfFloat8s(
         }
     }
 
-    /// Decodes the 8-bit floats by way of float16. An E5M2 number is the upper byte of a float16. An E4M3 number
-    /// becomes a float16 if a zero bit is inserted before its exponent, but the result is 256 times too small and must
-    /// be scaled.
     @inline(__always) private func run(e5m2: Bool, _ sink: Sink) -> Bool {
         let scales = unsafe Floats(repeating: scale)
         let units = unsafe Floats(repeating: e5m2 ? unit : 256 * unit)
         var largest = SIMD16<UInt16>()
         var i = 0
         while unsafe i < count {
-            let bytes = unsafe relaxed_signed_halves16(from.loadUnaligned(fromByteOffset: i, as: SIMD16<UInt8>.self))
-            let halves = e5m2 ? bytes &<< 8 : bytes &<< 7 & 0xBFFF
+            let halves = unsafe halvesOfFloat8s(at: from + i, e5m2: e5m2)
             largest = relaxed_max_halves16(largest, halves & 0x7FFF)
             unsafe sink.put(relaxed_float_of_fp16(halves) * units, at: y + i, scale: scales)
             i &+= 16

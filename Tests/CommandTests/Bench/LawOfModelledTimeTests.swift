@@ -116,7 +116,7 @@ struct LawOfModelledTimeTests {
         }
     }
 
-    private static var codecs: [String] { CodecKind.builtIn.flatMap { $0.facts.examples.prefix(1) } }
+    private static var codecs: [String] { CodecKind.builtIn.map { $0.facts.examples.first ?? $0.facts.name } }
 
     @Test(arguments: codecs)
     func `every codec, whether the exchange runs or is priced`(name: String) throws {

@@ -63,8 +63,9 @@ struct SharedPartsTests {
         #expect(isAccepted == (isUsable && isFixedAndUndirected))
     }
 
-    @Test(arguments: CodecKind.builtIn.flatMap { $0.facts.examples.prefix(1) }) func `every codec`(name: String) throws
-    {
+    @Test(arguments: CodecKind.builtIn.map { $0.facts.examples.first ?? $0.facts.name }) func `every codec`(
+        name: String
+    ) throws {
         // The size of other messages depends on the numbers.
         let isFixed = try CodecConfiguration(parsing: name).makeCodec(count: 16).hasFixedSize
         let training = "ec-sgd --codec \(name) --collective multi-server"
