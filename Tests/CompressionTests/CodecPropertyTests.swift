@@ -78,6 +78,8 @@ import Testing
         ("count-sketch:rows=3,width=11", { _ in 16 + 4 * 3 * 11 }),
         ("eden:bits=3", { 8 + buckets($0, 1_024) { 4 * ceil($0, 64).nonzeroBitCount + 24 * ceil($0, 64) } }),
         ("fp8:bucket=64", { buckets($0, 64) { 4 + $0 } }), ("fp8:scale=none", { $0 }),
+        ("mxfp4", { ceil($0, 32) + ceil($0, 2) }), ("mxfp8", { ceil($0, 32) + $0 }),
+        ("nf4", { 4 * ceil($0, 64) + ceil($0, 2) }), ("int8", { 4 * ceil($0, 32) + $0 }),
     ]
 
     @Test(arguments: CodecSamples.tails + [70_000])

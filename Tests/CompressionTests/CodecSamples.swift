@@ -17,6 +17,7 @@ enum CodecSamples {
         "mantissa-truncation:k=31",
         "quantize:bits=8",
         "quantize:bits=4,bucket=whole",
+        "quantize:bits=4,bucket=32",
         "quantize:bits=2,bucket=64",
         "quantize:bits=1",
         "quantize:bits=3,bucket=whole",
@@ -75,6 +76,15 @@ enum CodecSamples {
         "fp8:bucket=whole,rounding=stochastic",
         "fp8:format=e5m2,scale=none",
         "threshold:rms=0.4+fp8",
+        "mxfp4",
+        "mxfp4:scale=ceil,bucket=64,rounding=stochastic",
+        "mxfp8",
+        "mxfp8:format=e5m2,scale=ceil,rounding=stochastic",
+        "nf4",
+        "nf4:bucket=32,rounding=stochastic",
+        "int8:bucket=96",
+        "int8:rounding=stochastic",
+        "threshold:rms=0.4+nf4",
     ]
 
     /// Whether some outcomes for an element are so rare that the draws may miss them.

@@ -7,7 +7,7 @@ import Testing
     @Test(
         arguments: [
             "quantize:bits=8,bucket=64", "bf16", "mantissa-truncation:k=20", "quantize:bits=4,rounding=nearest",
-            "eden:bits=2", "fp8",
+            "eden:bits=2", "fp8", "mxfp4",
         ],
         [{ @Sendable _ in 0.125 }, { @Sendable t in 0.5 / Double(t + 1).squareRoot() }])
     func `error feedback makes up for what messages lose, with any step sizes`(

@@ -4,6 +4,7 @@ import copy
 import ctypes
 import json
 
+import ml_dtypes
 import numpy as np
 import pytest
 import relaxed_sgd as rs
@@ -130,6 +131,93 @@ def test_bad_arguments_are_named():
     ]:
         with pytest.raises(ValueError, match=pattern):
             call()
+
+
+# The levels of Dettmers et al. (2023).
+NF4 = np.float32(
+    [
+        *(-1.0, -0.6961928009986877, -0.5250730514526367, -0.39491748809814453),
+        *(-0.28444138169288635, -0.18477343022823334, -0.09105003625154495, 0.0),
+        *(0.07958029955625534, 0.16093020141124725, 0.24611230194568634),
+        *(0.33791524171829224, 0.44070982933044434, 0.5626170039176941),
+        *(0.7229568362236023, 1.0),
+    ]
+)
+
+
+def microscaled(blocks, element):
+    """The scales, codes and decoded values of the Microscaling specification."""
+    largest = float(ml_dtypes.finfo(element).max)
+    magnitude = np.abs(blocks).max(axis=1, keepdims=True).astype(float)
+    exponent = np.frexp(np.maximum(magnitude, 2.0**-200))[1] - np.frexp(largest)[1]
+    scale = 2.0 ** np.maximum(exponent, -127)
+    codes = np.clip(blocks / scale, -largest, largest).astype(element)
+    stored = scale.astype(ml_dtypes.float8_e8m0fnu)
+    return stored, codes, np.float32(codes.astype(float) * scale)
+
+
+def normal_floats(blocks):
+    scale = np.abs(blocks).max(axis=1, keepdims=True)
+    quotients = (blocks / np.where(scale > 0, scale, 1)).astype(float)
+    codes = np.abs(quotients[..., None] - NF4).argmin(axis=-1).astype(np.uint8)
+    return scale, codes, NF4[codes] * scale
+
+
+def integers(blocks):
+    scale = np.abs(blocks).max(axis=1, keepdims=True) / np.float32(127)
+    overflows = 127 * scale.astype(float) > np.finfo(np.float32).max
+    scale = np.where(overflows, np.nextafter(scale, np.float32(0)), scale)
+    quotients = blocks / np.where(scale > 0, scale, 1)
+    codes = np.clip(np.rint(quotients), -127, 127).astype(np.int8)
+    return scale, codes, codes * scale
+
+
+def awkward_blocks(bucket):
+    """Blocks of every magnitude, with ties, zeros, subnormal and the largest floats."""
+    rng = np.random.default_rng(2)
+    shape, largest = (276, bucket), np.finfo(np.float32).max
+    powers = 2.0 ** np.arange(-149, 127)[:, None]
+    patterns = rng.integers(0, 0x7F80_0000, shape, np.uint32)
+    blocks = np.concatenate(
+        [
+            np.clip(rng.standard_t(3, shape) * powers, -largest, largest),
+            rng.integers(-254, 255, shape) / 128 * powers,
+            rng.integers(-16, 17, shape) / 8 * powers,
+            patterns.view(np.float32) * rng.choice([-1, 1], shape),
+            rng.choice([largest, -largest, largest / 3, 1, 0], (4, bucket)),
+            rng.choice([0.0, -0.0], (4, bucket)),
+        ]
+    )
+    return np.float32(rng.permutation(blocks))
+
+
+BLOCK_FORMATS = [
+    ("mxfp4", 32, 4, lambda x: microscaled(x, ml_dtypes.float4_e2m1fn)),
+    ("mxfp8", 32, 8, lambda x: microscaled(x, ml_dtypes.float8_e4m3fn)),
+    ("mxfp8:format=e5m2", 32, 8, lambda x: microscaled(x, ml_dtypes.float8_e5m2)),
+    ("nf4", 64, 4, normal_floats),
+    ("nf4:bucket=32", 32, 4, normal_floats),
+    ("int8", 32, 8, integers),
+    ("int8:bucket=256", 256, 8, integers),
+]
+
+
+@pytest.mark.parametrize(
+    "name, bucket, bits, reference",
+    BLOCK_FORMATS,
+    ids=[row[0] for row in BLOCK_FORMATS],
+)
+def test_block_formats_equal_numpy_bit_for_bit(name, bucket, bits, reference):
+    blocks = awkward_blocks(bucket)
+    scales, codes, expected = reference(blocks)
+    codes = codes.view(np.uint8)
+    if bits == 4:
+        codes = codes[:, ::2] | codes[:, 1::2] << 4
+    codec = rs.Codec(name)
+    message = codec.encode(blocks)
+    # The container ends with the buckets and a checksum of 4 bytes.
+    assert message[:-4].endswith(np.hstack([scales.view(np.uint8), codes]).tobytes())
+    assert codec.decode(message).tobytes() == expected.tobytes()
 
 
 def test_calls_release_the_interpreters_lock():
