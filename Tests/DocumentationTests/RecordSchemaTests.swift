@@ -41,7 +41,10 @@ import Training
         let gradientError: RunRecord.GradientError?
         let controls: RunRecord.Controls?
         let pairs: [RunRecord.Pair]?
-        let undisturbedRowsPerSecond: Double?
+        let undisturbedRowsPerSecond, loadOfOthers: Double?
+        let race: RaceResult?
+        let delaysOfRepeats: [[UInt64]]?
+        let unfinished: String?
         let delayUnit: String?
         let traits: [String]?
         let cacheLines: RunRecord.CacheLines?

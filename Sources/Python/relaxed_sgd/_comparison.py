@@ -94,10 +94,7 @@ def check(records: Sequence[Record], name: str, keyword: str) -> None:
 def plot(records: Sequence[Record], x: str, y: str, ax: Any, *, band: bool) -> Any:
     check(records, x, "x")
     check(records, y, "y")
-    if ax is None:
-        from matplotlib import pyplot
-
-        ax = pyplot.subplots(layout="constrained")[1]
+    ax = axes(ax)
     for label, places in series(records):
         seeds = [records[place] for place in places]
         curves = [_curve(record, x, y) for record in seeds]
@@ -116,6 +113,19 @@ def plot(records: Sequence[Record], x: str, y: str, ax: Any, *, band: bool) -> A
         for curve, marker in zip(curves[1:], markers[1:]):
             ax.plot(*curve, marker=marker, color=line.get_color())
     ax.set(xlabel=_title(records, x), ylabel=_title(records, y))
+    return with_legend(ax)
+
+
+def axes(given: Any) -> Any:
+    """The given axes, or else those of a new figure."""
+    if given is not None:
+        return given
+    from matplotlib import pyplot
+
+    return pyplot.subplots(layout="constrained")[1]
+
+
+def with_legend(ax: Any) -> Any:
     ax.grid(alpha=0.3)
     ax.legend(fontsize="small")
     return ax

@@ -21,6 +21,7 @@ from ._arrays import Floats
 from ._computer import Snapshot
 from ._job import Job
 from ._keywords import keyword_of, respell
+from ._studies.plots import FIGURES
 from ._studies.prices import COLUMNS, prices
 from ._torch_problem import TorchProblem
 
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
     import pandas
 
 # The columns of a study's table that the frame of its runs repeats.
-_OF_STUDY = "speedUp", "pricePercent", "stalenessCostPercent"
+_OF_STUDY = "speedUp", "pricePercent", "stalenessCostPercent", "rowsNeeded", "sooner"
 
 
 class Run:
@@ -286,12 +287,18 @@ class Runs(Sequence[Run]):
         """Draws a line for each run with matplotlib, and returns the axes.
 
         Args:
-            x: "seconds", "minutes", "hours", "epochs", "updates" or "bytes".
+            x: "seconds", "minutes", "hours", "epochs", "updates" or "bytes". Two more
+                names draw a study: "sooner" against N, and the distribution of "tau".
             y: "loss", "accuracy", the name of a metric, or another key of the points.
             ax: The axes to draw on. Default: those of a new figure.
             band: Draw the seeds of a series as their mean, with a band of one standard error.
         """
-        return _comparison.plot([run.record for run in self._runs], x, y, ax, band=band)
+        records = [run.record for run in self._runs]
+        if x not in FIGURES:
+            return _comparison.plot(records, x, y, ax, band=band)
+        if y != "loss" or band:
+            raise ValueError(f'x="{x}" cannot be combined with y or band')
+        return FIGURES[x](records, ax)
 
     def _repr_html_(self) -> str:
         return f"<pre>{html.escape(self._table)}</pre>"
@@ -304,7 +311,8 @@ class Runs(Sequence[Run]):
         Columns have the names of the record's keys, and `run` is the index of the run.
         If tau does not count updates, `tauUnit` says what it counts. The merge delay of
         a model's copies is not tau, and has its own columns. A run of `staleness` also
-        has `speedUp`, `pricePercent` and `stalenessCostPercent` from its study's table.
+        has `speedUp`, `rowsNeeded`, `sooner`, `pricePercent` and `stalenessCostPercent`
+        from its study's table.
 
         Args:
             points: Make a row for each evaluation.

@@ -29,6 +29,7 @@ from ._studies.agreement import require_agreement
 from ._studies.archive import Archive
 from ._studies.checker import Checker
 from ._studies.code import Code, Values, difference
+from ._studies.records import is_study
 from ._studies.saved import SavedRuns
 from ._studies.sharing import Made, Mismatch, Share, one_thread
 from ._studies.study import Study
@@ -119,6 +120,8 @@ def _run_and_save(verb: str, data: Any, given: dict[str, Any]) -> Runs:
         )
     archive = None
     if saved is not None:
+        if resumes and verb == "staleness" and is_study(saved.content()):
+            given["defaults_of"] = given.get("defaults_of") or path
         archive = Archive(saved, resumes=resumes, overrules=overrules)
     study = Study(archive, overrules=overrules, checks_code=checks_code)
     return _run_study(verb, data, _listed(given), study)

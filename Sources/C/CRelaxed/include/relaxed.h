@@ -369,8 +369,9 @@ enum relaxed_call_kind {
     /// A chunk of a model is one vector.
     RELAXED_SHAPES = 7,
     /// Sent before the first run. `bytes` is a JSON list with each run's `identity`, `series`, `isTuned` and
-    /// `measuresCompute`. You may answer with JSON through `relaxed_reply_text`: `records` has a finished record or
-    /// null for each run, and `skipped` has the indices of runs to leave out. The job executes the remaining runs.
+    /// `measuresCompute`. If a study cannot keep its budget, the first run has a warning in `overrun`. You may answer
+    /// with JSON through `relaxed_reply_text`: `records` has a finished record or null for each run, and `skipped` has
+    /// the indices of runs to leave out. The job executes the remaining runs.
     RELAXED_PLAN = 8,
     /// Run `number` of the plan has ended. `bytes` is its record, and `values` are the parameters that it has kept.
     RELAXED_FINISHED = 9,

@@ -39,6 +39,11 @@ def runs_in(content: dict[str, Any]) -> list[Record]:
     return list(content.get("runs", [content]))
 
 
+def is_study(content: dict[str, Any]) -> bool:
+    """Whether `staleness` has written the file."""
+    return "tableLines" in content or "study" in content
+
+
 def amend(records: Iterable[Record], known: Iterable[Record]) -> None:
     """Adds the fields that only Python knows to the library's records.
 

@@ -9,6 +9,7 @@ from typing import Any
 
 import numpy as np
 
+from .._keywords import respell
 from .._runs import Run, add_notes, warn
 from . import sharing
 from .archive import Archive
@@ -73,6 +74,8 @@ class Study:
     def answer(self, plan: list[Any]) -> str:
         """The reply to RELAXED_PLAN: the records of finished runs, and the runs to skip."""
         self.plan = plan
+        if self._share is None and (overrun := plan[0].get("overrun")):
+            warn(respell(overrun))
         if self.archive is not None and self.checker is not None:
             self.runs, notes = self.archive.resume(plan, self.code, self.checker)
             self.notes += notes

@@ -1,0 +1,126 @@
+"""Draws the results of a staleness study with matplotlib."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import numpy as np
+
+from .. import _comparison
+from .._comparison import Record
+from .prices import Row, prices
+
+# Finer bins than these would show mostly noise.
+_MOST_BINS = 64
+
+
+def sooner(records: Sequence[Record], ax: Any) -> Any:
+    """Draws "sooner" against N, beside the speed-up in rows per second."""
+    curves: dict[str, list[Row]] = defaultdict(list)
+    for study in prices(records):
+        for row in study.rows:
+            if row.get("sooner") or row.get("soonerAtMost"):
+                varied = (f"{k}={v}" for k, v in (row.get("varied") or {}).items())
+                words = filter(None, [row["algorithm"], *varied, study.name])
+                curves[", ".join(words)].append(row)
+    if not curves:
+        raise ValueError(
+            'x: found no "sooner" in these runs, expected a staleness study that has searched for it'
+        )
+    ax = _comparison.axes(ax)
+    for name, rows in curves.items():
+        _draw_sooner(name, sorted(rows, key=lambda row: row["workers"]), ax)
+    counts = sorted({row["workers"] for rows in curves.values() for row in rows})
+    ticks = counts[:: (len(counts) + 5) // 6]
+    clocks = {record["identity"]["clock"] for record in records}
+    ax.set(
+        xscale="log",
+        yscale="log",
+        xlabel="workers N" + " (simulated)" * (clocks == {"virtual"}),
+        ylabel="gain over one worker",
+    )
+    ax.set_xticks(ticks, [f"{count:,}" for count in ticks])
+    ax.set_xticks([], minor=True)
+    _label_plainly(ax)
+    return _comparison.with_legend(ax)
+
+
+def _draw_sooner(name: str, rows: list[Row], ax: Any) -> None:
+    def column(key: str) -> Any:
+        return np.array([row.get(key) for row in rows], float)
+
+    workers = column("workers")
+    bars = ax.errorbar(
+        workers,
+        column("sooner"),
+        np.nan_to_num(column("soonerStandardError")),
+        marker=".",
+        capsize=2,
+        label=f"{name}: sooner",
+    )
+    color = bars[0].get_color()
+    ax.plot(workers, column("speedUp"), "--", color=color, label=f"{name}: speed-up")
+    if not np.isnan(bounds := column("soonerAtMost")).all():
+        ax.plot(workers, bounds, "v", color=color, label=f"{name}: at most")
+
+
+def _label_plainly(ax: Any) -> None:
+    """Writes 0.5 and 20 on the logarithmic y axis, instead of powers of ten."""
+    from matplotlib import ticker
+
+    low, high = ax.get_ylim()
+    factors = (1,) if high > 100 * low else (1, 2, 5) if high > 5 * low else range(1, 10)
+    ax.yaxis.set_major_locator(ticker.LogLocator(subs=list(factors)))
+    ax.yaxis.set_major_formatter("{x:g}")
+    ax.yaxis.set_minor_formatter(ticker.NullFormatter())
+
+
+def tau(records: Sequence[Record], ax: Any) -> Any:
+    """Draws the distribution of tau of each series that has stale gradients."""
+    histograms = {
+        name: counts
+        for name, places in _comparison.series(records)
+        if any(counts := _pooled([records[place] for place in places]))
+    }
+    if not histograms:
+        raise ValueError(
+            "x: found no tau above 0 in these runs, expected an asynchronous algorithm with 2 or more workers"
+        )
+    ax = _comparison.axes(ax)
+    for name, counts in histograms.items():
+        edges = _edges(max(counts))
+        sums = np.histogram(list(counts), edges, weights=list(counts.values()))[0]
+        ax.stairs(sums / sums.sum() / np.diff(edges), edges, label=name)
+    ax.set(xlabel="tau", ylabel="share of the updates", yscale="log")
+    ax.set_xscale("symlog", linthresh=10, linscale=1.5)
+    ax.set_xlim(left=-0.5)
+    most = ax.get_xlim()[1]
+    ticks = [t for t in (0, 2, 4, 6, 8, *(10**k for k in range(1, 9))) if t <= most]
+    ax.set_xticks(ticks if most > 4 else range(int(most) + 1))
+    ax.xaxis.set_major_formatter("{x:g}")
+    return _comparison.with_legend(ax)
+
+
+def _pooled(records: Sequence[Record]) -> Counter[int]:
+    """The updates with each tau, over these runs and their repeats."""
+    counts: Counter[int] = Counter()
+    for record in records:
+        own = record.get("staleness") or {}
+        if own.get("counts") != "merge-delay":
+            histogram = record.get("delaysOfRepeats") or own.get("histogram")
+            counts.update(dict(histogram or ()))
+    return counts
+
+
+def _edges(most: int) -> Any:
+    """The edges of bins that hold one value each near 0, and grow wider in the tail."""
+    ends = np.geomspace(1, most + 1, _MOST_BINS).round()
+    return np.unique([0, *ends]) - 0.5
+
+
+FIGURES: dict[str, Callable[[Sequence[Record], Any], Any]] = {
+    "sooner": sooner,
+    "tau": tau,
+}
