@@ -25,12 +25,17 @@ def between(*percents: float) -> Claim:
 def on_price(text: str) -> Claim:
     if "diverged in" in text:
         return Claim() if "fails" in text else Claim(math.inf, math.inf)
+    single = "one worker's"
     return read(
         text,
-        difference=rf"loss is (?P<mean>\S+)% (?P<way>higher|lower){INTERVAL}",
-        bound=rf"loss differs by less than {NUMBER}",
-        undecided=rf"loss differs by {NUMBER} to {NUMBER}",
+        difference=rf"is (?P<mean>\S+)% (?P<way>higher|lower) than {single}{INTERVAL}",
+        bound=rf"differs from {single} by less than {NUMBER}",
+        undecided=rf"differs from {single} by {NUMBER} to {NUMBER}",
     )
+
+
+def is_called_sooner(text: str) -> bool:
+    return bool(re.search(r"workers of \S+ reach the target first", text))
 
 
 def on_cost(text: str) -> Claim:

@@ -24,13 +24,15 @@ COMPENSATION = 2
 
 @dataclass
 class Schedule:
-    """The step size `first * decay^epoch`."""
+    """The step size `first * decay^epoch`, which falls linearly to 0 after `end` rows."""
 
     first: float
-    decay: float
+    decay: float = 1
+    end: float = math.inf
 
     def at(self, rows_done: int) -> float:
-        return self.first * self.decay ** (rows_done // ROWS)
+        left = max(0, 1 - rows_done / self.end)
+        return self.first * self.decay ** (rows_done // ROWS) * left
 
 
 @dataclass

@@ -120,6 +120,29 @@ def for_coverage() -> list[Study]:
     ]
 
 
+def for_rows_needed() -> list[tuple[Study, float]]:
+    """Studies with tuned step sizes, each with its target."""
+    regression, separable, _, _ = all_rows()
+    cases = [
+        *((regression, n, 0.3) for n in (8, 32)),
+        *((separable, n, 0.2) for n in (16, 128)),
+    ]
+    return [
+        (Study(rows, n, options=f"--epochs 2 --pairs 2 --target-loss {loss}"), loss)
+        for rows, n, loss in cases
+    ]
+
+
+def never_sooner() -> list[Study]:
+    """Studies whose second worker is so slow that it adds next to nothing."""
+    regression, separable, noisy, _ = all_rows()
+    cases = (regression, None), (regression, 0.01), (separable, None), (noisy, None)
+    options = "--epochs 1 --pairs 2"
+    return [
+        Study(rows, 2, step, slowdown=1000, options=options) for rows, step in cases
+    ]
+
+
 def all_studies() -> list[Study]:
     regression, separable, noisy, disjoint = all_rows()
 
