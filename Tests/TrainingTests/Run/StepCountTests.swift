@@ -33,7 +33,7 @@ import Testing
     @Test func `every algorithm with a clock follows steps, and the others refuse them`() throws {
         for facts in Algorithm.builtIn.map({ $0.facts }) {
             let change: [(inout TrainingOptions) -> Void] = [
-                { $0.steps = 16 }, { $0.stepsPerEvaluation = 64 }, { $0.stepSize.annealing = .linear() },
+                { $0.steps = 16 }, { $0.stepsPerEvaluation = 64 }, { $0.stepSize.annealing = .cosine() },
             ]
             guard facts.canUse(.steps) else {
                 for one in change {
@@ -60,6 +60,21 @@ import Testing
             }
             #expect(epochs.parameters == steps.parameters && steps.record.settings.epochs == 2, "\(name)")
         }
+    }
+
+    @Test(arguments: ["hogwild", "sgd"], [1, 3])
+    func `in shared memory, the step size falls linearly as it does at a server`(name: String, epochs: Int) throws {
+        func parameters(_ name: String, _ annealing: StepSize.Annealing?) throws -> [Float] {
+            try model.run(name, workers: 1, batchSize: 1) {
+                $0.epochs = epochs
+                $0.order = .sequential
+                $0.stepSize = StepSize(0.2, annealing: annealing)
+            }.parameters
+        }
+        func distance(_ a: [Float], _ b: [Float]) -> Float { zip(a, b).map { abs($0 - $1) }.max() ?? .nan }
+        let atServer = try parameters("asgd", .linear())
+        #expect(try distance(parameters(name, .linear()), atServer) < 1e-4)
+        #expect(try distance(parameters(name, nil), atServer) > 1e-2)
     }
 
     @Test func `the updates of a server follow the warm-up and the linear decay of all workers`() throws {

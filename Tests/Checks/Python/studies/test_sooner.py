@@ -1,0 +1,90 @@
+"""Your own model learns how much sooner N workers reach a good model, within its budget."""
+
+import json
+
+import matplotlib
+import numpy as np
+import pytest
+import relaxed_sgd as rs
+from support import VIRTUAL, Logistic, train
+
+matplotlib.use("agg")
+
+LOGISTIC = Logistic(rows=256)
+OPTIONS = {**VIRTUAL, "algorithm": "asgd", "epochs": 2, "batch_size": 8, "pairs": 2}
+
+
+def study(data=None, **changes):
+    return rs.staleness(data or LOGISTIC.problem(), **{**OPTIONS, **changes})
+
+
+@pytest.fixture(scope="module")
+def tuned():
+    return study(workers=[1, 2, 8], budget="1000s")
+
+
+def test_an_own_model_gets_its_best_steps_and_its_rows_needed(tuned):
+    table = tuned.to_pandas(study=True)
+    assert all(run.record["settings"]["stepSize"].endswith("*linear") for run in tuned)
+    assert table["rowsNeeded"][0] == 1 and table["soonerStandardError"][2] > 0
+    np.testing.assert_allclose(table["sooner"], table["speedUp"] / table["rowsNeeded"])
+    np.testing.assert_array_equal(tuned.to_pandas()["sooner"], table["sooner"])
+    best = min(trial["objective"] for trial in tuned[0].record["tuning"]["trials"])
+    assert table["targetLoss"][0] == pytest.approx(0.05 * np.log(2) + 0.95 * best)
+
+
+def test_plot_draws_sooner_beside_the_speed_up(tuned):
+    table, ax = tuned.to_pandas(study=True), tuned.plot("sooner")
+    (speed_up,) = (line for line in ax.lines if line.get_label() == "asgd: speed-up")
+    np.testing.assert_array_equal(speed_up.get_ydata(), table["speedUp"])
+    np.testing.assert_array_equal(ax.containers[0][0].get_ydata(), table["sooner"])
+    assert "simulated" in ax.get_xlabel()
+
+
+def test_plot_draws_the_distribution_of_tau(tuned):
+    stairs = [patch.get_data() for patch in tuned.plot("tau").patches]
+    assert [edges[shares.argmax()] + 0.5 for shares, edges, _ in stairs] == [1, 7]
+    assert all(
+        shares @ np.diff(edges) == pytest.approx(1) for shares, edges, _ in stairs
+    )
+
+
+@pytest.mark.parametrize("name", ["sooner", "tau"])
+def test_plot_refuses_what_it_cannot_draw(tuned, name):
+    with pytest.raises(ValueError, match="^x: found no"):
+        train(LOGISTIC.problem(), workers=1).plot(name)
+    with pytest.raises(ValueError, match="cannot be combined"):
+        tuned.plot(name, "accuracy")
+
+
+@pytest.mark.parametrize("algorithm", ["asgd", "local-sgd"])
+def test_a_run_evaluates_its_model_only_a_few_times(algorithm):
+    calls = []
+
+    def loss(x):
+        calls.append(1)
+        return LOGISTIC.loss(x)
+
+    problem = LOGISTIC.problem(loss=loss)
+    study(problem, algorithm=algorithm, workers=[1, 4], step_size=0.1, pairs=0)
+    assert 2 * 3 <= len(calls) <= 2 * 6
+
+
+def test_a_small_budget_shortens_the_runs_of_an_own_model():
+    options = {"workers": [1, 2], "step_size": 0.1, "budget": "1us"}
+    with pytest.warns(UserWarning, match="longer than its budget"):
+        runs = rs.staleness(LOGISTIC.problem(), algorithm="asgd", **options)
+    assert all(run.record["samples"] <= 256 for run in runs)
+    assert "to fit budget" in " ".join(str(runs).split())
+
+
+@pytest.mark.filterwarnings("ignore:the study will take")
+def test_a_resumed_study_keeps_its_shortened_length(tmp_path):
+    path = tmp_path / "study.json"
+    options = {"workers": [1, 2], "step_size": 0.1, "json": path, "resume": True}
+    for budget in ("1us", "1000s"):
+        runs = rs.staleness(
+            LOGISTIC.problem(), algorithm="asgd", budget=budget, **options
+        )
+    assert "resuming: 2 of 2" in str(runs)
+    assert len(json.loads(path.read_text())["runs"]) == 2

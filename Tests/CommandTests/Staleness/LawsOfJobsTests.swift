@@ -1,0 +1,164 @@
+import Foundation
+import Measurement
+import Messaging
+import Planning
+import Platform
+import Preparation
+import Reporting
+import SwitchModel
+import Testing
+import Training
+
+/// The laws of front ends, of endings and of budgets. `LawOfBenchmarksTests` has them for the benchmarks.
+@Suite struct LawsOfJobsTests {
+    private let workspace = try! Workspace()
+    private let virtual = "--clock virtual --compute 1ms --latency 0 --bandwidth 100000Gbps"
+
+    init() throws { try workspace.write("data", sampleRows(256)) }
+
+    /// The study that `virtual` describes.
+    private func request(_ algorithms: String, workers: [Int] = [1, 4]) throws -> StalenessRequest {
+        var request = StalenessRequest(DataPlan(path: workspace.folder.path + "/data"))
+        request.algorithms = try Algorithm.list(parsing: algorithms)
+        request.workers = workers
+        request.epochs = 2
+        request.options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 8e-8))
+        request.options.clock.computeSeconds = 1e-3
+        return request
+    }
+
+    /// A clock that advances by `seconds` whenever it is read.
+    private func clock(advancing seconds: Double) -> Deadline.Clock {
+        let now = Locked(0.0)
+        return {
+            now.withLock {
+                $0 += seconds
+                return $0
+            }
+        }
+    }
+
+    // MARK: Front ends
+
+    @Test(arguments: ["asgd", "gradient-aggregation", "asgd,local-sgd"], [UInt64(1), 2])
+    func `a program and the command find the same`(algorithms: String, seed: UInt64) throws {
+        var request = try request(algorithms)
+        request.seeds = [seed]
+        request.pairs = 3
+        let study = try request.run()
+        let outcome = try workspace.relaxed(
+            "staleness data --algorithm \(algorithms) --workers 1,4 --epochs 2 --pairs 3 --seed \(seed) \(virtual) --json -")
+        struct File: Decodable {
+            let runs: [RunRecord]
+            let study: [StudyRow]
+            let findings: [String]
+        }
+        let file = try decode(File.self, outcome.output)
+        #expect(file.findings == study.verdicts && !file.findings.isEmpty)
+        #expect(file.study.map(\.loss) == study.rows.map(\.loss))
+        #expect(file.study.map(\.rowsNeeded) == study.rows.map(\.rowsNeeded) && study.rows[0].rowsNeeded != nil)
+        #expect(Set(file.runs.flatMap(\.notes)) == Set(study.records.flatMap(\.notes)))
+    }
+
+    @Test func `a program gets the notes on its data`() throws {
+        try workspace.write("data", sampleRows(256).replacing(":0.", with: ":90"))
+        let notes = try request("asgd").run().notes
+        let errors = try workspace.relaxed("staleness data --algorithm asgd --workers 1,4 --epochs 2 \(virtual)").errors
+        let printed = errors.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        #expect(!notes.isEmpty && notes.allSatisfy { printed.contains($0) }, "\(notes) \(errors)")
+    }
+
+    // MARK: Endings
+
+    @Test(arguments: [
+        ("train data --algorithm sgd --epochs 1", "loss"),
+        ("train data --algorithm sgd,dsgd --workers 2 --epochs 1", "dsgd"),
+        ("staleness data --algorithm asgd --workers 1,2 --epochs 1 --pairs 2 --step-size 0.1", "mean tau"),
+        ("survey data --workers 2 --budget 1ms", "tau"),
+    ])
+    func `a full disk loses no results`(line: String, result: String) throws {
+        let outcome = try workspace.relaxed("\(line) --json /dev/full")
+        #expect(outcome.code != 0 && outcome.errors.contains("/dev/full"), "\(outcome.errors)")
+        #expect(outcome.output.contains(result), "\(outcome.output)")
+    }
+
+    @Test(arguments: ["train data --algorithm sgd", "staleness data --algorithm asgd --workers 1,2 --pairs 0"])
+    func `a file that cannot be written loses no other file`(line: String) throws {
+        for (full, other) in [("--json", "--csv"), ("--csv", "--json")] {
+            #expect(try workspace.relaxed("\(line) --epochs 1 \(full) /dev/full \(other) saved").code != 0)
+            #expect(try workspace.text("saved").contains("loss"))
+            try workspace.write("saved", "")
+        }
+    }
+
+    /// The clock requests the stop, so each case stops at another place of the study.
+    @Test(arguments: [3, 10, 30, 100]) func `a study that is stopped says so in each output`(readings: Int) throws {
+        var request = try request("asgd,gradient-aggregation")
+        let stop = StopRequest()
+        let ticks = clock(advancing: 1e-6)
+        request.now = {
+            let now = ticks()
+            if now > 1e-6 * Double(readings) { stop.request() }
+            return now
+        }
+        let study = try request.run(stop: stop)
+        try #require(stop.isRequested)
+        #expect("\(study)".contains(study.records.isEmpty ? "nothing was run" : "interrupted"), "\(study)")
+        #expect(study.records.allSatisfy { $0.unfinished?.contains("interrupted") == true })
+    }
+
+    @Test func `a complete study lacks nothing`() throws {
+        let study = try request("asgd").run()
+        #expect(study.records.allSatisfy { $0.unfinished == nil } && !"\(study)".contains("interrupted"))
+    }
+
+    @Test(arguments: [SIGTERM, SIGINT]) func `a signal leaves a record that names the missing runs`(signal: Int32)
+        throws
+    {
+        let process = try workspace.process(
+            "staleness data --algorithm hogwild,asgd --workers 1,2 --epochs 100000000 --step-size 0.01 --json record")
+        process.standardError = FileHandle.nullDevice
+        try process.runUntilItWorks(then: signal)
+        #expect(process.terminationStatus != 0)
+        // A signal during the planning leaves no run, and so no record.
+        guard try workspace.files().contains("record") else { return }
+        let runs = try StoredRun.all(in: workspace.text("record"))
+        #expect(runs.allSatisfy { $0.text("unfinished").contains("of 4 runs are missing") })
+    }
+
+    // MARK: Budgets
+
+    /// On a clock that races, every search and repeat is late at once.
+    @Test(arguments: ["asgd", "gradient-aggregation"])
+    func `a virtual study drops searches and repeats for its budget, but changes no run`(algorithm: String) throws {
+        var request = try request(algorithm)
+        request.now = clock(advancing: 1e-9)
+        let whole = try request.run()
+        request.now = clock(advancing: 20)
+        let hurried = try request.run()
+        #expect(hurried.records.map { $0.points.map(\.loss) } == whole.records.map { $0.points.map(\.loss) })
+        #expect(whole.rows[1].sooner != nil && hurried.rows[1].sooner == nil)
+        #expect(hurried.rows[1].repeats < whole.rows[1].repeats)
+        #expect("\(hurried)".contains("--budget"), "\(hurried)")
+    }
+
+    @Test func `a study that cannot keep its budget says so before its first run`() throws {
+        var request = try request("asgd")
+        request.pairs = 2
+        request.budgetSeconds = 1e-4
+        request.now = clock(advancing: 1)
+        var notes: [String] = []
+        _ = try StalenessRequest.run([request]) { notes = $0 }
+        #expect(notes.contains { $0.contains("longer than its --budget") }, "\(notes)")
+    }
+
+    @Test(arguments: ["asgd", "ssp"]) func `twins that do not fit into memory are left out`(algorithm: String) throws {
+        var request = try request(algorithm)
+        request.pairs = 2
+        #expect(try request.run().rows[1].stalenessCostPercent != nil)
+        request.freeBytes = { 1_000 }
+        let study = try request.run()
+        #expect(study.rows[1].stalenessCostPercent == nil && study.rows[1].pricePercent != nil)
+        #expect(study.notes.contains { $0.hasPrefix("the cost of staleness is left out") })
+    }
+}

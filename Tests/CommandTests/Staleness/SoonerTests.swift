@@ -1,0 +1,138 @@
+import Foundation
+import Reporting
+import Testing
+
+/// Tests the rows that N workers need, and how much sooner they arrive.
+@Suite struct SoonerTests {
+    private struct File: Decodable { let study: [StudyRow] }
+
+    private let workspace = try! Workspace()
+    private let virtual = "--clock virtual --compute 1ms --latency 0 --bandwidth 100000Gbps --budget 1000s"
+
+    init() throws { try workspace.write("data", sampleRows(1_024)) }
+
+    /// The output in one line, and the lines of the table.
+    private func study(_ line: String, clock: String? = nil) throws -> (text: String, rows: [StudyRow]) {
+        let outcome = try workspace.relaxed("staleness \(line) \(clock ?? virtual) --json record")
+        try #require(outcome.code == 0, "\(outcome.errors)")
+        let text = outcome.output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        return (text, try decode(File.self, workspace.text("record")).study)
+    }
+
+    private func runs() throws -> [StoredRun] { try StoredRun.all(in: workspace.text("record")) }
+
+    /// With a step size that is this small, a delay changes next to nothing.
+    @Test(arguments: [1, 2]) func `harmless delays need the same rows`(seed: Int) throws {
+        let (text, rows) = try study(
+            "data --algorithm asgd --workers 1,4 --epochs 4 --step-size 0.02 --pairs 2 --seed \(seed)")
+        #expect(rows[0].rowsNeeded == 1 && rows[0].sooner == 1)
+        #expect(abs(try #require(rows[1].rowsNeeded) - 1) < 0.1 && abs(try #require(rows[1].sooner) - 4) < 0.4)
+        #expect(text.contains("4 workers of asgd reach the target first"))
+        #expect(try runs().allSatisfy { $0.json["tuning"] == nil } && rows[0].toleratedTau == nil)
+    }
+
+    @Test func `sooner is the speed-up over the rows needed, and delays cost rows`() throws {
+        let (text, rows) = try study("data --algorithm asgd --workers 1,4,256 --epochs 4 --pairs 2")
+        for row in rows {
+            let expected = try #require(row.speedUp) / #require(row.rowsNeeded)
+            #expect(abs(try #require(row.sooner) / expected - 1) < 1e-9)
+            let error = try #require(row.soonerStandardError)
+            let printed = String(format: "%.0f", expected)
+            #expect((error > 0) == (row.workers > 1) && (expected < 10 || text.contains(" \(printed)")), "\(text)")
+        }
+        #expect(try #require(rows[2].rowsNeededLow) > 2 && #require(rows[1].rowsNeeded) < 1.5)
+        #expect(!text.contains("times as fast"))
+    }
+
+    /// Each row pulls one weight towards 1.1 or 0.9. A delay of tau is stable below a step size of about 1.6 / tau.
+    @Test func `workers that miss the target get a bound, and are not called sooner`() throws {
+        try workspace.write("line", String(repeating: "1.1 1:1\n0.9 1:1\n-1 2:1\n", count: 64))
+        let (text, rows) = try study(
+            "line --objective squared --no-intercept --algorithm asgd --workers 1,64 --epochs 2 --step-size 1.5 --pairs 2")
+        #expect(rows[1].rowsNeeded == nil && rows[1].sooner == nil && rows[1].rowsNeededAtLeast ?? 0 > 1)
+        #expect(text.contains("> ") && !text.contains("64 workers of asgd reach"), "\(text)")
+    }
+
+    @Test func `all algorithms of a table have one baseline and one target`() throws {
+        let (text, rows) = try study("data --algorithm asgd,gradient-aggregation --workers 8 --epochs 2 --pairs 2")
+        #expect(rows.count == 2 && Set(rows.map(\.baseline)).count == 1 && Set(rows.map(\.targetLoss)).count == 1)
+        #expect(text.contains("over one worker of \(try #require(rows[0].baseline))"))
+        let ratios = rows.map { ($0.rowsToTarget ?? 0) / ($0.rowsNeeded ?? .nan) }
+        #expect(abs(ratios[0] / ratios[1] - 1) < 1e-6)
+    }
+
+    @Test func `the target lies 95 percent of the way to the best single worker`() throws {
+        let rows = try study("data --algorithm asgd --workers 1,2 --epochs 2 --pairs 2").rows
+        let trials = try #require(try runs()[0]["tuning.trials", as: [[String: Any]].self])
+        let best = try #require(trials.compactMap { $0["objective"] as? Double }.min())
+        let share = Double(sampleRows(1_024).split(separator: "\n").count { $0.hasPrefix("+") }) / 1_024
+        let constant = -share * log(share) - (1 - share) * log(1 - share)
+        #expect(abs(try #require(rows[0].targetLoss) - (constant - 0.95 * (constant - best))) < 1e-3)
+        #expect(rows[0].targetRows == "training")
+    }
+
+    @Test func `a given target is the target`() throws {
+        let rows = try study("data --algorithm asgd --workers 1,2 --epochs 4 --pairs 2 --target-loss 0.6").rows
+        #expect(rows.map(\.targetLoss) == [0.6, 0.6] && rows[1].sooner != nil)
+        #expect(try runs().allSatisfy { $0.text("status") == "targetReached" })
+    }
+
+    @Test func `without a gain there is no sooner`() throws {
+        try workspace.write("noise", String(repeating: "1 1:1\n-1 1:1\n", count: 100))
+        let (text, rows) = try study("noise --algorithm asgd --workers 1,2 --epochs 1 --pairs 2")
+        #expect(rows.allSatisfy { $0.sooner == nil } && text.contains("one worker hardly beats a constant"), "\(text)")
+    }
+
+    @Test func `no pairs turn the search off`() throws {
+        let rows = try study("data --algorithm asgd --workers 1,2 --epochs 1 --pairs 0", clock: "").rows
+        #expect(try rows.allSatisfy { $0.sooner == nil } && runs().allSatisfy { $0.json["race"] == nil })
+    }
+
+    @Test func `the tolerated tau is where the rows needed double`() throws {
+        let first = try study("data --algorithm asgd --workers 1,2 --epochs 4 --pairs 2")
+        let tau = try #require(first.rows[0].toleratedTau)
+        #expect(first.text.contains("simulated delays"))
+        let counts = [Int(tau / 3), Int(3 * tau)].map { "\($0 + 1)" }.joined(separator: ",")
+        let rows = try study("data --algorithm asgd --workers \(counts) --epochs 4 --pairs 2").rows
+        #expect(try #require(rows[0].rowsNeeded) < 2 && #require(rows[1].rowsNeeded ?? rows[1].rowsNeededAtLeast) > 2)
+    }
+
+    /// This network is so slow that nearly all workers wait, and tau stays small.
+    @Test(arguments: [16, 128]) func `the step size suits the delays that occur`(workers: Int) throws {
+        let line = "data --algorithm asgd --workers 1,\(workers) --epochs 1 --pairs 2"
+        let rows = try study(line, clock: "--clock virtual --compute 10us").rows
+        let steps = try runs().map { $0["tuning.stepSize"] ?? 0.0 }
+        #expect(try #require(rows[1].meanTau) < 4 && steps[1] >= steps[0] / 2 && steps[0] > 0)
+    }
+
+    @Test func `unscaled features get a good model`() throws {
+        try workspace.write("table.csv", tableRows(600))
+        let data = "table.csv --label price --ignore class"
+        let loss = try #require(try study("\(data) --algorithm asgd --workers 1 --pairs 0", clock: "").rows[0].loss)
+        let first = try #require((try runs()[0].json["points"] as? [[String: Any]])?.first?["loss"] as? Double)
+        #expect(loss < 0.01 * first)
+    }
+
+    @Test(arguments: 1...4) func `the mean tau and its p99 cover the same runs`(seed: Int) throws {
+        try workspace.write("few", sampleRows(6))
+        let row = try study(
+            "few --algorithm asgd --workers 2 --epochs 1 --step-size 0.1 --pairs 24 --straggler lognormal:3 --seed \(seed)"
+        ).rows[0]
+        let histogram = try #require(try runs()[0].json["delaysOfRepeats"] as? [[Double]])
+        let count = histogram.reduce(0) { $0 + $1[1] }
+        #expect(count == 24 * 6 && abs(histogram.reduce(0) { $0 + $1[0] * $1[1] } / count - (row.meanTau ?? -1)) < 1e-9)
+        #expect(histogram.filter { $0[0] > Double(row.p99Tau ?? 0) }.reduce(0) { $0 + $1[1] } <= 0.01 * count)
+    }
+
+    @Test func `a study of an old version resumes with its own defaults`() throws {
+        let line = "data --algorithm asgd --workers 1,2 --epochs 1 --pairs 2"
+        _ = try study("\(line) --step-size auto")
+        let old = try workspace.text("record").replacing(#/"version" ?: "0\.7\.0"/#, with: #""version": "0.6.0""#)
+        try workspace.write("old", old)
+        let losses = try runs().map { $0.lastPoint["loss"] as? Double }
+        _ = try study("\(line) --defaults-of old")
+        #expect(try runs().map { $0.lastPoint["loss"] as? Double } == losses)
+        _ = try study(line)
+        #expect(try runs().map { $0.lastPoint["loss"] as? Double } != losses)
+    }
+}
