@@ -71,7 +71,9 @@ def _label_plainly(ax: Any) -> None:
     from matplotlib import ticker
 
     low, high = ax.get_ylim()
-    factors = (1,) if high > 100 * low else (1, 2, 5) if high > 5 * low else range(1, 10)
+    factors = (
+        (1,) if high > 100 * low else (1, 2, 5) if high > 5 * low else range(1, 10)
+    )
     ax.yaxis.set_major_locator(ticker.LogLocator(subs=list(factors)))
     ax.yaxis.set_major_formatter("{x:g}")
     ax.yaxis.set_minor_formatter(ticker.NullFormatter())
