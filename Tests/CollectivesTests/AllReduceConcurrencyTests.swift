@@ -21,7 +21,7 @@ import Testing
         ) { try $0.allReduce($1, by: algorithm) }.vectors
         let sum = CollectiveRun.sum(ranks: 0..<workers, length: length)
         #expect(CollectiveRun.isSum(found[0], sum, terms: workers), "\(algorithm) \(workers) x \(length)")
-        #expect(found.allSatisfy { $0 == found[0] }, "\(algorithm) \(workers) x \(length): ranks differ")
+        #expect(areEqual(found), "\(algorithm) \(workers) x \(length): ranks differ")
         return found
     }
 

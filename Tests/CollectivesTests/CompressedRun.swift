@@ -42,18 +42,19 @@ struct CompressedRun {
         CollectiveRun.input(rank: rank, length: length, seed: UInt64(1 + t))
     }
 
-    func average(rank: Int) throws -> CompressedAverage {
+    func average(rank: Int, codec parsed: CodecConfiguration? = nil) throws -> CompressedAverage {
         try CompressedAverage(
-            collective, codec: configuration, hasFeedback: hasFeedback, elements: length, rank: rank,
+            collective, codec: parsed ?? configuration, hasFeedback: hasFeedback, elements: length, rank: rank,
             workers: workers, seed: seed, codecTime: codecTime)
     }
 
     /// Computes one average for each step size, all in one fabric.
     func outcomes() throws -> [Outcome] {
         let fabric = try Fabric(count: ranks, clock: clock)
+        let codec = try configuration
         return try fabric.run { communicator in
             let rank = communicator.rank
-            let average = try average(rank: rank)
+            let average = try average(rank: rank, codec: codec)
             var outcome = Outcome()
             for (t, stepSize) in stepSizes.enumerated() {
                 var vector = gradient(rank, t)

@@ -3,24 +3,36 @@ import Kernels
 import Measurement
 import Objectives
 import Platform
+import Synchronization
 
 @testable import Training
+
+private typealias SparseRows = [(label: Float, features: [(UInt32, Float)])]
+
+/// The rows that `classificationRows` has drawn, by its arguments. Without optimisation, drawing them takes as long as
+/// training on them. Each caller gets a data set of its own, because a run may move or free its rows.
+private let drawnRows = Mutex<[[UInt64]: SparseRows]>([:])
 
 /// A small sparse classification problem. Each row has 1 to 6 of the features. A hidden model chooses the labels, and
 /// 10 percent of them are flipped.
 func classificationRows(_ rows: Int, features: Int = 40, seed: UInt64 = 11) throws -> SparseDataset {
+    let key = [UInt64(rows), UInt64(features), seed]
+    let drawn = drawnRows.withLock { $0[key] } ?? drawClassificationRows(rows, features: features, seed: seed)
+    drawnRows.withLock { $0[key] = drawn }
+    return try SparseDataset(featureCount: features, rows: drawn)
+}
+
+private func drawClassificationRows(_ rows: Int, features: Int, seed: UInt64) -> SparseRows {
     var stream = RandomStream(seed: seed)
     let hidden = (0..<features).map { _ in stream.nextUnitFloat() * 2 - 1 }
-    return try SparseDataset(
-        featureCount: features,
-        rows: (0..<rows).map { _ in
-            let count = 1 + Int(stream.next(upperBound: 6))
-            let indices = (0..<features).shuffled(using: &stream).prefix(count).sorted()
-            let row = indices.map { (UInt32($0), stream.nextUnitFloat() + 0.5) }
-            let score = row.reduce(Float(0)) { $0 + hidden[Int($1.0)] * $1.1 }
-            let flipped = stream.nextUnitFloat() < 0.1
-            return ((score > 0) != flipped ? 1 : -1, row)
-        })
+    return (0..<rows).map { _ in
+        let count = 1 + Int(stream.next(upperBound: 6))
+        let indices = (0..<features).shuffled(using: &stream).prefix(count).sorted()
+        let row = indices.map { (UInt32($0), stream.nextUnitFloat() + 0.5) }
+        let score = row.reduce(Float(0)) { $0 + hidden[Int($1.0)] * $1.1 }
+        let flipped = stream.nextUnitFloat() < 0.1
+        return ((score > 0) != flipped ? 1 : -1, row)
+    }
 }
 
 /// A small sparse regression problem: y = <w, x> + 0.5 + noise of at most 0.05.

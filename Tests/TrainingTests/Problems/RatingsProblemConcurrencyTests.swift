@@ -10,7 +10,7 @@ import Testing
 
 /// Factor models that more workers than cores change. These tests also run under ThreadSanitizer.
 @Suite struct RatingsProblemConcurrencyTests {
-    @Test(arguments: ["shared", "per-core"]) func `eight workers learn as well as one`(layout: String) throws {
+    @Test func `eight workers learn as well as one`() throws {
         let sets = try MadeUpRatings(users: 200, items: 100, rank: 2, ratings: 8_000, noise: 0.3).sets(seed: 5)
         let problem = try RatingsProblem(factors: 2, l2: 0.02, train: sets.train, test: sets.test)
         func run(_ algorithm: Algorithm, workers: Int) throws -> RunRecord {
@@ -22,11 +22,13 @@ import Testing
             return try trainingRun(problem, workers: workers, options).run().record
         }
         let alone = try run(.sgd, workers: 1).points
-        let record = try run(Algorithm(Hogwild.self, settings: "layout=\(layout)"), workers: 8)
-        #expect(record.updates == 96_000 && record.staleness.all.count == 96_000)
         let (start, error) = (try #require(alone[0].rmse), try #require(alone.last?.rmse))
         #expect(error < 0.5 * start)
-        #expect(abs(try #require(record.points.last?.rmse) - error) < 0.03 * start)
+        for layout in ["shared", "per-core"] {
+            let record = try run(Algorithm(Hogwild.self, settings: "layout=\(layout)"), workers: 8)
+            #expect(record.updates == 96_000 && record.staleness.all.count == 96_000, "\(layout)")
+            #expect(abs(try #require(record.points.last?.rmse) - error) < 0.03 * start, "\(layout)")
+        }
     }
 
     @Test(arguments: [true, false])

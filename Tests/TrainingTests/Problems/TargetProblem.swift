@@ -2,6 +2,7 @@ import Kernels
 import Measurement
 import Objectives
 import Platform
+import TestSupport
 
 @testable import Training
 
@@ -9,20 +10,22 @@ import Platform
 final class TargetProblem: MinibatchProblem {
     let start: [Float]
     private let curvatures: [Float]
-    private let targets: [[Float]]
+    let rowCount: Int
+    /// The targets, row after row.
+    private let targets: [Float]
     /// Called on the worker's thread before each gradient.
     private let meanwhile: (@Sendable () -> Void)?
 
     init(rows: Int, width: Int, seed: UInt64 = 5, meanwhile: (@Sendable () -> Void)? = nil) {
         var stream = RandomStream(seed: seed)
-        curvatures = (0..<width).map { _ in 0.5 + stream.nextUnitFloat() }
-        start = (0..<width).map { _ in stream.nextUnitFloat() * 2 - 1 }
-        targets = (0..<rows).map { _ in (0..<width).map { _ in stream.nextUnitFloat() * 4 - 2 } }
+        curvatures = stream.floats(count: width, in: 0.5..<1.5)
+        start = stream.floats(count: width, in: -1..<1)
+        targets = stream.floats(count: rows * width, in: -2..<2)
+        rowCount = rows
         self.meanwhile = meanwhile
     }
 
     var parameterCount: Int { start.count }
-    var rowCount: Int { targets.count }
     var hasSparseGradients: Bool { false }
     var automaticStepSize: Double { 0.5 }
     func initialParameters(seed: UInt64) -> [Float] { start }
@@ -33,9 +36,11 @@ final class TargetProblem: MinibatchProblem {
         return ProblemSummary(objective: "targets", l2: 0, intercept: false, train: size)
     }
 
+    private func target(_ row: Int, _ i: Int) -> Float { targets[row * start.count + i] }
+
     /// Element i of the gradient of row m: a_i (x_i - c_(m,i)).
     func gradient(of row: Int, at x: [Double], _ i: Int) -> Double {
-        Double(curvatures[i]) * (x[i] - Double(targets[row][i]))
+        Double(curvatures[i]) * (x[i] - Double(target(row, i)))
     }
 
     func makeGradients(batchSize: Int) -> any MinibatchGradients { Gradients(problem: self) }
@@ -50,7 +55,7 @@ final class TargetProblem: MinibatchProblem {
             problem.meanwhile?()
             for i in x.indices {
                 var sum: Float = 0
-                for k in chosen.indices { sum += problem.curvatures[i] * (x[i] - problem.targets[chosen[k]][i]) }
+                for k in chosen.indices { sum += problem.curvatures[i] * (x[i] - problem.target(chosen[k], i)) }
                 gradient[i] = sum / Float(chosen.count)
             }
             return true
@@ -64,15 +69,7 @@ final class TargetProblem: MinibatchProblem {
 
         init(problem: TargetProblem) {
             self.problem = problem
-            var (sums, squares) = (problem.start.map { _ in 0.0 }, problem.start.map { _ in 0.0 })
-            for target in problem.targets {
-                for i in target.indices {
-                    sums[i] += Double(target[i])
-                    squares[i] += Double(target[i]) * Double(target[i])
-                }
-            }
-            let rows = Double(problem.rowCount)
-            columns = zip(sums, squares).map { ($0 / rows, $1 / rows - $0 * $0 / (rows * rows)) }
+            columns = columnMoments(of: problem.targets, width: problem.parameterCount)
         }
 
         func evaluate(

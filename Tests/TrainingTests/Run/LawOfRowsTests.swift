@@ -4,6 +4,7 @@ import Measurement
 import Messaging
 import Objectives
 import Platform
+import TestSupport
 import Testing
 
 @testable import Training
@@ -77,9 +78,10 @@ import Testing
                 guard let found = try passes(algorithm, order, rows: rows, workers: workers, seed: 1) else { continue }
                 let name = "\(algorithm.name), \(workers) workers, \(rows) rows"
                 let shares = found.map { Array($0.prefix($0.count / 2)) }
-                #expect(shares.joined().sorted() == Array(0..<rows), "\(name)")
-                #expect(shares.allSatisfy { $0.count < 2 * shares.map(\.count).min()! }, "\(name)")
-                #expect(zip(found, shares).allSatisfy { Set($0.suffix($1.count)) == Set($1) }, "\(name)")
+                let counts = shares.map(\.count)
+                #expect(isPermutation(shares.flatMap { $0 }, of: 0..<rows), "\(name)")
+                #expect(counts.max()! < 2 * counts.min()!, "\(name)")
+                #expect(zip(found, shares).allSatisfy { isPermutation(Array($0.suffix($1.count)), of: $1) }, "\(name)")
                 checked[algorithm.name, default: 0] += 1
 
                 // `sequential` has only one order, and so has a worker whose rows are one or two `blocks`.

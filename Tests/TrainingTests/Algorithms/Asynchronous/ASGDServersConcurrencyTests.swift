@@ -17,9 +17,8 @@ import Testing
     ]
 
     private func check(_ log: [UpdateLogEntry], _ staleness: StalenessSummary, workers: Int, pipelined: Int) {
-        let last = log.reduce(0) { max($0, $1.chunk) }
-        for chunk in 0...last {
-            let own = log.filter { $0.chunk == chunk }.sorted { $0.writeVersion < $1.writeVersion }
+        for (chunk, entries) in Dictionary(grouping: log, by: { $0.chunk }) {
+            let own = entries.sorted { $0.writeVersion < $1.writeVersion }
             // Each update has its own position in the order of every window.
             #expect(own.map(\.writeVersion) == (0..<own.count).map { UInt64($0) }, "chunk \(chunk)")
             for worker in 0..<workers {
@@ -100,10 +99,11 @@ import Testing
                 $0.objective = LinearObjective(l2: l2)
             }.model
         }
+        let (plain, penalised) = (try parameters(""), try parameters("", 1e-3))
         for settings in ["servers=3", "servers=4,split=4:2:1:1", "atomic=no", "servers=100"] {
-            #expect(try parameters(settings).weights == parameters("").weights)
-            #expect(try parameters(settings).intercept == parameters("").intercept)
-            #expect(try parameters(settings, 1e-3).weights == parameters("", 1e-3).weights)
+            let found = try parameters(settings)
+            #expect(found.weights == plain.weights && found.intercept == plain.intercept, "\(settings)")
+            #expect(try parameters(settings, 1e-3).weights == penalised.weights, "\(settings)")
         }
     }
 

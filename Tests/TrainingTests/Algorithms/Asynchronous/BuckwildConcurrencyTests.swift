@@ -23,22 +23,21 @@ import Testing
 
     private func buckwild(_ settings: String) -> Algorithm { Algorithm(Buckwild.self, settings: settings) }
 
-    @Test(arguments: [1, 4], [("bits=16", 0.001), ("bits=8", 0.002), ("bits=16,rounding=carried", 0.001)])
-    func `low-precision models reach the same loss as float models`(
-        workers: Int, settings: (name: String, tolerance: Double)
-    ) throws {
+    @Test func `low-precision models reach the same loss as float models`() throws {
         let data = try classificationRows(4_000)
         let floats = try train(.sgd, data, workers: 1).record.points.last!.loss
-        let record = try train(buckwild(settings.name), data, workers: workers).record
-        #expect(abs(record.points.last!.loss - floats) < settings.tolerance)
-        let model = try #require(record.figures["lowPrecision"] as RunRecord.LowPrecision?)
-        #expect(record.updates == 24_000 && model.unitChanges > 0)
+        for (settings, tolerance) in [("bits=16", 0.001), ("bits=8", 0.002), ("bits=16,rounding=carried", 0.001)] {
+            for workers in [1, 4] {
+                let record = try train(buckwild(settings), data, workers: workers).record
+                #expect(abs(record.points.last!.loss - floats) < tolerance, "\(settings), \(workers) workers")
+                let model = try #require(record.figures["lowPrecision"] as RunRecord.LowPrecision?)
+                #expect(record.updates == 24_000 && model.unitChanges > 0, "\(settings), \(workers) workers")
+            }
+        }
     }
 
-    @Test(arguments: [24, 400], [("bits=16", 0.002), ("bits=8", 0.01)])
-    func `with few rows, low-precision models also end where float models do`(
-        rows: Int, settings: (name: String, tolerance: Double)
-    ) throws {
+    @Test(arguments: [24, 400])
+    func `with few rows, low-precision models also end where float models do`(rows: Int) throws {
         let data = try classificationRows(rows)
         for size in [0.001, 0.01, 0.1, 0.3] {
             func loss(_ algorithm: Algorithm) throws -> Double {
@@ -52,8 +51,11 @@ import Testing
                 }
                 return losses.reduce(0, +) / 5
             }
-            let difference = try loss(buckwild(settings.name)) - loss(.sgd)
-            #expect(abs(difference) < settings.tolerance, "\(rows) rows, step size \(size): \(difference)")
+            let floats = try loss(.sgd)
+            for (settings, tolerance) in [("bits=16", 0.002), ("bits=8", 0.01)] {
+                let difference = try loss(buckwild(settings)) - floats
+                #expect(abs(difference) < tolerance, "\(settings), step size \(size): \(difference)")
+            }
         }
     }
 
