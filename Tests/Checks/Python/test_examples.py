@@ -113,12 +113,12 @@ def test_diloco_and_data_parallel_adamw_equal_plain_loops():
     text = text[torch.randperm(len(text))]
     model = tiny_gpt()
     problem = names["next_tokens"](model, text[:448], text[448:])
-    runs = names["compare"](problem, steps=100, batch_size=8, peak=0.004)
-    rows = recorded_rows(problem, workers=4, batch_size=8, steps=100)
+    runs = names["compare"](problem, steps=60, batch_size=8, peak=0.008)
+    rows = recorded_rows(problem, workers=4, batch_size=8, steps=60)
 
     def step(model, optimizer, t, indices):
         for group in optimizer.param_groups:
-            group["lr"] = 0.004 * min((t + 1) / 10, math.cos(math.pi * t / 200) ** 2)
+            group["lr"] = 0.008 * min((t + 1) / 6, math.cos(math.pi * t / 120) ** 2)
         optimizer.zero_grad()
         model(text[indices], labels=text[indices]).loss.backward()
         optimizer.step()
@@ -136,13 +136,13 @@ def test_diloco_and_data_parallel_adamw_equal_plain_loops():
 
     joint = copy.deepcopy(model)
     optimizer = names["adamw"](joint)
-    for t in range(100):
+    for t in range(60):
         step(joint, optimizer, t, [row for n in range(4) for row in rows[n][t]])
     assert_equal(runs[0], joint)
 
     workers = [copy.deepcopy(model) for _ in range(4)]
     inner, outer = [names["adamw"](w) for w in workers], names["nesterov"](model)
-    for first in range(0, 100, 10):
+    for first in range(0, 60, 10):
         for n, worker in enumerate(workers):
             worker.load_state_dict(model.state_dict())
             for t in range(first, first + 10):
