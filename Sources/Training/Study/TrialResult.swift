@@ -23,15 +23,33 @@ package struct TrialResult: Sendable {
         team: WorkerTeam, ranks: WorkerTeam?, stop: StopRequest
     ) throws {
         let run = RunPlan(problem: problem, workers: workers, options: options)
+        if !wanted.isEmpty, let replay = LinearReplay(run) {
+            let start = monotonicNanoseconds()
+            let parameters = try replay.parameters(stop: stop)
+            rows = Double(replay.steps)
+            seconds = Double(monotonicNanoseconds() - start) / 1e9
+            var gradient: [Double] = []
+            let found = try parameters.map {
+                try problem.makeEvaluator(team: team).evaluate($0.span, wanted, gradient: &gradient)
+            }
+            (testLoss, trainingLoss) = Self.losses(wanted, test: found?.test, train: found?.train)
+            delays = nil
+            computeSeconds = nil
+            return
+        }
         let pass = try StudyPasses(team: team, ranks: ranks, stop: stop).make(run, figures: wanted) { _ in
             !wanted.isEmpty
         }
-        func loss(_ found: Evaluation?) -> Double { found.map { $0.loss.isFinite ? $0.loss : .infinity } ?? .infinity }
         rows = Double(pass.result.samples)
         seconds = pass.seconds - pass.setUpSeconds
-        testLoss = wanted.contains(.heldOut) ? loss(pass.figures?.test) : nil
-        trainingLoss = wanted.contains(.training) ? loss(pass.figures?.train) : nil
+        (testLoss, trainingLoss) = Self.losses(wanted, test: pass.figures?.test, train: pass.figures?.train)
         delays = pass.result.staleness.countsTau ? pass.result.staleness.all.histogram : nil
         computeSeconds = pass.result.exchange?.computeSeconds
+    }
+
+    private static func losses(_ wanted: EvaluationFigures, test: Evaluation?, train: Evaluation?) -> (Double?, Double?)
+    {
+        func loss(_ found: Evaluation?) -> Double { found.map { $0.loss.isFinite ? $0.loss : .infinity } ?? .infinity }
+        return (wanted.contains(.heldOut) ? loss(test) : nil, wanted.contains(.training) ? loss(train) : nil)
     }
 }

@@ -159,59 +159,37 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
     /// The loop for sparse gradients. It stores gradients instead of past models: at model version t, it computes the
     /// gradients of all steps that read version t.
     private func run(_ worker: RankWorker, _ rows: some PendingGradients, over communicator: Communicator) throws {
-        // `pending` and `rows` are ring buffers. `now` is the slot of step t, and `last` is the slot of the next step
-        // whose rows will be chosen.
-        var pending = [Pending](repeating: Pending(), count: history)
-        var now = 0
-        var last = 0
-        func next(_ place: Int) -> Int { place + 1 == pending.count ? 0 : place + 1 }
-        func place(_ place: Int, minus delay: Int) -> Int { place - delay + (place < delay ? pending.count : 0) }
+        let slots = history
+        var pending = PendingSteps(count: slots)
+        var areFinite = [Bool](repeating: true, count: slots)
+        /// The time at which the model reached each version, if the run keeps a log.
+        var seconds = [Double](repeating: 0, count: slots)
         let end = UInt64(plan.steps(of: self).total)
+        let keepsLog = plan.options.keepsUpdateLog
         var chosen: UInt64 = 0
         while let step = try worker.nextStep() {
-            while chosen < min(end, step.t + UInt64(pending.count)) {
-                rows.choose(worker.sampler, last)
-                let delay = Int(delay(chosen))
-                let read = place(last, minus: delay)
-                pending[last].delay = delay
-                pending[last].nextReader = pending[read].firstReader
-                pending[read].firstReader = last
-                last = next(last)
+            while chosen < min(end, step.t + UInt64(slots)) {
+                rows.choose(worker.sampler, pending.last)
+                pending.add(delay: Int(delay(chosen)))
                 chosen += 1
             }
-            if plan.options.keepsUpdateLog { pending[now].seconds = communicator.now }
-            while case let reader = pending[now].firstReader, reader >= 0 {
-                pending[reader].isFinite = worker.minibatches.timed {
-                    rows.compute(reader, at: worker.x, worker.gradient)
-                }
-                pending[now].firstReader = pending[reader].nextReader
+            let now = pending.now
+            if keepsLog { seconds[now] = communicator.now }
+            while let reader = pending.takeReader() {
+                areFinite[reader] = worker.minibatches.timed { rows.compute(reader, at: worker.x, worker.gradient) }
             }
             if communicator.isModel {
-                try worker.compute { pending[now].isFinite }
+                try worker.compute { areFinite[now] }
             } else {
-                worker.note(finite: pending[now].isFinite)
+                worker.note(finite: areFinite[now])
             }
             if let gradientProbe, gradientProbe.isSampled(step.t) {
                 rows.compareGradients(now, at: worker.x, gradientProbe)
             }
             rows.descend(worker.x, step.size, now)
-            let delay = pending[now].delay
-            worker.recordUpdate(
-                read: step.t - UInt64(delay), t: step.t, readSeconds: pending[place(now, minus: delay)].seconds)
-            now = next(now)
+            worker.recordUpdate(read: step.t - UInt64(pending.delay), t: step.t, readSeconds: seconds[pending.read])
+            pending.advance()
         }
-    }
-
-    /// A step whose gradient is not applied yet.
-    private struct Pending {
-        var delay = 0
-        var isFinite = true
-        /// For step t: the time at which the model reached version t, if the run keeps a log.
-        var seconds = 0.0
-        /// The first step that reads the model as it is before this step; -1 if there is none.
-        var firstReader = -1
-        /// The next step that reads the same version of the model as this step; -1 if there is none.
-        var nextReader = -1
     }
 }
 

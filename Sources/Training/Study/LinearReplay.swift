@@ -1,0 +1,62 @@
+// Replays delays on a linear model for the searches of a study. Any one thread may use this code.
+
+internal import DataRows
+internal import Kernels
+internal import Messaging
+internal import Platform
+
+/// Makes the steps of `delayed-sgd`, without ranks, a clock or any recording. For single sparse rows, these would take
+/// most of the time, and a study makes hundreds of such runs.
+struct LinearReplay {
+    /// Rows are chosen this many steps before they can be needed, so that they are prefetched in time.
+    private static let lookAhead = 8
+    private static let stepsPerStopCheck = 1 << 16
+
+    let steps: Int
+    private let run: RunPlan
+    private let problem: LinearProblem
+    private let law: DelayLaw
+    private let firstStep: Double
+
+    /// Nil unless `run` replays delays on shuffled rows, with plain steps that fall linearly to 0.
+    init?(_ run: RunPlan) {
+        let options = run.options
+        guard let delays = options.attached.delays, let steps = options.steps, let first = options.stepSize.start,
+            options.stepSize == StepSize(first, annealing: .linear()), options.order == .shuffled,
+            options.stepRule.warmUpEpochs == 0, options.stepRule.warmUpSteps == 0,
+            case .derivatives(let problem) = run.storeOfDelayedGradients
+        else { return nil }
+        self.steps = steps
+        self.run = run
+        self.problem = problem
+        law = DelayLaw(histogram: delays)
+        firstStep = first
+    }
+
+    /// The final model; nil if a gradient was not finite. Throws `CancellationError` if a stop is requested.
+    func parameters(stop: StopRequest) throws -> [Float]? {
+        let x = try Vector(count: problem.parameterCount)
+        x.begin(at: try run.startParameters())
+        let slots = 1 + min(law.largest, steps) + Self.lookAhead
+        let rows = try LinearRowGradients(problem, x: x, slots: slots)
+        let sampler = try run.sampler(nil, worker: 0)
+        let seed = run.options.seed
+        let fall = firstStep / Double(steps)
+        var pending = PendingSteps(count: slots)
+        var chosen = 0
+        for t in 0..<steps {
+            while chosen < min(steps, t + slots) {
+                _ = rows.choose(sampler, pending.last)
+                pending.add(delay: min(chosen, law.delay(UInt64(chosen), seed: seed)))
+                chosen += 1
+            }
+            while let reader = pending.takeReader() {
+                guard rows.compute(reader, at: x, x) else { return nil }
+            }
+            rows.descend(x, Float(fall * Double(steps - t)), pending.now)
+            pending.advance()
+            if t.isMultiple(of: Self.stepsPerStopCheck) && stop.isRequested { throw CancellationError() }
+        }
+        return x.elements
+    }
+}

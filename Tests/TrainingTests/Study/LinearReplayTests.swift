@@ -1,0 +1,25 @@
+import DataRows
+import Platform
+import Testing
+
+@testable import Training
+
+@Suite struct LinearReplayTests {
+    /// The runs end within the first epoch, or in the third.
+    @Test(arguments: [[[0, 1]], [[7, 1]], [[0, 5], [3, 2], [900, 1]]] as [[[UInt64]]], [150, 1_000])
+    func `the short loop makes the steps of delayed-sgd`(delays: [[UInt64]], steps: Int) throws {
+        let model = try PlainLinearModel(.logistic, rows: 400)
+        var options = TrainingOptions()
+        let expected = try model.run("delayed-sgd", workers: 1, batchSize: 1) {
+            $0.attached.delays = delays
+            $0.steps = steps
+            $0.order = .shuffled
+            $0.stepSize = StepSize(0.1, annealing: .linear())
+            options = $0
+        }.parameters
+        let replay = try #require(LinearReplay(RunPlan(problem: model.problem, workers: 1, options: options)))
+        let found = try #require(try replay.parameters(stop: StopRequest()))
+        #expect(found.count == expected.count && zip(found, expected).allSatisfy { abs($0 - $1) < 1e-5 })
+        #expect(found.contains { abs($0) > 0.01 })
+    }
+}
