@@ -1,7 +1,7 @@
 // Makes and remembers the complete runs of one contestant, and finds their best step size. One thread uses this code,
 // and it starts the threads for concurrent runs.
 
-import Foundation
+import Glibc
 import Losses
 import Platform
 import Training

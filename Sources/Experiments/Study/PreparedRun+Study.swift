@@ -1,6 +1,6 @@
 // Makes the extra runs with which a staleness study explains one run. The thread that executes the run uses this code.
 
-import Foundation
+import Glibc
 import Measurement
 import Messaging
 package import Platform

@@ -1,6 +1,6 @@
 // Chooses the target of a study's runs, and finds what single workers need to reach it. The main thread uses this code.
 
-import Foundation
+import Glibc
 import Measurement
 import Platform
 import Reporting
@@ -48,10 +48,10 @@ struct RacePlanner {
         }
     }
 
-    private func race(by judge: Judge) throws -> Race {
+    private func race(by judge: Judge, mostRows: Double = .infinity) throws -> Race {
         let start = try firstLoss(by: judge)
-        let bests = givenLoss == nil ? try singles.map { try SingleWorkers.best(of: $0.runs, by: judge) } : []
-        let gain = start - (givenLoss ?? bests.map(\.end.loss).min() ?? start)
+        let bests = givenLoss == nil ? try singles.map { try best(of: $0.runs, measuredBy: judge) } : []
+        let gain = start - (givenLoss ?? bests.map(\.loss).min() ?? start)
         guard start.isFinite, gain > (givenLoss == nil ? Self.leastGain * abs(start) : 0) else {
             let isConstant = problem is any SampledProblem && singles[0].run.options.startParameters == nil
             let reference = isConstant ? "a constant prediction" : "the first model"
@@ -63,9 +63,8 @@ struct RacePlanner {
         for (index, (run, runs)) in singles.enumerated() {
             let planned = runs.contestant.plannedRows
             let step = bests.isEmpty ? runs.contestant.firstStep : bests[index].step
-            guard
-                let rows = try RowsSearch(runs, for: goal, step: step, mostRows: 2 * planned).result(near: planned / 16)
-            else { throw SearchLimits.OutOfTime() }
+            let search = RowsSearch(runs, for: goal, step: step, mostRows: min(mostRows, 2 * planned))
+            guard let rows = try search.result(near: planned / 16) else { throw SearchLimits.OutOfTime() }
             race.singles[run.identity.series] = rows
         }
         guard race.singles.values.contains(where: { !$0.isLowerBound }) else {
@@ -75,6 +74,14 @@ struct RacePlanner {
         race.common.target = RaceTarget(
             loss: goal.loss, isOnTestRows: judge.isOnTestRows, isSample: judge.isSample, isGiven: givenLoss != nil)
         return race
+    }
+
+    /// The best run of a single worker, and its loss by `judge`. The test rows always choose that run, because the lowest
+    /// training loss would be that of a model that has learnt its rows by heart.
+    private func best(of runs: CompleteRuns, measuredBy judge: Judge) throws -> (step: Double, loss: Double) {
+        let step = try SingleWorkers.bestStep(of: runs)
+        let trial = CompleteRuns.Trial(rows: runs.contestant.plannedRows, step: step, number: 0)
+        return (step, try runs.ends(of: [trial], by: judge)[0].loss)
     }
 
     /// The loss of the best constant prediction, or of the first model if that is lower.
@@ -99,7 +106,7 @@ struct RacePlanner {
         guard givenLoss == nil, onTestRows.goal?.judge.isOnTestRows == true, problem is any SampledProblem,
             let usual = spread(onTestRows), usual > Self.tolerableSpread
         else { return nil }
-        let other = try race(by: Judge(of: problem, prefersTestRows: false))
+        let other = try race(by: Judge(of: problem, prefersTestRows: false), mostRows: Double(problem.rowCount))
         return spread(other) ?? .infinity < usual / 2 ? other : nil
     }
 

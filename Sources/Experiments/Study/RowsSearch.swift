@@ -1,6 +1,6 @@
 // Finds how many rows a contestant needs to reach a loss. One thread uses this code.
 
-import Foundation
+import Glibc
 import Reporting
 import Training
 

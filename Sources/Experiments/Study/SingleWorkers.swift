@@ -1,6 +1,6 @@
 // Keeps the complete runs of single workers, and tunes the step sizes of a study's runs. The main thread uses this code.
 
-import Foundation
+import Glibc
 import Measurement
 import Platform
 import Reporting
@@ -37,14 +37,15 @@ final class SingleWorkers {
         return runs
     }
 
-    /// The best run of a single worker that is as long as the study's. A shorter one shows where to begin.
-    static func best(of runs: CompleteRuns, by judge: Judge) throws -> (step: Double, end: CompleteRuns.End) {
+    /// The best step size of a single worker for a run as long as the study's. A shorter run shows where to begin.
+    static func bestStep(of runs: CompleteRuns) throws -> Double {
+        let judge = Judge(of: runs.contestant.problem)
         let rows = runs.contestant.plannedRows
         var step = runs.contestant.firstStep
         if !runs.contestant.hasGivenStep && rows / 16 >= runs.contestant.fewestRows {
-            step = try runs.bestStep(rows: rows / 16, from: step, by: Judge(of: runs.contestant.problem)).step / 2
+            step = try runs.bestStep(rows: rows / 16, from: step, by: judge).step / 2
         }
-        return try runs.bestStep(rows: rows, from: step, by: judge)
+        return try runs.bestStep(rows: rows, from: step, by: judge).step
     }
 
     /// The best step size of `run`, under its own delays. Nil if the time ran out before any was tried. The search
@@ -56,7 +57,7 @@ final class SingleWorkers {
         do {
             let single = runs(of: run.single, limits)
             searched = run.isItsOwnSingle ? single : nil
-            let step = try Self.best(of: single, by: judge).step
+            let step = try Self.bestStep(of: single)
             let own = try searched ?? CompleteRuns(Self.contestant(tuning: run, limits), limits)
             searched = own
             best = try own.bestStep(rows: own.contestant.plannedRows, from: step * run.shareOfSingleStep, by: judge)

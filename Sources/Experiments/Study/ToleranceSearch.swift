@@ -1,6 +1,6 @@
 // Finds the constant delay at which plain SGD needs twice the rows. One thread uses this code.
 
-import Foundation
+import Glibc
 import Reporting
 import Training
 

@@ -1,6 +1,6 @@
 // Computes how much sooner each series of a study reaches the target than the best single worker.
 
-import Foundation
+import Glibc
 import Measurement
 import Platform
 
@@ -39,9 +39,9 @@ struct MeasuredRatio {
     /// The 95% interval.
     var interval: ClosedRange<Double> { value / exp(errors[1])...value * exp(errors[1]) }
 
-    /// Whether the ratio differs from 1 by over 5 percent, and its 99% interval excludes 1. A study compares many lines
-    /// with its baseline, so a 95% interval would too often find a lead by chance.
-    var isClear: Bool { abs(log(value)) > max(errors[2], log(1.05)) }
+    /// Whether the ratio differs from 1 by over 5 percent, and its interval excludes 1. A lead needs the 99% interval,
+    /// because a study compares many lines with its baseline, and reports the best.
+    var isClear: Bool { abs(log(value)) > max(errors[value > 1 ? 2 : 1], log(1.05)) }
 }
 
 /// How one series compares with the baseline: the single worker, of any algorithm, that reaches the target first.

@@ -1,5 +1,6 @@
 // Says which workers reach the target first, and how much staleness the problem tolerates.
 
+import Glibc
 import Measurement
 import Platform
 
@@ -47,20 +48,22 @@ struct RaceVerdict {
             return "\(baseline.asTitle) reaches the target first\(end)."
         }
         let workers = "\(best.workers) workers of \(best.name)" + (best.lackedCores ? " (short of cores)" : "")
-        if !sooner.isClear {
-            return "It is undecided whether more workers pay: at best, \(workers) reach the target "
-                + "\(Quantity.short(sooner)) times sooner than \(baseline)."
+        let times = Quantity.short(sooner.value > 1 ? sooner : MeasuredRatio() / sooner)
+        switch (sooner.isClear, sooner.value > 1) {
+        case (true, true): return "\(workers) reach the target first, \(times) times sooner than \(baseline)."
+        case (true, false):
+            return "\(baseline.asTitle) reaches the target first, so more workers do not pay. At best, \(workers) take "
+                + "\(times) times as long."
+        case (false, let isAhead):
+            let outcome = isAhead ? "arrive \(times) times sooner than" : "take \(times) times as long as"
+            return "It is undecided whether more workers pay: at best, \(workers) \(outcome) \(baseline)."
         }
-        if sooner.value > 1 {
-            return "\(workers) reach the target first, \(Quantity.short(sooner)) times sooner than \(baseline)."
-        }
-        return "\(baseline.asTitle) reaches the target first, so more workers do not pay. At best, \(workers) take "
-            + "\(Quantity.short(MeasuredRatio() / sooner)) times as long."
     }
 
     private var onTolerance: String? {
         guard let tolerated = series.lazy.compactMap(\.race?.toleratedDelay).first else { return nil }
-        let tau = Quantity.shortest(tolerated.tau, digits: 2)
+        let unit = tolerated.isLowerBound ? 1 : pow(10, max(0, floor(log10(tolerated.tau)) - 1))
+        let tau = Quantity.grouped(Int((tolerated.tau / unit).rounded() * unit))
         return tolerated.isLowerBound
             ? "With simulated delays, the rows needed do not double up to tau = \(tau), so at least that many workers could pay if they gain speed."
             : "With simulated delays, the rows needed double at tau = \(tau), so workers that gain speed could pay up to about N = \(tau)."
