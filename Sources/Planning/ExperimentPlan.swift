@@ -27,10 +27,11 @@ package struct ExperimentPlan {
     private var variants: [LoadedVariant]
 
     /// Reads the data and checks all runs. If `resumed` names a record, the runs get the same defaults as its runs had.
-    /// `checked` gets the runs before a study times any of them.
-    package init(_ requests: [VariantRequest], resuming resumed: String?, checked: ([PreparedRun]) -> Void = { _ in })
-        throws
-    {
+    /// `checked` gets the runs before a study times any of them, and returns the request that ends this timing.
+    package init(
+        _ requests: [VariantRequest], resuming resumed: String?,
+        checked: ([PreparedRun]) -> StopRequest = { _ in StopRequest() }
+    ) throws {
         let first = requests[0]
         let machine = try Topology.ofThisMachine()
         if first.clock == .mpi { Blocks.limitThreads(to: WorkerCount.usual) }
@@ -56,8 +57,8 @@ package struct ExperimentPlan {
             return bases.count == 1 || Set(series.flatMap(\.runs).map(\.identity)).isSuperset(of: finished)
         }
         if matching == nil { try plan(for: bases[0]) }
-        checked(series.flatMap(\.runs))
-        try fitToBudget(from: matching ?? bases[0], isResumed: stored?.runs.isEmpty == false)
+        let stop = checked(series.flatMap(\.runs))
+        try fitToBudget(from: matching ?? bases[0], isResumed: stored?.runs.isEmpty == false, stop: stop)
     }
 
     /// The experiment that makes the runs. `adjusted` may add to what a run records.

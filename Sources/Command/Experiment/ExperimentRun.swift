@@ -37,6 +37,7 @@ final class ExperimentRun {
         let plan = try Stage.preparing.time {
             try ExperimentPlan(requests, resuming: output.resumedRecord() ?? output.given.defaultsOf) {
                 console.host?.begin($0)
+                return console.stopRequest()
             }
         }
         guard Processes.isFollower else { return plan }

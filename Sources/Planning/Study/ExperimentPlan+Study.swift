@@ -128,7 +128,7 @@ extension ExperimentPlan {
 
     /// Shortens the study to its budget, or warns that it cannot. A resumed study keeps the length that `basis` has from
     /// its record.
-    mutating func fitToBudget(from basis: DefaultsBasis, isResumed: Bool) throws {
+    mutating func fitToBudget(from basis: DefaultsBasis, isResumed: Bool, stop: StopRequest) throws {
         guard let request = series.first?.loaded.request, request.purpose == .staleness else { return }
         if request.pairs ?? 0 > 0, series.allSatisfy({ $0.runs[0].study?.pairCount ?? 0 == 0 }) {
             throw InputError(
@@ -146,7 +146,7 @@ extension ExperimentPlan {
         }
         var basis = basis
         if !isResumed {
-            budget.timeRuns(on: request.now, stop: request.stop ?? StopRequest())
+            budget.timeRuns(on: request.now, stop: stop)
             basis.shortening = budget.shortening
             if basis.shortening != nil { try plan(for: basis) }
         }

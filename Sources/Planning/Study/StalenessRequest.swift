@@ -70,9 +70,9 @@ public struct StalenessRequest: Sendable {
         guard !requests.isEmpty else {
             throw InputError(at: "the study", found: "no requests", expected: "one or more")
         }
-        var variants = try requests.map { try $0.variant(stop: stop) }
+        var variants = try requests.map { try $0.variant() }
         for index in variants.indices { variants[index].hasOtherVariants = requests.count > 1 }
-        let plan = try ExperimentPlan(variants, resuming: nil)
+        let plan = try ExperimentPlan(variants, resuming: nil) { _ in stop }
         planned(plan.notes.map(\.text))
         let experiment = plan.experiment()
         try experiment.run(stop: stop)
@@ -97,7 +97,7 @@ public struct StalenessRequest: Sendable {
         return Set(RunIdentity.differences(among: identities)).subtracting([.epochs, .batchSize, .stepSize, .order])
     }
 
-    private func variant(stop: StopRequest) throws(InputError) -> VariantRequest {
+    private func variant() throws(InputError) -> VariantRequest {
         func require(_ condition: Bool, _ place: String, _ problem: String) throws(InputError) {
             if !condition { throw InputError(at: place, problem) }
         }
@@ -120,7 +120,6 @@ public struct StalenessRequest: Sendable {
         request.stepSizeChoice = stepSize.map { .given($0) }
         request.pairs = pairs
         request.budget = budgetSeconds
-        request.stop = stop
         request.now = now
         request.freeBytes = freeBytes
         request.order = order

@@ -62,11 +62,15 @@ struct RaceVerdict {
 
     private var onTolerance: String? {
         guard let tolerated = series.lazy.compactMap(\.race?.toleratedDelay).first else { return nil }
-        let unit = tolerated.isLowerBound ? 1 : pow(10, max(0, floor(log10(tolerated.tau)) - 1))
+        if tolerated.isLowerBound {
+            return
+                "With simulated delays, the rows needed do not double up to tau = \(Quantity.grouped(Int(tolerated.tau))), "
+                + "so at least that many workers could pay if they gain speed."
+        }
+        let unit = pow(10, max(0, floor(log10(tolerated.tau)) - 1))
         let tau = Quantity.grouped(Int((tolerated.tau / unit).rounded() * unit))
-        return tolerated.isLowerBound
-            ? "With simulated delays, the rows needed do not double up to tau = \(tau), so at least that many workers could pay if they gain speed."
-            : "With simulated delays, the rows needed double at tau = \(tau), so workers that gain speed could pay up to about N = \(tau)."
+        return "With simulated delays, the rows needed double at tau = \(tau), so more asynchronous workers than that "
+            + "would add little."
     }
 }
 

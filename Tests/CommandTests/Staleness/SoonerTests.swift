@@ -26,7 +26,7 @@ import Testing
         let (text, rows) = try study(
             "data --algorithm asgd --workers 1,4 --epochs 4 --step-size 0.02 --pairs 2 --seed \(seed)")
         #expect(rows[0].rowsNeeded == 1 && rows[0].sooner == 1)
-        #expect(abs(try #require(rows[1].rowsNeeded) - 1) < 0.1 && abs(try #require(rows[1].sooner) - 4) < 0.4)
+        #expect(abs((rows[1].rowsNeeded ?? 0) - 1) < 0.1 && abs((rows[1].sooner ?? 0) - 4) < 0.4)
         #expect(text.contains("4 workers of asgd reach the target first"))
         #expect(try runs().allSatisfy { $0.json["tuning"] == nil } && rows[0].toleratedTau == nil)
     }
@@ -48,7 +48,8 @@ import Testing
     @Test func `workers that miss the target get a bound, and are not called sooner`() throws {
         try workspace.write("line", String(repeating: "1.1 1:1\n0.9 1:1\n-1 2:1\n", count: 64))
         let (text, rows) = try study(
-            "line --objective squared --no-intercept --algorithm asgd --workers 1,64 --epochs 2 --step-size 1.5 --pairs 2")
+            "line --objective squared --no-intercept --algorithm asgd --workers 1,64 --epochs 2 --step-size 1.5 --pairs 2"
+        )
         #expect(rows[1].rowsNeeded == nil && rows[1].sooner == nil && rows[1].rowsNeededAtLeast ?? 0 > 1)
         #expect(text.contains("> ") && !text.contains("64 workers of asgd reach"), "\(text)")
     }

@@ -1,3 +1,4 @@
+import DataRows
 import Measurement
 import Platform
 import Testing
@@ -68,7 +69,8 @@ import Testing
             try model.run(name, workers: 1, batchSize: 1) {
                 $0.epochs = epochs
                 $0.order = .sequential
-                $0.stepSize = StepSize(0.2, annealing: annealing)
+                $0.stepSize = StepSize(0.2)
+                $0.stepSize.annealing = annealing
             }.parameters
         }
         func distance(_ a: [Float], _ b: [Float]) -> Float { zip(a, b).map { abs($0 - $1) }.max() ?? .nan }
