@@ -8,8 +8,10 @@ internal import Platform
 /// Makes the steps of `delayed-sgd`, without ranks, a clock or any recording. For single sparse rows, these would take
 /// most of the time, and a study makes hundreds of such runs.
 struct LinearReplay {
-    /// Rows are chosen this many steps before they can be needed, so that they are prefetched in time.
+    /// A row is prefetched this many steps before it can be needed, and its position twice as early.
     private static let lookAhead = 8
+    /// The delays repeat after this many steps, because drawing one takes as long as a step.
+    private static let drawnDelays = 1 << 14
     private static let stepsPerStopCheck = 1 << 16
 
     let steps: Int
@@ -40,14 +42,18 @@ struct LinearReplay {
         let slots = 1 + min(law.largest, steps) + Self.lookAhead
         let rows = try LinearRowGradients(problem, x: x, slots: slots)
         let sampler = try run.sampler(nil, worker: 0)
-        let seed = run.options.seed
+        let delays = (0..<min(steps, Self.drawnDelays)).map { law.delay(UInt64($0), seed: run.options.seed) }
+        var announced = (0..<Self.lookAhead).map { _ in sampler.nextRow() }
         let fall = firstStep / Double(steps)
         var pending = PendingSteps(count: slots)
         var chosen = 0
         for t in 0..<steps {
             while chosen < min(steps, t + slots) {
-                _ = rows.choose(sampler, pending.last)
-                pending.add(delay: min(chosen, law.delay(UInt64(chosen), seed: seed)))
+                let place = chosen % Self.lookAhead
+                rows.put(announced[place], into: pending.last)
+                announced[place] = sampler.nextRow()
+                rows.announce(announced[place])
+                pending.add(delay: min(chosen, delays[chosen % Self.drawnDelays]))
                 chosen += 1
             }
             while let reader = pending.takeReader() {
