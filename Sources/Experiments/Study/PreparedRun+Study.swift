@@ -50,7 +50,9 @@ extension PreparedRun {
     package func checkingMemory(of scope: StudyScope) throws(InputError) -> StudyScope {
         guard needs.mayBeRepeated, scope.explainsRun || scope.pairCount > 0 else { return scope }
         var memory = MemoryEstimate(needs.bytes)
-        memory.add(needs.studyBytes)
+        // A pass for the gradient error holds two gradients, and the finished run's model.
+        let probeBytes = scope.explainsRun && scope.needsGradientError ? problem.parameterCount.multiplied(by: 12) : 0
+        memory.add(max(needs.studyBytes, probeBytes))
         try memory.requireFit(at: problem.summary.train.name, "a study of \(options.algorithm.name) at N = \(workers)")
         var scope = scope
         scope.peakBytes = memory.peakBytes

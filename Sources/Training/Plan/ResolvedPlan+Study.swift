@@ -56,11 +56,11 @@ extension ResolvedPlan {
         return 5 * entry + 4
     }
 
-    /// The bytes that a study's extra runs take in addition to those of one run: the finished run's model, and either
-    /// the two gradients of a probe, or the models and rows of the runs that exist at once.
+    /// The bytes that a study's extra runs take in addition to those of one run: the finished run's model, and the
+    /// further models and rows of the workers or runs that exist at once.
     var studyBytes: Int {
         let model = run.problem.parameterCount.multiplied(by: MemoryLayout<Float>.stride)
-        return model + min(run.spareModelBytes, (model + run.movedBytes).multiplied(by: max(2, run.workers)))
+        return model + min(run.spareModelBytes, (model + run.movedBytes).multiplied(by: max(1, run.workers - 1)))
     }
 
     /// The rows that the run is to train on, unless it ends early.

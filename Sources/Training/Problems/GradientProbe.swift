@@ -96,13 +96,14 @@ extension GradientComparing {
     /// one thread can finish before the next wakes up, and then no gradient is stale. After three such passes, an error
     /// of 0 counts as not measured.
     static func error(needsOverlap: Bool, of pass: () throws -> GradientProbe?) rethrows -> RunRecord.GradientError? {
-        var best: GradientProbe?
+        // Keep only the result of a probe, because the probe holds two vectors as large as the model.
+        var best: (changesOfThread: Int, error: RunRecord.GradientError?) = (0, nil)
         for _ in 0..<3 {
             guard let probe = try pass() else { return nil }
             if !needsOverlap || 4 * probe.changesOfThread >= probe.samples { return probe.gradientError }
-            if probe.changesOfThread >= best?.changesOfThread ?? 0 { best = probe }
+            if probe.changesOfThread >= best.changesOfThread { best = (probe.changesOfThread, probe.gradientError) }
         }
-        return best?.gradientError.flatMap { $0.value > 0 ? $0 : nil }
+        return best.error.flatMap { $0.value > 0 ? $0 : nil }
     }
 
     // MARK: Samples
