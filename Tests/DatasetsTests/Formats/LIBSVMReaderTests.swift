@@ -31,7 +31,8 @@ import Testing
         "\n\n1 2:3\n\n", "1 2:3", "1 2:3\r\n", "\r\n1 2:3\r", "# whole line 7:7\n1 2:3\n", "1 2:3 # 4:5\n", "1 2:3#4:5",
         "  1\t 2:3  \t\n", "+1 2:+3\n", "1. 2:3.\n", "1e0 2:.3e1\n", "1 2:30E-1\n",
         "1 0000000002:3.0000000000000000000\n",
-        "1 2:300000000000000000000e-20\n", "#\n#\n 1 2:3",
+        "1 2:300000000000000000000e-20\n", "#\n#\n 1 2:3", "1 qid:7 2:3\n",
+        "1\tqid:12345678901  2:3 # qid:1 and more text",
     ])
     func `all these say the same row`(_ text: String) throws {
         #expect(contents(try read(text)) == ["1.0 [(index: 1, value: 3.0)]"])
@@ -86,6 +87,8 @@ import Testing
         ("1:3.5e38", "\"1:3.5e38\"", "a value that is a finite 32-bit float"),
         ("1:0x1p3", "\"1:0x1p3\"", "a value that is a finite 32-bit float"),
         ("1:1e", "\"1:1e\"", "a value that is a finite 32-bit float"),
+        ("1:1 qid:2", "\"qid:2\"", "INDEX:VALUE"), ("qid:", "\"qid:\"", "INDEX:VALUE"),
+        ("qid:1:2", "\"qid:1:2\"", "INDEX:VALUE"),
         ("1:1:1", "\"1:1:1\"", "a value that is a finite 32-bit float"),
         ("4294967295:1", "\"4294967295:1\"", "an index from 0 to 4294967294"),
         ("99999999999999999999999:1", "\"99999999999999999999999:1\"", "an index from 0 to 4294967294"),

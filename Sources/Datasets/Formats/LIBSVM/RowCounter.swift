@@ -7,7 +7,8 @@ internal import Glibc
 struct RowCounts: Equatable {
     /// Lines that are neither blank nor only a comment.
     var rows = 0
-    /// Colons outside comments: an upper bound on the nonzeros, and exact if every line is well formed.
+    /// Colons outside comments and `qid:`. They are an upper bound on the nonzeros, and exact if every line is well
+    /// formed.
     var colons = 0
     var newlines = 0
 
@@ -20,8 +21,8 @@ struct RowCounts: Equatable {
     private typealias Lanes = SIMD32<UInt8>
     private typealias Mask = SIMDMask<SIMD32<Int8>>
 
-    /// The fast path, which counts only newlines and colons. Returns nil if the text has a comment or a line that does
-    /// not begin like a number, because the counts would then be wrong.
+    /// The fast path, which counts only newlines and colons. Returns nil if the text has a comment, a `qid:` or a line
+    /// that does not begin like a number, because the counts would then be wrong.
     ///
     /// It uses only bit masks and tests for equality, because Swift 6.3 compiles `<=`, `replace` and `&` on 32-byte
     /// vectors to scalar loops.
@@ -45,6 +46,7 @@ struct RowCounts: Equatable {
                 newlines = Self.count(ends, into: newlines)
                 colons = Self.count(text .== Lanes(repeating: UInt8(ascii: ":")), into: colons)
                 odd .|= (ends .& .!begins) .| (text .== Lanes(repeating: UInt8(ascii: "#")))
+                odd .|= text .== Lanes(repeating: UInt8(ascii: "q"))
                 unsafe p += 32
             }
             if odd != Mask(repeating: false) { return nil }
@@ -55,7 +57,7 @@ struct RowCounts: Equatable {
         }
         while unsafe p < end {
             let byte = unsafe p[0]
-            if byte == UInt8(ascii: "#") { return nil }
+            if byte == UInt8(ascii: "#") || byte == UInt8(ascii: "q") { return nil }
             if byte == UInt8(ascii: "\n") {
                 counts.newlines += 1
                 if unsafe p + 1 < end && !beginsNumber(p[1]) { return nil }
@@ -95,6 +97,9 @@ struct RowCounts: Equatable {
                 if byte == UInt8(ascii: "#") { isComment = true }
                 if !isComment {
                     if byte == UInt8(ascii: ":") { counts.colons += 1 }
+                    if unsafe byte == UInt8(ascii: "q") && end - p >= 4 && RowParser.beginsQuery(p) {
+                        counts.colons -= 1
+                    }
                     if !isSpace(byte) { isBlank = false }
                 }
                 unsafe p += 1

@@ -22,7 +22,8 @@ struct RowFault: Error, Equatable {
 /// The largest index in text: 2^32 - 2, so that the number of features fits into 32 bits.
 private let greatestIndex: UInt64 = 4_294_967_294
 
-/// Parses rows `LABEL INDEX:VALUE INDEX:VALUE … # comment` with ascending indices.
+/// Parses rows `LABEL INDEX:VALUE INDEX:VALUE … # comment` with ascending indices. It skips a `qid:QUERY` after the
+/// label, which groups the rows for ranking.
 ///
 /// It subtracts 1 from each index. If any index was 0, features count from 0, and the caller must add 1 to the indices
 /// of all chunks. Until then, feature 0 has the index `UInt32.max`.
@@ -106,7 +107,10 @@ private let greatestIndex: UInt64 = 4_294_967_294
                 var q = unsafe p + (length &+ 1)
                 if unsafe UInt(bitPattern: length &- 1) > 7 || p[length] != UInt8(ascii: ":") {
                     if unsafe !startOfToken(&p) { break }
-                    guard let long = unsafe longIndex(p) else { throw unsafe pairFault(at: p, previous) }
+                    guard let long = unsafe longIndex(p) else {
+                        if n == first, unsafe skipQuery(&p) { continue }
+                        throw unsafe pairFault(at: p, previous)
+                    }
                     index = long.index
                     unsafe q = unsafe p + long.length
                 }
@@ -208,6 +212,22 @@ private let greatestIndex: UInt64 = 4_294_967_294
     private func isTokenEnd(_ p: UnsafePointer<UInt8>) -> Bool {
         let byte = unsafe p[0]
         return unsafe isSpace(byte) || byte == UInt8(ascii: "\n") || byte == UInt8(ascii: "#") || p >= end
+    }
+
+    /// Whether `qid:` stands at `p`, from where 4 bytes must be readable.
+    static func beginsQuery(_ p: UnsafePointer<UInt8>) -> Bool {
+        unsafe UnsafeBufferPointer(start: p, count: 4).elementsEqual("qid:".utf8)
+    }
+
+    /// Moves past `qid:` and a whole number. Returns false if the token is something else.
+    @inline(never)
+    private func skipQuery(_ p: inout UnsafePointer<UInt8>) -> Bool {
+        guard unsafe end - p > 4, unsafe Self.beginsQuery(p) else { return false }
+        var q = unsafe p + 4
+        while unsafe q[0] &- 48 < 10 { unsafe q += 1 }
+        guard unsafe q > p + 4, unsafe isTokenEnd(q) else { return false }
+        unsafe p = unsafe q
+        return true
     }
 
     /// An index with any number of digits, and the length of `INDEX:`; nil if it is malformed or out of range.
