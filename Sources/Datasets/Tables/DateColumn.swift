@@ -2,7 +2,7 @@
 
 internal import Platform
 
-/// A column whose strings are all dates or all times of day. Placeholders such as `NaT` are missing values.
+/// A column whose strings are all dates, or all times of day and durations. Placeholders such as `NaT` are missing values.
 struct DateColumn {
     /// The strings converted to days, once with the month read first and once with the day read first. Placeholders
     /// such as `NaT` give nil elements. A whole array is nil if any string is invalid in that order.
@@ -10,6 +10,7 @@ struct DateColumn {
     /// The year of each string that has a year of two digits.
     private let shortYears: [Int?]
     private let hasDate: Bool
+    private let hasDuration: Bool
     /// Whether the dates recur and are at least a month apart, so that they can also be categories.
     private let areMonths: Bool
     /// Whether the strings may be categories instead: there are only a few, and all have a short form such as `2003-04`
@@ -32,6 +33,7 @@ struct DateColumn {
         let own: Bool? =
             if monthFirst == dayFirst { nil } else if isAmbiguous { trained ?? false } else { monthFirst == nil }
         var remark = hasDate ? "has dates, read as days since 1970" : "has times, read as shares of a day"
+        if hasDuration { remark = "has durations, read as days" }
         if let own, let trained {
             remark += "; the \(own ? "day" : "month") comes first, \(own == trained ? "as" : "unlike") in training"
         } else if isAmbiguous {
@@ -63,8 +65,9 @@ struct DateColumn {
         dayFirst = readings[1]?.days
         shortYears = first.shortYears
         hasDate = first.hasDate ?? true
+        hasDuration = first.hasDuration
         areMonths =
-            (2...CategoryTable.limit).contains(table.count) && table.counts.reduce(0, +) >= 2 * table.count
+            hasDate && (2...CategoryTable.limit).contains(table.count) && table.counts.reduce(0, +) >= 2 * table.count
             && readings.contains { $0?.areMonthsApart == true }
         mayBeCodes =
             table.count <= CategoryTable.mostDatesAsCategories
@@ -86,6 +89,7 @@ private struct DateReading {
     private(set) var others: [Int] = []
     /// False for times of day; nil if there are neither dates nor times.
     private(set) var hasDate: Bool?
+    private(set) var hasDuration = false
 
     /// Whether there are several dates, and no two of them are closer than the shortest month.
     var areMonthsApart: Bool {
@@ -109,6 +113,7 @@ private struct DateReading {
                 days.append(date.days)
                 shortYears.append(date.shortYear)
                 hasDate = date.hasDate
+                hasDuration = hasDuration || date.isDuration
                 continue
             }
             days.append(nil)

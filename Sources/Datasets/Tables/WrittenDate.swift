@@ -2,10 +2,13 @@
 
 /// A date or a time of day, such as `2024-02-29`, `2024-02-29T13:05:00+01:00`, `20240229T130500`, `29.02.2024`,
 /// `29-Feb-24`, `February 29, 2024`, `2/29/24 1:05 PM` or `13:05`. A month such as `2024-02` stands for its first day.
+///
+/// It may also be a duration as pandas and Python write it: `3 days`, `-1 days +23:59:00` or `1 day, 2:03:04`.
 package struct WrittenDate {
-    /// Days since 1970 began, or since midnight. A time without a zone counts as UTC.
+    /// Days since 1970 began, since midnight, or of the duration. A time without a zone counts as UTC.
     package private(set) var days = 0.0
     private(set) var hasDate = false
+    private(set) var isDuration = false
     /// The year, if it is written with two digits. `days` then has it in `YearWindow.usual`.
     private(set) var shortYear: Int?
     private var rest: ArraySlice<UInt8>
@@ -13,7 +16,12 @@ package struct WrittenDate {
     /// `isDayFirst` says how to read ambiguous dates such as `1/2/2024`.
     package init?(_ text: [UInt8], isDayFirst: Bool) {
         rest = text[...]
-        if !text.prefix(3).contains(UInt8(ascii: ":")) {
+        if let whole = takeWholeDays() {
+            days = Double(whole)
+            isDuration = true
+            if rest.isEmpty { return }
+            guard take(" +") || take(", ") || take(" ") else { return nil }
+        } else if !text.prefix(3).contains(UInt8(ascii: ":")) {
             guard let date = takeDate(isDayFirst: isDayFirst) else { return nil }
             days = Double(date)
             hasDate = true
@@ -43,6 +51,15 @@ package struct WrittenDate {
         guard digits.contains(own.count), value <= most else { return nil }
         rest = rest.dropFirst(own.count)
         return value
+    }
+
+    /// Takes the days with which a duration begins. Takes nothing if there are none.
+    private mutating func takeWholeDays() -> Int? {
+        let whole = rest
+        let sign = take("-") ? -1 : 1
+        if let count = take(digits: 1...9), take(" days") || take(" day") { return sign * count }
+        rest = whole
+        return nil
     }
 
     private mutating func takeDate(isDayFirst: Bool) -> Int? {

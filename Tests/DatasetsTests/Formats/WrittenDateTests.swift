@@ -17,6 +17,12 @@ import Testing
         #expect(["2023-02-29", "2024-12-32", "1.2.10", "12:61", "2024-13", "", "2024-01-01x"].compactMap(days) == [])
     }
 
+    @Test func `durations are days`() {
+        let texts = ["3 days", "0 days 06:00:00", "-1 days +18:00:00", "1 day, 12:00:00", "2 days 00:00:00.000000"]
+        #expect(texts.map(days) == [3, 0.25, -0.25, 1.5, 2])
+        #expect(["3 days ago", "days", "3 dayss", "1.5 days", "3 days "].compactMap(days) == [])
+    }
+
     @Test func `a month is its first day, and a year between points may be short`() {
         let dates = ["1970-02", "1970/02", "02/1970", "2/1970", "Feb 1970", "February 1970", "Feb-1970", "01.02.70"]
         #expect(dates.map(days) == dates.map { _ in 31 } && days("29.02.24 12:00") == 19_782.5)
