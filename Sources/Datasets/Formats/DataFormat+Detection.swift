@@ -12,6 +12,7 @@ extension DataFormat {
         if head.starts(with: [0x50, 0x4B, 3, 4]) || head.starts(with: [0x50, 0x4B, 5, 6]) { return (.npz, true) }
         if head.count >= 4 && head[0] == 0 && head[1] == 0 && head[3] > 0 { return (.idx, true) }
         if head.starts(with: MatrixMarketHeader.banner) { return (.ratings, true) }
+        if head.starts(with: DeclaredColumns.mark) { return (.csv, true) }
         let stem = FileCompression.stem(of: name.lowercased())
         let text = TextFormat(
             head: head, isWhole: isWhole, isNamedTable: stem.hasSuffix(".csv") || stem.hasSuffix(".tsv"))

@@ -20,6 +20,9 @@ public final class DataInput {
     /// Whether the data are the arrays of a sparse matrix. The rows are then like those of LIBSVM text, with labels in
     /// a file of their own.
     public let isSparseMatrix: Bool
+    /// Whether a table keeps its text, so that it can be read again, even from a pipe.
+    package var keepsText = false
+    private var keptText: WholeText?
 
     /// The number of bytes that are examined to recognise the format. They usually hold more than the first line.
     private static let headBytes = 16 << 10
@@ -103,6 +106,14 @@ public final class DataInput {
 
     /// The path, or `standard input`, for messages.
     var name: String { file.name }
+
+    /// The whole text at once.
+    func wholeText() throws(InputError) -> WholeText {
+        if let keptText { return keptText }
+        let text = try WholeText(self)
+        if keepsText { keptText = text }
+        return text
+    }
 
     /// The text, in portions of whole lines of about `roundBytes` each.
     func source(roundBytes: Int) throws(InputError) -> any TextSource {

@@ -123,7 +123,7 @@ public struct DenseReader: Sendable {
     }
 
     private func readCSV(_ input: DataInput) throws(InputError) -> Result {
-        let text = try WholeText(input)
+        let text = try input.wholeText()
         let reader = CSVReader(name: input.name, options: options, team: team, chunkBytes: chunkBytes)
         let ((dataset, spelling), notes) = unsafe try reader.read(text.text) { fields throws(InputError) in
             (try fields.denseRows(isLikeOthers: options.like != nil), fields.spelling)
@@ -195,6 +195,7 @@ public struct DenseReader: Sendable {
         var rows: NumberArray?
         var labels: NumberArray?
         var groups: NumberArray?
+        var columnNames: NumberArray?
         var textBytes = 0
         while let name = try archive.nextArray() {
             if names.contains(name) {
@@ -204,6 +205,10 @@ public struct DenseReader: Sendable {
             let isRows = wanted.rows.map { $0 == name } ?? (name == "x" || name == "X")
             let isLabels = wanted.labels.map { $0 == name } ?? (name == "y" || name == "Y")
             let isGroups = !isRows && options.groups == name
+            if name == ArrayNames.key {
+                columnNames = try Self.array("\(input.name): \(name)", .npy, ByteReader(archive))
+                continue
+            }
             if !isRows && !isLabels && !isGroups { continue }
             let bytes = try ByteReader(archive)
             let array = try Self.array("\(input.name): \(name)", .npy, bytes, asLabels: !isRows)
@@ -223,7 +228,10 @@ public struct DenseReader: Sendable {
         if let wanted = options.groups, groups == nil, Int(wanted) == nil {
             throw absent(wanted, option: "\(Setting.partition)")
         }
-        return (try dataset(rows, labels: labels, groups: groups), textBytes, [], nil)
+        let numbered = try dataset(rows, labels: labels, groups: groups)
+        guard let columnNames else { return (numbered, textBytes, [], nil) }
+        let (named, spelling) = try ArrayNames.naming(numbered, json: columnNames)
+        return (named, textBytes, [], spelling)
     }
 
     private static func array(

@@ -61,8 +61,9 @@ package struct ReadingRules: Codable, Sendable, Equatable {
         return isUnknown || isAlike ? own : recognised
     }
 
-    /// Whether the user has named this column of the training file as categorical.
+    /// Whether the user has named or declared this column of the training file as categorical.
     func isCategory(_ column: String) -> Bool {
+        if table?.categoricalLabel == column { return true }
         guard let categories, let all = table?.columns else { return false }
         let names = ColumnNames(all)
         return categories.contains { names.place(ofNameOrNumber: $0).map { all[$0] } == column }

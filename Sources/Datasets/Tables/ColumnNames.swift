@@ -6,17 +6,25 @@ struct ColumnNames {
     private let exact: [String: Int]
     /// The columns by their lowercase names. The value is nil if several columns share that name.
     private let lowercase: [String: Int?]
+    private let unmarked: [String: Int?]
 
     init(_ names: [String]) {
         count = names.count
         exact = Dictionary(zip(names, names.indices)) { first, _ in first }
         lowercase = Dictionary(names.enumerated().map { ($1.lowercased(), Int?.some($0)) }) { _, _ in nil }
+        unmarked = Dictionary(names.enumerated().map { (Self.withoutMark($1), Int?.some($0)) }) { _, _ in nil }
+    }
+
+    /// The name without a leading `# ` or `% `. A header that was read as a comment has lost this mark.
+    private static func withoutMark(_ name: String) -> String {
+        name.hasPrefix("# ") || name.hasPrefix("% ") ? String(name.dropFirst(2)).withoutMargins : name
     }
 
     /// The index of the column named `wanted`. Case is ignored unless several names match, because spreadsheets and
     /// people change it.
     func place(of wanted: String) -> Int? {
         exact[wanted] ?? exact[wanted.withoutMargins] ?? lowercase[wanted.withoutMargins.lowercased(), default: nil]
+            ?? unmarked[Self.withoutMark(wanted), default: nil]
     }
 
     /// Like `place(of:)`, but `wanted` may also be the number of a column, from 1.

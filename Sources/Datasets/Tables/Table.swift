@@ -109,7 +109,7 @@ internal import Platform
             while let last = unsafe bytes.last, last == 10 || last == 13 { unsafe bytes = unsafe bytes.dropLast() }
             return unsafe bytes
         }
-        guard head.names != nil, unsafe head.dataStart < text.count,
+        guard head.names != nil, form.declared == nil, unsafe head.dataStart < text.count,
             let line = form.sample.lines.last(where: { !$0.isBare && $0.range.lowerBound < head.dataStart })
         else { return [] }
         let names = unsafe content(line.range)

@@ -16,6 +16,8 @@ struct TableForm {
     let isDecimalKnown: Bool
     /// The decimal mark of the training file; nil if that file had another separator, and so another origin.
     let earlierDecimal: DecimalMark?
+    /// Nil unless the first line declares the columns.
+    let declared: DeclaredColumns?
     /// Notes for the user on how numbers are read.
     private(set) var notes: [String] = []
 
@@ -25,14 +27,19 @@ struct TableForm {
     init(_ text: UnsafeBufferPointer<UInt8>, name: String, options: TableOptions) throws(InputError) {
         var start = unsafe try ByteOrderMark.length(in: text, name: name)
         for _ in 0..<options.linesAbove { start = unsafe endOfLine(in: text, from: start) }
+        declared = unsafe DeclaredColumns(text)
         var told = options.separator
+        if let declared {
+            start = declared.end
+            told = UInt8(ascii: ",")
+        }
         // Spreadsheets accept a first line such as `sep=;`, which names the separator.
         let first = unsafe Array(text[start..<endOfLine(in: text, from: start)].filter { !isSpace($0) && $0 != 10 })
-        if first.count < 6, String(decoding: first, as: UTF8.self).lowercased().hasPrefix("sep=") {
+        if declared == nil, first.count < 6, String(decoding: first, as: UTF8.self).lowercased().hasPrefix("sep=") {
             start = unsafe endOfLine(in: text, from: start)
             let isTab = unsafe first.count == 4 && text[..<start].contains(9)
-            let declared: UInt8? = if isTab { 9 } else if first.count == 5 { first[4] } else { nil }
-            told = told ?? declared
+            let named: UInt8? = if isTab { 9 } else if first.count == 5 { first[4] } else { nil }
+            told = told ?? named
         }
         sample = unsafe TextSample(text, from: start)
         let found = unsafe sample.separator(in: text)
@@ -54,10 +61,11 @@ struct TableForm {
             if let found, found.separator.byte == separator { found.fields } else {
                 unsafe Self.fieldCount(text, sample, separator)
             }
-        fieldCount = hasDoubleColons ? (count + 1) / 2 : count
+        fieldCount = declared?.count ?? (hasDoubleColons ? (count + 1) / 2 : count)
         earlierDecimal = options.usual?.separator == separator ? options.usual?.decimal : nil
         // If the training file had both marks, then finding one of them here says nothing about the other columns.
-        let fixed = options.decimal ?? (options.usual?.otherDecimalColumns == nil ? nil : earlierDecimal)
+        let remembered = options.usual?.otherDecimalColumns == nil ? nil : earlierDecimal
+        let fixed = options.decimal ?? (declared == nil ? remembered : .point)
         let evidence = unsafe Self.decimal(in: text, sample, separator, earlier: earlierDecimal)
         let kept: EmptyRows = fieldCount == 1 ? .withEmptyLines : .withSeparator
         syntax = CSVSyntax(

@@ -24,6 +24,8 @@ internal import Platform
     private let options: TableOptions
     private let fieldCount: Int
     private let fieldsPerColumn: Int
+    /// Whether the first line declares the columns, so that all other lines are rows.
+    private let isDeclared: Bool
     /// The first lines of the text that have any value.
     private let lines: [TextSample.Line]
     /// How many of `lines` may precede the table: any comments, and a few titles.
@@ -36,13 +38,24 @@ internal import Platform
         syntax = form.syntax
         fieldCount = form.fieldCount
         fieldsPerColumn = form.fieldsPerColumn
+        isDeclared = form.declared != nil
         lines = form.sample.lines.filter { !$0.isBare }
         mostLinesAbove = (lines.firstIndex { !$0.isComment } ?? 0) + TextSample.mostLinesAbove
+        if isDeclared {
+            firstFields = try fields(of: lines[0])
+            guard firstFields.count == fieldCount else {
+                throw CSVFault(position: 0, found: "\(firstFields.count) names", expected: "\(fieldCount), as declared")
+            }
+            names = Self.trimming(firstFields)
+            dataStart = lines[0].range.upperBound + 1
+            return
+        }
         var comment: [String]?
         var k = options.hasNames == false ? 0 : skipTitles()
         // Skip lines that are not rows: comments, titles and other lines with fewer fields.
         while k < min(lines.count - 1, mostLinesAbove) {
             if unsafe lines[k].isRemark(in: text) {
+                if isHeader(remark: k) { break }
                 comment = commentNames(lines[k])
                 k += 1
                 continue
@@ -77,7 +90,9 @@ internal import Platform
             names = Self.trimming(firstFields)
             areNamesInComment = lines[k].isComment
             dataStart = lines[k].range.upperBound + 1
-            if k + 2 < lines.count, try areUnits(fields(of: lines[k + 1]), above: fields(of: lines[k + 2])) {
+            if k + 2 < lines.count, case let below = try fields(of: lines[k + 1]),
+                try areUnits(below, above: fields(of: lines[k + 2])), !areValues(below)
+            {
                 notes.append("line \(line(lines[k + 1])) is left out: it has units")
                 dataStart = lines[k + 1].range.upperBound + 1
             }
@@ -100,6 +115,18 @@ internal import Platform
     private static func trimming(_ names: [String]) -> [String] {
         let counts = Dictionary(names.map { ($0.withoutMargins, 1) }, uniquingKeysWith: +)
         return names.map { counts[$0.withoutMargins] == 1 ? $0.withoutMargins : $0 }
+    }
+
+    /// Whether line `k` has the column names, although it begins like a comment, as `# of rooms,price` does. Only the
+    /// training file or the user can tell that.
+    private func isHeader(remark k: Int) -> Bool {
+        guard let names = try? fields(of: lines[k]), names.count == fieldCount, !lines[k + 1].isComment,
+            let next = try? fields(of: lines[k + 1]), options.usual?.areNames(next) != true
+        else { return false }
+        if options.hasNames != false, options.usual?.areNames(names) == true { return true }
+        // A format that knows its columns finds them in the comment.
+        if commentNames(lines[k]).flatMap(options.areNames) == true { return false }
+        return options.hasNames == true && next.contains(where: isNumber)
     }
 
     /// Whether line `k` is a comment, although no space follows its `#` or `%`. The other lines must decide this,
@@ -298,6 +325,13 @@ internal import Platform
         }
     }
 
+    /// Whether each field is known to be a value of its column: it is missing, or the column has categories.
+    private func areValues(_ fields: [String]) -> Bool {
+        let columns = ColumnNames(names ?? [])
+        let categorical = Set(options.categories.compactMap(columns.place(ofNameOrNumber:)))
+        return fields.indices.allSatisfy { categorical.contains($0) || isMissing(fields[$0]) }
+    }
+
     private func isMissing(_ text: String) -> Bool {
         var text = text
         return text.withUTF8 { text in unsafe syntax.isMissing(CSVField(text: text)) }
@@ -320,6 +354,7 @@ extension TableHead {
     /// directly below the last values are included only if the options keep empty rows.
     func end() -> (end: Int, note: String?) {
         let text = unsafe text
+        if isDeclared { return (text.count, nil) }
         var end = text.count
         var firstComment = text.count
         while end > dataStart {

@@ -14,6 +14,8 @@ struct TableOptions {
     var decimal: DecimalMark?
     /// Additional fields that mean a missing value.
     var missing: [String] = []
+    /// The columns that the user or a model reads as categories, by name or number.
+    var categories: [String] = []
     /// Whether lines without values count as rows, so that line k of the predictions belongs to row k. Empty lines at
     /// the end never count.
     var keepsEmptyRows = false

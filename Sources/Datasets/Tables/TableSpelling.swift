@@ -15,6 +15,8 @@ package struct TableSpelling: Codable, Sendable, Equatable {
     let hasDecimalComma: Bool
     /// The columns whose numbers have the other decimal mark; nil if there are none.
     var otherDecimalColumns: [String]?
+    /// The label's column if the table has declared it as categories; otherwise nil.
+    var categoricalLabel: String?
     /// For ratings: the indices of the user, the item and the rating.
     var ratingColumns: [Int]?
 

@@ -97,7 +97,7 @@ struct CSVLayout {
         // If `options.like` is set, the training data already say which features are categorical.
         let wasCategory = options.usualLabel.flatMap { options.earlier?.isCategory($0) } ?? false
         let labels = [label].compactMap(\.self).filter { wasCategory || categoryColumns.contains($0) }
-        named = Set(options.like == nil ? categoryColumns : labels)
+        named = Set(options.like == nil ? categoryColumns + (table.form.declared?.categories ?? []) : labels)
         isContinuing = options.like != nil && options.notesUnusedColumns
         let isSpelledAlike = table.form.earlierDecimal != nil && table.form.earlierDecimal == syntax.decimal
         otherDecimalColumns = Set(isSpelledAlike ? table.usual?.otherDecimalColumns?.compactMap(column) ?? [] : [])

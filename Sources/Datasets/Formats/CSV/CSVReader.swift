@@ -33,7 +33,7 @@ struct CSVReader {
         let known = TableOptions(
             expected: "rows of fields separated by commas, semicolons or tabs", hasNames: options.header.hasNames,
             separator: options.separator, decimal: decimal, missing: options.missing + (options.earlier?.missing ?? []),
-            keepsEmptyRows: options.needsEveryRow, usual: options.earlier?.table)
+            categories: categoricalColumns, keepsEmptyRows: options.needsEveryRow, usual: options.earlier?.table)
         let table = unsafe try Table(file, name: name, options: known)
         defer { withExtendedLifetime(table) {} }
         var layout = try CSVLayout(table, name: name, options: options)
@@ -88,6 +88,9 @@ struct CSVReader {
         var texts: [Int: TextColumn] = [:]
         var spelling = table.spelling(
             columns: layout.names, hasNames: table.head.names != nil, decimal: layout.syntax.decimal)
+        if let label = layout.label, table.form.declared?.categories.contains(label) == true {
+            spelling.categoricalLabel = layout.names[label]
+        }
         if textColumns.contains(true) {
             unsafe try categorise(text, &chunks, layout, target, textColumns)
             texts = TextColumn.merging(chunks, columns: slots.indices.filter { textColumns[$0] }, team: team)
@@ -131,7 +134,7 @@ struct CSVReader {
         }
         let rows = unsafe EditedText.describe(unlabelled, lacking: "label", in: text)
         if options.needsEveryRow {
-            notes.append("\(rows), so all rows are read without labels")
+            notes.append("kept: \(rows)")
             layout.removeLabel()
             return nil
         }
@@ -141,6 +144,12 @@ struct CSVReader {
         }
         notes.append("left out: \(rows)")
         return unsafe try EditedText(text, blanking: unlabelled)
+    }
+
+    /// The names of the columns that the user or the training data define as categorical.
+    private var categoricalColumns: [String] {
+        guard let like = options.like else { return options.categories }
+        return like.compactMap { if case .indicator(let source, _) = $0.kind { source } else { nil } }
     }
 
     /// The categories that the training data (`options.like`) prescribe, by column number.
