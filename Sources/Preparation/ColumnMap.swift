@@ -15,6 +15,9 @@ package enum ColumnMap: Codable, Sendable {
 
     package var encoding: TableEncoding? { if case .sparseTable(let encoding) = self { encoding } else { nil } }
 
+    /// The name of a table's column of labels.
+    var label: String? { if case .dense(_, _, let label) = self { label } else { encoding?.label } }
+
     /// Whether the file numbers its features from 0; nil unless the file had sparse rows.
     package var countsFromZero: Bool? {
         switch self {

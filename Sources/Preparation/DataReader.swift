@@ -87,6 +87,15 @@ package final class DataReader {
                 + (input.isSparseMatrix ? "with the NumPy file of the labels" : "to say where the labels are"))
     }
 
+    /// The labelled rows of a table that has lost its labels when it was read for predicting. Nil if it has no column
+    /// of labels, or no usable ones. The input must have kept its text.
+    package func labelledRows(of file: File, in input: DataInput, like known: ColumnMap) -> File? {
+        guard !file.hasLabels, input.format == .csv, let columns = file.spelling?.columns else { return nil }
+        let label = known.label?.lowercased()
+        guard plan.label != nil || columns.contains(where: { $0.lowercased() == label }) else { return nil }
+        return try? DataReader(plan, team: team, after: earlier).read(input, like: known, for: .inspecting)
+    }
+
     private func label(of input: DataInput, for purpose: Purpose) -> String? {
         let own = plan.label.map(plan.ofThisProcess)
         guard purpose == .testing else { return own }

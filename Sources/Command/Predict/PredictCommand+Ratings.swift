@@ -12,15 +12,18 @@ import Reporting
 extension PredictCommand {
     func predict(_ input: DataInput, by model: RatingsModel, _ reader: DataReader) throws -> Prediction {
         let data = try read(input, for: model, reader)
-        let evaluation =
-            data.hasValues
-            ? try RatingsEvaluator(data: data, shape: model.shape).evaluate(model.parameters.span, team: reader.team)
-            : nil
+        // If only some rows have ratings, they are read again as training would read them.
+        let known = (model.users, model.items)
+        let rated = data.hasValues ? data : try? reader.ratings(input, like: known).dataset
+        let evaluation = try rated.map {
+            try RatingsEvaluator(data: $0, shape: model.shape).evaluate(model.parameters.span, team: reader.team)
+        }
         let predictions = model.predictions(for: data)
         if let note = model.scaleNote(on: predictions) { given.note(note) }
         let lines = given.out == nil ? nil : PredictionForm.lines(ratings: predictions)
         return Prediction(
-            rows: data.rowCount, lossName: "squared loss", evaluation: evaluation, unknown: data.unknown, lines: lines)
+            rows: data.rowCount, lossName: "squared loss", evaluation: evaluation,
+            labelledRows: data.hasValues ? nil : rated?.rowCount, unknown: data.unknown, lines: lines)
     }
 
     /// Lists the `count` items with the highest predicted ratings for each user, without those that the user has rated

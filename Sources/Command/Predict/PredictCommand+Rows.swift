@@ -21,6 +21,16 @@ extension PredictCommand {
                 preparation.columns.countsFromZero == true ? "as in training" : "and are moved up by one for the model"
             given.note("\(file.rows.name): features count from 0, \(remark)")
         }
+        var found = try score(file, by: model, preparation, reader)
+        if given.out != nil, let labelled = reader.labelledRows(of: file, in: input, like: preparation.columns) {
+            found.takeScores(of: try score(labelled, by: model, preparation, reader))
+        }
+        return found
+    }
+
+    private func score(
+        _ file: DataReader.File, by model: SavedModel, _ preparation: DataPreparation, _ reader: DataReader
+    ) throws -> Prediction {
         let labelled = try targets(of: file, for: model, preparation, positive: reader.plan.positive)
         let hasTargets = labelled != nil
         let team = reader.team

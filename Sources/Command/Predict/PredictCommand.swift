@@ -35,7 +35,9 @@ struct PredictCommand: VerbCommand {
         /// probabilities.
         let lossName: String?
         /// Nil if the rows have no labels, or labels that the model does not have.
-        let evaluation: Evaluation?
+        var evaluation: Evaluation?
+        /// The number of rows that `evaluation` covers; nil if it covers all.
+        var labelledRows: Int?
         /// The mean squared error of a regression, in the squared unit of the targets.
         var meanSquaredError: Double?
         /// The classes of a softmax, in the order of its scores.
@@ -46,6 +48,13 @@ struct PredictCommand: VerbCommand {
         var unknown: RatingsDataset.Unknown?
         /// A line for each row; nil without `--out`.
         let lines: BlockText?
+
+        /// Takes the scores of the rows that have labels.
+        mutating func takeScores(of labelled: Prediction) {
+            evaluation = labelled.evaluation
+            meanSquaredError = labelled.meanSquaredError
+            labelledRows = evaluation == nil ? nil : labelled.rows
+        }
     }
 
     var form: PredictionForm { given.write.flatMap(PredictionForm.init) ?? .labels }
@@ -78,6 +87,7 @@ struct PredictCommand: VerbCommand {
             throw InputError(at: option.description, "needs a model of ratings")
         }
         let input = try plan.open(as: isRatings ? .ratings : nil, after: model.reading)
+        input.keepsText = given.top == nil && (isRatings || given.out != nil)
         let reader = DataReader(plan, team: try WorkerTeam(placement: placement), after: model.reading)
         let found: Prediction
         if case .ratings(let model) = model {
@@ -97,6 +107,7 @@ struct PredictCommand: VerbCommand {
         let record: JSONObject = [
             "model": self.model, "data": data, "rows": found.rows, "evaluation": found.evaluation,
             "meanSquaredError": found.meanSquaredError, "classes": found.classes, "unknown": found.unknown,
+            "labelledRows": found.labelledRows,
         ]
         try output.writeJSON(record)
         output.showStages()
@@ -115,6 +126,7 @@ struct PredictCommand: VerbCommand {
         func fixed(_ figure: Double?) -> String? { figure.map { Quantity.fixed($0, decimals: 5) } }
         let unknown = found.unknown.flatMap { $0.ratings > 0 ? $0 : nil }
         let lines = [
+            ("rows with labels", found.labelledRows.map { Quantity.grouped($0) }),
             ("RMSE", fixed(figures?.rmse)),
             ("predicted from biases", unknown.map { Quantity.grouped($0.ratings) }),
             ("unknown users", unknown.map { Quantity.grouped($0.users) }),

@@ -63,7 +63,7 @@ package struct TableReader {
         }
         let reader = CSVReader(name: input.name, options: options, team: team, chunkBytes: dense.chunkBytes)
         return try input.unchanged { () throws(InputError) -> Rows in
-            let text = try WholeText(input)
+            let text = try input.wholeText()
             let (rows, notes) = unsafe try reader.read(text.text) { fields throws(InputError) -> Made in
                 if needsLabels && fields.labelName == nil { throw fields.lacksLabels(path: input.path) }
                 guard let encoding = try encoding(of: fields, as: form) else {

@@ -39,6 +39,27 @@ import Testing
         #expect(try areClose(predictions("x,c,day", new + [",,"], workers: 2), alone + [alone[0]]))
     }
 
+    @Test(arguments: ["", "--sparse"], ["-,-", "-,", "-,A1", ",A1"])
+    func `a first row that looks like units gets its prediction`(options: String, row: String) throws {
+        let rows = (0..<30).map { "\($0 % 7 > 0 ? "\($0 % 5)" : "-"),\(["17", "A1", "B"][$0 % 3]),\($0).5\n" }
+        try train("x,c,y\n" + rows.joined(), "--label y --missing=- --algorithm sgd --epochs 2 \(options)")
+        let second = try predictions("x,c", ["1,17", row, "2,17"])
+        #expect(try predictions("x,c", [row, "1,17", "2,17"]) == [second[1], second[0], second[2]])
+    }
+
+    @Test(arguments: ["--label rating", "--label rating --sparse", "--factors 2"], [",,\n,,\n", "u1,i1,\nu2,i2,NA\n"])
+    func `rows without a label do not change the scores`(options: String, unlabelled: String) throws {
+        let table = "user,item,rating\n" + (0..<30).map { "u\($0 % 5),i\($0 % 6),\($0 % 5 + 1)\n" }.joined()
+        try train(table, "\(options) --algorithm sgd --epochs 2")
+        func scores(_ output: String) -> [[Substring]] {
+            output.split(separator: "\n").dropFirst(2).map { $0.split(separator: " ") }
+        }
+        let clean = try scores(workspace.relaxed("predict m t.csv --out p").output)
+        let mixed = try scores(workspace.relaxed("predict m - --out p", input: table + unlabelled).output)
+        #expect(!clean.isEmpty && mixed == [["rows", "with", "labels", "30"]] + clean)
+        #expect(try workspace.text("p").split(separator: "\n").count == 32)
+    }
+
     @Test func `each pair of a user and an item gets the rating that it gets alone`() throws {
         let rows = (0..<30).map { "u\($0 % 5),i\($0 % 6),\($0 % 5 + 1)\n" }
         try train("user,item,rating\n" + rows.joined(), "--factors 2 --epochs 5")

@@ -72,7 +72,7 @@ public struct RatingsReader: Sendable {
     public func read(_ input: DataInput) throws(InputError) -> Loaded {
         let start = monotonicNanoseconds()
         let (found, textBytes) = try input.unchanged { () throws(InputError) in
-            let whole = try WholeText(input)
+            let whole = try input.wholeText()
             defer { withExtendedLifetime(whole) {} }
             let found = unsafe try Table.decoding(whole.text) { text throws(InputError) in
                 unsafe try read(file: text, name: input.name)
@@ -117,7 +117,7 @@ public struct RatingsReader: Sendable {
         var notes = try table.notes + layout.notes + table.checkStrayQuotes(in: chunks.map(\.text))
         if !unrated.isEmpty && options.needsEveryRow {
             let rows = unsafe EditedText.describe(unrated, lacking: layout.hasRatings ? "rating" : "values", in: text)
-            notes.append(layout.hasRatings ? "\(rows), so all rows are read without ratings" : "kept: \(rows)")
+            notes.append("kept: \(rows)")
             layout.removeRatings()
             chunks = chunks.map { Chunk(text: $0.text) }
             unsafe try parse(text, &chunks, layout, into: ratings.pointer, name)
