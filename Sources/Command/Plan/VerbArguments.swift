@@ -67,6 +67,7 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
             } else {
                 let values = try container.decode(Option<[String]>.self, forKey: key).wrappedValue
                 texts[name] = facts.separator.map { values.isEmpty ? nil : values.joined(separator: $0) } ?? values.last
+                if facts.takesList { texts[name] = texts[name]?.withoutBlanksAtCommas }
             }
         }
         result = Result { () throws(InputError) in try OptionGrid(texts, for: Command.verb) }
@@ -198,5 +199,28 @@ extension String {
             lines.append(line)
         }
         return lines.joined(separator: "\n")
+    }
+}
+
+extension OptionFacts {
+    /// Whether the value may be a list with commas. The titles of a legend are free text.
+    fileprivate var takesList: Bool {
+        let lists: Set = ["columns", "labels", "list", "names", "tokens", "widths"]
+        let others: Set = ["bandwidth", "codec", "collective", "seeds", "tensors", "workers"]
+        return name != "legend" && (valueName.map(lists.contains) == true || others.contains(name))
+    }
+}
+
+extension String {
+    /// `a,b` for `a, b`. Blanks between quotes stay.
+    fileprivate var withoutBlanksAtCommas: String {
+        let pieces = split(separator: "\"", omittingEmptySubsequences: false).enumerated().map { place, piece in
+            var text = String(piece)
+            while place.isMultiple(of: 2), text.contains(", ") || text.contains(" ,") {
+                text = text.replacing(", ", with: ",").replacing(" ,", with: ",")
+            }
+            return text
+        }
+        return pieces.joined(separator: "\"")
     }
 }

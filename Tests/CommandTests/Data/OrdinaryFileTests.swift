@@ -102,11 +102,38 @@ import Testing
         #expect(try workspace.relaxed("predict model test --quiet --out -").output == "0\n1\n")
     }
 
-    @Test(arguments: ["1 qid:3 1:1\n0 qid:3 2:1\n", "1,2 1:1\n0 2:1\n", "1 0.5 1:1\n0 0.5 2:1\n"])
-    func `queries, several labels and weights are refused with their line`(text: String) throws {
+    @Test(arguments: ["1,2 1:1\n0 2:1\n", "1 0.5 1:1\n0 0.5 2:1\n"])
+    func `several labels and weights are refused with their line`(text: String) throws {
         try workspace.write("rows", text)
         let outcome = try workspace.relaxed("train rows")
         #expect(outcome.code == 2 && outcome.errorLines.last?.contains("rows:1") == true)
+    }
+
+    @Test func `queries do not change the rows`() throws {
+        let models = try ["", "qid:7 "].map { query in
+            try workspace.write("rows", (0..<200).map { "\($0 % 2) \(query)\($0 % 5 + 1):1 9:0.5\n" }.joined())
+            _ = try workspace.relaxed("train rows --algorithm sgd --epochs 1 --model-out m\(query.count)")
+            return try workspace.text("m\(query.count)")
+        }
+        #expect(models[0] == models[1])
+    }
+
+    @Test func `lists may have blanks`() throws {
+        try workspace.write(
+            "t.csv", "a,b,c,y\n" + (0..<20).map { "\($0 % 3),\($0 % 4),\($0 % 5 > 0 ? "1" : "-"),\($0).5\n" }.joined())
+        let lists = "--ignore 'a, 2' --missing 'x , -' --hidden '2, 2' --seeds '4, 5' --algorithm 'sgd, minibatch-sgd'"
+        let outcome = try workspace.shell("relaxed train t.csv --label y --epochs 1 --workers 1 \(lists)")
+        #expect(outcome.code == 0, "\(outcome.errors)")
+    }
+
+    @Test(arguments: ["# of rooms", "% sold"]) func `a first name may look like a comment`(name: String) throws {
+        try workspace.write("t.csv", "\(name),area,y\n" + (0..<20).map { "\($0 % 3),\($0 % 7),\($0).5\n" }.joined())
+        try workspace.write("other.csv", "area,\(name)\n" + (0..<20).map { "\($0 % 7),\($0 % 3)\n" }.joined())
+        for header in ["yes", "auto"] {
+            _ = try workspace.relaxed("train t.csv --label y --header \(header) --algorithm sgd --model-out m")
+            let found = try ["t.csv", "other.csv"].map { try workspace.relaxed("predict m \($0) --out -").output }
+            #expect(found[0].split(separator: "\n").count == 20 && found[0] == found[1])
+        }
     }
 
     @Test func `a random share of held-out rows has all classes, unlike every fifth row`() throws {
