@@ -11,8 +11,10 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
 
     /// The total number of rows in all files. A file that was used several times counts once.
     package private(set) var rows: Int
-    /// A fingerprint of each file's training rows, the oldest first.
+    /// A fingerprint of each file's training rows, the one that was used last at the end.
     private var files: [String]
+    /// How many times the rows of each file count in the model's curvature; nil if all count once.
+    private var weights: [Int]?
     /// True if `rows` is incomplete, because training began from a model without a history; otherwise nil.
     package private(set) var isPartial: Bool?
 
@@ -36,7 +38,27 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
         return (try? encoder.encode(self)).map { String(decoding: $0, as: UTF8.self) }
     }
 
-    var isValid: Bool { (1...Int.max / 2).contains(rows) }
+    var isValid: Bool {
+        let areWeightsValid = allWeights.count == files.count && allWeights.allSatisfy((1...1 << 20).contains)
+        return (1...Int.max / 2).contains(rows) && areWeightsValid
+    }
+
+    private var allWeights: [Int] { weights ?? files.map { _ in 1 } }
+
+    /// The number of complete passes over the files.
+    package var passes: Int { allWeights.min() ?? 1 }
+
+    /// Whether the model was trained on the rows of `file`, and on no others.
+    package func hasOnly(_ file: TrainingHistory) -> Bool { files == file.files && isPartial != true }
+
+    /// The weight with which the rows of `file` are added, so that all files count about equally.
+    ///
+    /// A known file counts once more in each pass. It adds nothing if it was the last one, as in a retried job, or if
+    /// other files still lack its last pass. A new file makes up for all passes so far.
+    package func weight(adding file: TrainingHistory) -> Int {
+        guard let place = files.firstIndex(where: file.files.contains) else { return passes }
+        return place < files.count - 1 && allWeights[place] == passes ? 1 : 0
+    }
 
     /// Whether all files of `other` are in this history.
     package func contains(_ other: TrainingHistory) -> Bool { other.files.allSatisfy(files.contains) }
@@ -48,9 +70,18 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
             own.isPartial = true
             return own
         }
-        if all.contains(self) { return all }
-        all.rows += rows
+        var weight = all.weight(adding: self)
+        if weight == 0 { return all }
+        var weights = all.allWeights
+        if let place = all.files.firstIndex(where: files.contains) {
+            all.files.remove(at: place)
+            weight += weights.remove(at: place)
+        } else {
+            all.rows += rows
+        }
         all.files = (all.files + files).suffix(Self.mostFiles)
+        weights = (weights + [weight]).suffix(Self.mostFiles)
+        all.weights = weights.allSatisfy { $0 == 1 } ? nil : weights
         return all
     }
 }

@@ -110,7 +110,7 @@ extension LoadedVariant {
     /// Even a penalty is not enough if the files differ much. The first file has chosen the categories, the logarithms
     /// and the values for gaps, and the shrinking steps may not have converged.
     package func forgettingWarning(_ record: RunRecord) -> Note? {
-        guard pilotedContinuation?.isRepeated == false, record.status != .diverged else { return nil }
+        guard pilotedContinuation?.hasOtherRows == true, record.status != .diverged else { return nil }
         let remedy = "to weight all rows equally, train on the joined files"
         if rows.networkRecord?.hidden.isEmpty == false {
             return Note(warning: "a network can forget its earlier rows when it trains on new ones; \(remedy)")

@@ -12,11 +12,14 @@ package import Training
 /// step size of the last run, a large file would have no effect. So the step size is proportional to the file's share
 /// of all rows so far, like the weight of a new term in a running mean. That only slows the forgetting. A linear model
 /// on dense rows also gets an `Anchor`, which stops it.
+///
+/// In a further pass, each file is added to the anchor once more. That is the incremental Gauss-Newton method
+/// (Bertsekas 1996), which approaches the model of the joined files.
 package struct Continuation: Sendable {
     /// The number of rows that a model without a history is assumed to have been trained on. If the new file has more
     /// rows, its row count is assumed instead.
     private static let assumedRows = 50_000
-    /// The `stepShare` for rows that the model was already trained on. It is small, because a second run can only
+    /// The largest `stepShare` for rows that the model was already trained on. It is small, because a second run can only
     /// refine the fit or overfit.
     private static let shareForRepeatedFile = 0.25
     /// The lower limit of `stepShare`. Smaller steps would be lost when the weights are rounded to single precision.
@@ -26,7 +29,11 @@ package struct Continuation: Sendable {
     package let stepShare: Double
     /// Whether the model was trained on these rows before.
     package let isRepeated: Bool
-    /// The penalty that stands in for the earlier rows; nil if the model has no saved curvature, or has seen the file.
+    /// Whether the model was trained on other rows, which it could forget.
+    package let hasOtherRows: Bool
+    /// How many times these rows are added to the model's curvature.
+    let weight: Int
+    /// The penalty that stands in for the earlier rows; nil if the model has no saved curvature, or no other rows.
     package let anchor: Anchor?
     private let reason: String
 
@@ -42,18 +49,24 @@ package struct Continuation: Sendable {
         moments: InputMoments? = nil
     ) {
         isRepeated = earlier?.contains(file) ?? false
-        anchor = isRepeated ? nil : moments.map { Anchor($0, rowCount: file.rows) }
-        if isRepeated {
-            stepShare = Self.shareForRepeatedFile
-            reason = "the model was trained on these rows before"
-            return
-        }
+        hasOtherRows = earlier?.hasOnly(file) != true
+        weight = earlier?.weight(adding: file) ?? 1
+        // A file that adds nothing counts as a single row, so the penalty keeps the model as it is.
+        let weightedRows = max(1, weight * file.rows)
+        anchor = hasOtherRows ? moments.map { Anchor($0, rowCount: weightedRows) } : nil
         let isCounted = earlier != nil && earlier?.isPartial != true
         let uncounted = max(Self.assumedRows, earlier == nil ? file.rows : 0)
         let seen = (earlier?.rows ?? 0) + (isCounted ? 0 : uncounted)
         // An anchor raises the curvature by the inverse of the file's share, so twice that share would be unstable.
-        let byRows = min(
-            1, (isFactorisation || anchor != nil ? 1 : 2) * Double(file.rows) / (Double(seen) + Double(file.rows)))
+        let factor: Double = isFactorisation || anchor != nil ? 1 : 2
+        if isRepeated {
+            let passes = anchor == nil ? 1 : earlier?.passes ?? 1
+            let byRows = factor * Double(file.rows) / (Double(seen) * Double(passes))
+            stepShare = max(min(byRows, Self.shareForRepeatedFile), Self.leastShare)
+            reason = "the model was trained on these rows before"
+            return
+        }
+        let byRows = min(1, factor * Double(file.rows) / (Double(seen) + Double(file.rows)))
         stepShare = max(byRows, newShare, Self.leastShare)
         let added = "the file adds \(Quantity.grouped(file.rows)) \(file.rows == 1 ? "row" : "rows")"
         reason =
@@ -69,8 +82,9 @@ package struct Continuation: Sendable {
     /// A sentence for the user that gives `stepShare` and the reason for it.
     package var stepNote: String {
         if anchor != nil {
-            return
-                "\(reason); a penalty keeps the model fitted to the earlier rows, and \(Setting.stepSize) trains without that penalty"
+            let kept =
+                weight == 0 ? "as it is, so that they do not outweigh its other files" : "fitted to the earlier rows"
+            return "\(reason); a penalty keeps the model \(kept), and \(Setting.stepSize) trains without that penalty"
         }
         return stepShare == 1
             ? "\(reason), so the step size is that of a new model"

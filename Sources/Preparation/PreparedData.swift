@@ -186,6 +186,14 @@ public struct PreparedData {
 
     /// Saves the model with these parameters of `problem`, and its preparation. `option` names the file in errors.
     public func write(_ parameters: [Float], to path: String, option: String = "the model") throws {
+        try write(parameters, to: path, option: option, withCurvature: true)
+    }
+
+    package func writeForPredicting(_ parameters: [Float], to path: String) throws {
+        try write(parameters, to: path, option: "the model", withCurvature: false)
+    }
+
+    private func write(_ parameters: [Float], to path: String, option: String, withCurvature: Bool) throws {
         let scales = preparation.scales.features
         var parameters = parameters
         var trailer = preparation.trailer
@@ -205,8 +213,12 @@ public struct PreparedData {
             file = try ModelFile(problem.model(parameters), scales: scales)
         case let problem as DenseProblem:
             var model = preparation.model(problem.network, parameters, data: baseName(train.name))
-            try knowledge?.complete(
-                &model, trainedOn: problem, allRows: preparation.history?.rows, isRepeated: continuation?.isRepeated)
+            knowledge?.removeConstantInputs(from: &model, trainedOn: problem)
+            if withCurvature {
+                try knowledge?.addCurvature(
+                    to: &model, trainedOn: problem, allRows: preparation.history?.rows,
+                    weight: continuation?.weight ?? 1)
+            }
             return try model.write(to: path, option: option)
         default: preconditionFailure("\(problem) has no model")
         }

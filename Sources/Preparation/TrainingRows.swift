@@ -36,6 +36,8 @@ package protocol TrainingRows {
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self
     /// Saves the model with these parameters.
     func write(_ parameters: [Float], to path: String, option: String) throws
+    /// Like `write`, but may leave out what only further training needs.
+    func writeForPredicting(_ parameters: [Float], to path: String) throws
 }
 
 extension TrainingRows {
@@ -47,6 +49,10 @@ extension TrainingRows {
     package var groups: RowGroups? { nil }
     package var continuation: Continuation? { nil }
     package var mayPredictClasses: Bool { lossName != nil && lossName != ModelLoss.squared.rawValue }
+
+    package func writeForPredicting(_ parameters: [Float], to path: String) throws {
+        try write(parameters, to: path, option: "the model")
+    }
 
     /// The groups of rows, one per worker; nil unless the plan has `--partition by:COLUMN`.
     package func groups(of plan: DataPlan) throws(InputError) -> RowGroups? {

@@ -57,6 +57,26 @@ import Testing
         #expect(abs(try slope("m") - slope("joined")) < 0.06)
     }
 
+    /// The steps are a retried job, a second pass, and a new file after two passes.
+    @Test func `files that come again keep the slope of the joined files`() throws {
+        try write("a.csv", rows: 1_200, slope: 1, seed: 1)
+        try write("b.csv", rows: 400, slope: 0, seed: 2)
+        try write("c.csv", rows: 800, slope: 3, seed: 3)
+        try train("a.csv --label y --model-out m")
+        for (files, expected) in [("bbb", 0.75), ("abb", 0.75), ("c", 1.5)] {
+            for file in files { try train("\(file).csv --model-in m --model-out m") }
+            #expect(abs(try slope("m") - expected) < 0.06, "\(files)")
+        }
+    }
+
+    @Test func `more epochs on the only file still help`() throws {
+        try write("a.csv", rows: 1_200, slope: 1, seed: 1)
+        _ = try workspace.relaxed("train a.csv --label y --workers 1 --steps 3 --step-size 0.01 --model-out m")
+        #expect(try slope("m") < 0.5)
+        try train("a.csv --model-in m --model-out m")
+        #expect(abs(try slope("m") - 1) < 0.08)
+    }
+
     @Test func `a model with too many inputs for their correlations keeps its slope, too`() throws {
         // The categories make 150 inputs.
         try write("a.csv", rows: 1_500, slope: 1, seed: 1) { "c\(Int.random(in: 1...150, using: &$0))" }
@@ -112,6 +132,8 @@ import Testing
         try train("a.csv --label y --sparse --model-out sparse")
         #expect(try train("unlike.csv --model-in sparse").contains("may now fit the earlier ones worse"))
         #expect(try !train("like.csv --model-in sparse").contains("warning"))
+        try train("unlike.csv --model-in sparse --model-out sparse")
+        #expect(try train("a.csv --model-in sparse").contains("may now fit the earlier ones worse"))
     }
 
     /// The labels are so noisy that no file lowers the loss by a fifth.
