@@ -9,7 +9,7 @@ import Training
 final class Job: Sendable {
     static let open = Handles<Job>("job")
 
-    typealias Additions = (parts: [HostedPart], followsRuns: Bool)
+    typealias Additions = (parts: [HostedPart], followsRuns: Bool, modelFolder: String?)
 
     let host: Host
     let queue = RequestQueue()
@@ -25,7 +25,7 @@ final class Job: Sendable {
         host = Host(
             words, problem: problem,
             parts: additions.map { [queue] in HostedParts($0.parts, queue: queue, problem: problem) },
-            follower: additions?.followsRuns == true ? queue : nil)
+            follower: additions?.followsRuns == true ? queue : nil, modelFolder: additions?.modelFolder)
         try start()
     }
 

@@ -56,9 +56,10 @@ func read(_ pointer: UnsafePointer<relaxed_additions>, into problem: inout Hoste
 {
     let size = unsafe UnsafeRawPointer(try checked(pointer, "additions")).load(as: UInt.self)
     // Programs that were compiled with an earlier header pass a shorter struct, which ends just before the field
-    // `details`.
+    // `details` or `model_folder`.
     let layout = unsafe MemoryLayout<relaxed_additions>.self
-    guard unsafe size == layout.size || size == layout.offset(of: \.details)! else {
+    let sizes = unsafe [layout.size, layout.offset(of: \.details)!, layout.offset(of: \.model_folder)!]
+    guard sizes.contains(where: { $0 == size }) else {
         throw InputError(at: "size", found: "\(size)", expected: "sizeof(relaxed_additions)")
     }
     var given = unsafe relaxed_additions()
@@ -84,7 +85,7 @@ func read(_ pointer: UnsafePointer<relaxed_additions>, into problem: inout Hoste
         if let details = unsafe given.details { unsafe try part.add(details[index]) }
         return part
     }
-    return (all, unsafe given.follows_runs != 0)
+    return (all, unsafe given.follows_runs != 0, unsafe try optionalText(given.model_folder, "model_folder"))
 }
 
 private func optionalText(_ pointer: UnsafePointer<CChar>?, _ name: String) throws(InputError) -> String? {

@@ -130,6 +130,7 @@ final class ExperimentRun {
         }
         observer.finished = { [self] index, result, team in
             host?.keep(index, result.parameters)
+            host?.write(index, result, of: loaded(index).rows)
             host?.show(finished: result, index)
             made += 1
             showNext(skipsMissing: false)

@@ -49,7 +49,7 @@ extension Host {
     func checkVerb(_ word: String?) throws(InputError) {
         let names =
             (problem == nil ? Self.verbs : Self.verbs.filter(OptionGrid.verbs.contains)).map(\.rawValue)
-            + (problem == nil ? ["bench"] : [])
+            + (problem == nil ? ["predict", "bench"] : [])
         guard names.contains(word ?? "") else { throw InputError(at: "the verb", unknown: word ?? "", expected: names) }
     }
 
@@ -64,6 +64,10 @@ extension Host {
             if report.given.figure != nil && report.given.out == nil {
                 throw InputError(at: "\(Options.tools.figure)", "needs \(Options.output.out)")
             }
+        case let predict as PredictCommand:
+            try check(predict.given)
+            if predict.model == "-" { throw Self.streamRefusal(at: "the model") }
+            if predict.data == "-" { throw Self.streamRefusal(at: "the data") }
         case let bench as BenchCodecsCommand: try check(bench.given)
         case let bench as BenchCollectivesCommand: try check(bench.given)
         default: break

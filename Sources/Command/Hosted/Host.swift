@@ -8,6 +8,7 @@ import Experiments
 import Measurement
 import Messaging
 import Platform
+import Preparation
 import Reporting
 package import Training
 
@@ -52,13 +53,19 @@ package final class Host: Console {
     fileprivate let ownParts: HostedParts?
     /// The queue for calls that tell the host program about its runs. Nil unless the host has asked for these calls.
     let follower: RequestQueue?
+    /// The folder that gets the model of each run; nil unless the host has named one.
+    private let modelFolder: String?
     package let stop = StopRequest()
     private let reported = Locked(Report())
     /// The models of the finished runs, by the index of the run.
     private let models = Locked<[Int: Run]>([:])
 
     /// Prepares the command `words`, which begins with the verb.
-    package init(_ words: [String], problem: HostedProblem?, parts: HostedParts? = nil, follower: RequestQueue? = nil) {
+    package init(
+        _ words: [String], problem: HostedProblem?, parts: HostedParts? = nil, follower: RequestQueue? = nil,
+        modelFolder: String? = nil
+    ) {
+        self.modelFolder = modelFolder
         self.follower = follower
         commandLine = ["relaxed"] + words
         self.problem = problem
@@ -151,6 +158,14 @@ package final class Host: Console {
     func keep(_ index: Int, _ parameters: [Float]) {
         let run = Run(parameters: parameters, serial: problem?.serial ?? 0)
         models.withLock { $0[index] = run }
+    }
+
+    /// Writes the model of a finished run to the host's folder. A failure costs only this file.
+    func write(_ index: Int, _ result: TrainingResult, of rows: any TrainingRows) {
+        guard let modelFolder, result.record.status != .diverged else { return }
+        do { try rows.writeForPredicting(result.parameters, to: "\(modelFolder)/\(index)") } catch {
+            note(Note(warning: "a run cannot predict: \(Relaxed.line(of: error))"))
+        }
     }
 
     /// Publishes the finished runs, each with the index that `keep` was given.

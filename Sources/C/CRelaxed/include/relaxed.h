@@ -59,8 +59,8 @@ int relaxed_describe(char *text, size_t capacity, size_t *length);
 
 // MARK: Jobs
 
-/// A handle of a job: one command line of train, staleness, report or bench, on its own threads. 0 is never a
-/// handle.
+/// A handle of a job: one command line of train, staleness, predict, report or bench, on its own threads. 0 is
+/// never a handle.
 typedef uint64_t relaxed_job;
 
 /// A model whose gradients and losses the caller computes. Fields that are 0 or null have their defaults.
@@ -335,6 +335,9 @@ typedef struct relaxed_additions {
     const char *fingerprint;
     /// Whether the job also sends RELAXED_PLAN and the calls that follow it in `relaxed_call_kind`.
     int32_t follows_runs;
+    /// For a built-in model: a folder that gets a file for `predict` from each run that has not diverged. The file's name
+    /// is the run's index in the plan, counted from 0. It is complete before the run's RELAXED_FINISHED.
+    const char *model_folder;
 } relaxed_additions;
 
 /// Like `relaxed_job_start`, with additional inputs. If such a job is cancelled during a run of your problem, that run
