@@ -80,6 +80,27 @@ package struct TextFile: ~Copyable {
         return bytes
     }
 
+    /// Like `TextLines.contents`, but decompresses the file if it is compressed.
+    package static func decompressed(_ path: String, expected: String, atMost limit: Int) throws(InputError) -> (
+        name: String, bytes: [UInt8]
+    ) {
+        let file = try TextFile(path, expected: expected)
+        let (decoder, isPlainFile) = try file.decoder()
+        if isPlainFile { return try TextLines.contents(of: path, expected: expected, atMost: limit) }
+        let block = try PageBuffer<UInt8>(count: 1 << 16)
+        var bytes: [UInt8] = []
+        while case let count = unsafe try decoder.read(into: block.pointer, capacity: block.count), count > 0 {
+            let total = bytes.count + count
+            if total > limit { throw InputError(at: file.name, found: "more than \(limit) bytes", expected: expected) }
+            if total > bytes.capacity {
+                try TextLines.requireMemory(2 * total, toRead: file.name)
+                bytes.reserveCapacity(2 * total)
+            }
+            unsafe bytes.append(contentsOf: UnsafeBufferPointer(start: block.pointer, count: count))
+        }
+        return (file.name, bytes)
+    }
+
     /// The bytes of a large regular file and a zero byte, read by all cores. Nil if the file is small or a read fails.
     private func readInBlocks() -> [UInt8]? {
         let size = Int(status.st_size)
