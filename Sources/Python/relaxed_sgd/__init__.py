@@ -17,6 +17,7 @@ from ._processes import process
 
 if TYPE_CHECKING:
     from ._codec import Codec, ErrorFeedback
+    from ._data.model import Model
     from ._keywords import keywords
     from ._own.algorithm import Algorithm
     from ._own.worker import Worker
@@ -35,6 +36,7 @@ __all__ = [
     "Benchmark",
     "Codec",
     "ErrorFeedback",
+    "Model",
     "Point",
     "Problem",
     "Run",
@@ -56,6 +58,7 @@ _MODULES = {
     "Benchmark": "_studies.bench",
     "Codec": "_codec",
     "ErrorFeedback": "_codec",
+    "Model": "_data.model",
     "Point": "_point",
     "Problem": "_problem",
     "Run": "_runs",

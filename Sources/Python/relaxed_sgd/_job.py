@@ -7,6 +7,7 @@ import json
 import os
 import weakref
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -50,6 +51,7 @@ class Job:
         *,
         reports_points: bool = False,
         fingerprints: Sequence[str] = ("",),
+        model_folder: Path | None = None,
     ) -> None:
         """Starts the job. `fingerprints` has the problem's, then one for each part."""
         for part, fingerprint in zip(parts, fingerprints[1:]):
@@ -63,6 +65,7 @@ class Job:
             reports_points=reports_points,
             fingerprint=fingerprints[0].encode(),
             follows_runs=bool(fingerprints[0]),
+            model_folder=None if model_folder is None else os.fsencode(model_folder),
             details=(c.CPartDetails * len(own))(*(p.details for p in parts)),
         )
         if problem is not None:

@@ -11,7 +11,7 @@ import functools
 import inspect
 import re
 import textwrap
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -100,6 +100,12 @@ def declared(verb: str) -> dict[str, Option]:
         if verb in option["help"]
         for name in [option["name"], *option["otherNames"]]
     }
+
+
+def first_unknown(keywords: Iterable[str], verb: str) -> str | None:
+    """The error message for the first keyword that the verb does not have, if any."""
+    others = [k for k in keywords if k not in declared(verb) and k not in _own(verb)]
+    return unknown(others[0], verb) if others else None
 
 
 def unknown(keyword: str, verb: str) -> str:

@@ -136,6 +136,7 @@ class CAdditions(ctypes.Structure):
         ("shape_count", c_int64),
         ("fingerprint", c_char_p),
         ("follows_runs", c_int32),
+        ("model_folder", c_char_p),
     )
 
 

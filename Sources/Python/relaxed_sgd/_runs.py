@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import html
 import inspect
 import itertools
@@ -27,6 +28,9 @@ from ._torch_problem import TorchProblem
 
 if TYPE_CHECKING:
     import pandas
+    from numpy.typing import NDArray
+
+    from ._data.model import Model
 
 # The columns of a study's table that the frame of its runs repeats.
 _OF_STUDY = "speedUp", "pricePercent", "stalenessCostPercent", "rowsNeeded", "sooner"
@@ -49,11 +53,13 @@ class Run:
         problem: TorchProblem | None,
         snapshot: Snapshot | None = None,
         clients: Sequence[dict[str, Any]] = (),
+        model_file: bytes | None = None,
     ) -> None:
         self.record = record
         self.parameters = parameters
         self.clients = list(clients)
         self._problem, self._snapshot = problem, snapshot
+        self._model_file = model_file
 
     @property
     def algorithm(self) -> str:
@@ -80,6 +86,26 @@ class Run:
         """The notes and warnings of the record, with keywords in place of options."""
         return [respell(note["text"]) for note in self.record.get("notes", ())]
 
+    @functools.cached_property
+    def model(self) -> Model:
+        """The trained built-in model, with `predict`, `classes` and `weights`."""
+        from ._data.model import Model
+
+        if self.status == "diverged":
+            raise ValueError("the run has diverged, so it has no model")
+        if self._model_file is None:
+            raise ValueError(
+                "the run has no built-in model; only train keeps one, from a path,"
+                " a data frame or arrays, and earlier versions did not save it"
+            )
+        return Model._of(self._model_file)
+
+    def predict(
+        self, rows: Any, *, write: str = "labels", **options: Any
+    ) -> NDArray[Any]:
+        """Returns the built-in model's prediction for each row. See `Model.predict`."""
+        return self.model.predict(rows, write=write, **options)
+
     def load_into(self, model: Any, *, client: Any = None) -> None:
         """Writes the parameters, and buffers that suit them, into a PyTorch model.
 
@@ -105,19 +131,23 @@ class Run:
     def __reduce__(self) -> tuple[Any, ...]:
         # Do not pickle the problem, because it would include the model and all its
         # data.
-        return Run, (self.record, self.parameters, None, self._snapshot, self.clients)
+        kept = self._snapshot, self.clients, self._model_file
+        return Run, (self.record, self.parameters, None, *kept)
 
     def _as_data(self) -> tuple[Any, ...]:
         return (
             json.dumps([self.record, self.clients], default=str),
             self.parameters,
             self._snapshot,
+            self._model_file,
         )
 
     @staticmethod
     def _from_data(data: tuple[Any, ...]) -> Run:
         record, clients = json.loads(data[0])
-        return Run(record, data[1], None, data[2], clients)
+        # Earlier versions saved no model.
+        model_file = next((own for own in data[3:] if isinstance(own, bytes)), None)
+        return Run(record, data[1], None, data[2], clients, model_file)
 
     def _kept_point(self) -> dict[str, Any]:
         return _comparison.kept_point(self.record)
@@ -199,7 +229,8 @@ def _followed_by(text: str, notes: Sequence[str], kind: str = "note") -> str:
 class Runs(Sequence[Run]):
     """The runs of one call. They print as the command's table, followed by its notes.
 
-    `a + b` joins the runs of two calls, for one table, plot or report.
+    `a + b` joins the runs of two calls, for one table, plot or report. A slice has
+    the table of its own runs.
     """
 
     # The record files of other calls whose runs were added with `+`.
@@ -218,9 +249,17 @@ class Runs(Sequence[Run]):
     @overload
     def __getitem__(self, index: int) -> Run: ...
     @overload
-    def __getitem__(self, index: slice) -> list[Run]: ...
-    def __getitem__(self, index: int | slice) -> Run | list[Run]:
-        return self._runs[index]
+    def __getitem__(self, index: slice) -> Runs: ...
+    def __getitem__(self, index: int | slice) -> Run | Runs:
+        if not isinstance(index, slice):
+            return self._runs[index]
+        from ._studies.records import with_runs
+
+        runs = self._runs[index]
+        content = with_runs(json.loads(self._records or "{}"), [r.record for r in runs])
+        return (
+            Runs(runs, "", json.dumps(content))._with_table()._with_notes(self._notes)
+        )
 
     def __add__(self, other: Runs) -> Runs:
         if not isinstance(other, Runs):

@@ -7,6 +7,7 @@ import math
 import zlib
 from collections import defaultdict
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any, Protocol
 
 import numpy as np
@@ -61,6 +62,8 @@ class Session:
         self.problem, self.parts, self.callback = problem, parts, callback
         self.follower: Follower
         self.observer = Observer()
+        # The folder to which the library writes each run's built-in model.
+        self.model_folder: Path | None = None
         # Whether each worker's thread computes on one core.
         self.limits_threads = True
         # The state of each run, by its serial number. Only the caller's thread adds
@@ -89,9 +92,9 @@ class Session:
             if self._has_raced_for_numbers(record):
                 record.update(deterministic=False, variesBy="threads")
             add_notes(record, self.notes())
-            self.follower.add(
-                call.number, self.run(record, x, serial, with_figures=True)
-            )
+            run = self.run(record, x, serial, with_figures=True)
+            run._model_file = self._take_model_file(call.number)
+            self.follower.add(call.number, run)
         elif call.kind == c.BEGIN:
             # Simulated workers share one generator and so draw different numbers.
             # Separate processes need their number in the seed to do the same.
@@ -119,6 +122,14 @@ class Session:
             write(labels, call.values)
             return Answer(number=True)
         return Answer()
+
+    def _take_model_file(self, place: int) -> bytes | None:
+        file = self.model_folder and self.model_folder / str(place)
+        if not (file and file.exists()):
+            return None
+        content = file.read_bytes()
+        file.unlink()
+        return content
 
     def _has_raced_for_numbers(self, record: Any) -> bool:
         """Whether threads may have drawn random numbers in an unpredictable order.

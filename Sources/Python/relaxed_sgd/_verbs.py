@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 from . import _keywords, _options, _processes, _randomness
 from . import _library as c
 from ._arrays import as_count
-from ._data_files import aligned, as_tables, path_of
+from ._data.files import paths_for_training
 from ._job import Job
 from ._own.parts import Parts
 from ._problem import Problem
@@ -66,6 +66,9 @@ def train(data: Any = None, **options: Any) -> Runs:
         ValueError: An option or the data is unusable. The message names the keyword.
             Any exception of a run has the attribute `runs`, with the results so far.
     """
+    # Raise here, so that the traceback of a typo is short.
+    if message := _keywords.first_unknown(options, "train"):
+        raise ValueError(message)
     return _run("train", data, options)
 
 
@@ -74,6 +77,8 @@ def staleness(data: Any = None, **options: Any) -> Runs:
 
     It takes the same arguments as `train`.
     """
+    if message := _keywords.first_unknown(options, "staleness"):
+        raise ValueError(message)
     return _run("staleness", data, options)
 
 
@@ -204,9 +209,9 @@ def _run_study(
     )
     study.warnings += code.failures
     with contextlib.closing(study), contextlib.ExitStack() as stack:
-        folder, files, operands = stack.enter_context(
-            _data_files(data, given.get("test"), given.get("label"))
-        )
+        folder, files, operands = stack.enter_context(_data_files(data, given))
+        if folder and verb == "train":
+            session.model_folder = Path(folder)
 
         def words(named: dict[str, Any]) -> list[str]:
             return [verb, *_options.words(verb, {**named, **files}), *operands]
@@ -261,24 +266,17 @@ def _check_modules(caller: _Caller, code: Code) -> None:
 
 @contextlib.contextmanager
 def _data_files(
-    data: Any, test: Any, label: Any
+    data: Any, given: Mapping[str, Any]
 ) -> Iterator[tuple[str, dict[str, Any], list[str]]]:
     """Yields the folder of temporary files, options such as `test`, and the data's words."""
     if isinstance(data, Problem):
-        if test is not None:
+        if given.get("test") is not None:
             raise ValueError("test: give the test rows to the Problem or TorchProblem")
         yield "", {}, []
         return
     with tempfile.TemporaryDirectory(prefix="relaxed-") as name:
-        folder = Path(name)
-        data, test, files = as_tables(data, aligned(test, data), label)
-        if test is not None:
-            files["test"] = path_of(test, "test", folder)
-        yield (
-            name + os.sep,
-            files,
-            [] if data is None else ["--", path_of(data, "data", folder)],
-        )
+        path, files = paths_for_training(data, given, Path(name))
+        yield name + os.sep, files, [] if path is None else ["--", path]
 
 
 def _without_temporary_files(message: str, folder: str) -> str:
@@ -336,6 +334,7 @@ def _runs_of(
                 parts.all,
                 reports_points=bool(session.callback),
                 fingerprints=study.code.fingerprints,
+                model_folder=session.model_folder,
             )
             try:
                 serve(job, session, show_progress)

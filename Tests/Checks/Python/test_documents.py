@@ -69,7 +69,8 @@ def test_the_manual(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     run_examples(ROOT / "Sources/RelaxedSGD/RelaxedSGD.docc/Python.md", {})
     files = {file.name for file in tmp_path.iterdir()}
-    assert files == {"runs.html", "loss.svg", "runs.json", "runs.json.runs"}
+    of_runs = {"runs.html", "loss.svg", "runs.json", "runs.json.runs"}
+    assert files == {"rich.model", "new.csv", *of_runs}
 
 
 def test_pandas_reads_the_files_of_the_guide(tmp_path, monkeypatch):

@@ -40,6 +40,23 @@ def test_runs_are_a_sequence_that_prints_as_the_table(runs):
     )
 
 
+def test_a_slice_has_the_table_and_the_report_of_its_runs(runs, tmp_path):
+    rest = runs[1:]
+    assert isinstance(rest, rs.Runs) and len(rest.to_pandas()) == 2
+    assert "period=16" in str(rest) and "asgd" not in str(rest)
+    rest.report(tmp_path / "rest.svg", figure="loss-epochs")
+    figure = (tmp_path / "rest.svg").read_text()
+    assert "16" in figure and "asgd" not in figure
+    assert list(runs[:1] + rest + runs[:0]) == list(runs)
+
+
+@pytest.mark.parametrize("verb", [rs.train, rs.staleness])
+def test_a_mistyped_keyword_has_a_short_traceback(verb):
+    with pytest.raises(ValueError, match="did you mean step_size") as caught:
+        verb(stepsize=1)
+    assert len(caught.traceback) == 2
+
+
 def test_a_notebook_shows_the_name_as_text(runs):
     page = runs._repr_html_()
     assert "&lt;script&gt;" in page and "<script>" not in page

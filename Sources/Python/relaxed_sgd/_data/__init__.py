@@ -1,0 +1,1 @@
+"""Passes arrays and data frames to the library, and reads its models."""

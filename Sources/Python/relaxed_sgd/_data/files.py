@@ -1,0 +1,287 @@
+"""Writes arrays and data frames to temporary files, which the library then reads."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from .._arrays import as_numbers
+from .frames import is_frame, names_of, write_frame
+from .model_file import ModelFile
+
+# The array of an NPZ file that names its columns. See ArrayNames.swift.
+_NAMES = "relaxed-frame"
+_FOR_TABLES = "label ignore category missing sparse hash factors columns format".split()  # noqa: SIM905
+
+
+def paths_for_training(
+    data: Any, given: Mapping[str, Any], folder: Path
+) -> tuple[str | None, dict[str, Any]]:
+    """The path of the data, and the keywords to add or replace, such as `test`."""
+    label: Any = given.get("label")
+    test = given.get("test")
+    if is_frame(data) and np.ndim(label) > 0 and len(label) == len(data):
+        raise ValueError(
+            "label: found labels, expected the name of a column; or pass (frame, labels)"
+        )
+    sets = {"data": data, "test": _aligned(test, data)}
+    pairs = [keyword for keyword, own in sets.items() if _has_frame(own)]
+    start = _model_at(given.get("model_in")) if pairs or is_frame(data) else None
+    options: dict[str, Any] = {}
+    for keyword in pairs:
+        sets[keyword] = sets[keyword][0], _labels(sets[keyword], keyword, given)
+    are_tables = any(map(is_frame, sets.values())) or bool(
+        pairs and not _may_be_arrays(sets, given, start)
+    )
+    if pairs and are_tables:
+        if label is None:
+            label = options["label"] = _label_name(sets[pairs[0]])
+        for keyword in pairs:
+            sets[keyword] = _labelled(sets[keyword], keyword, str(label))
+    decimal = "."
+    if are_tables:
+        label = start.label if start and label is None else label
+        decimal = _decimal(given, start, options)
+
+    def path(keyword: str) -> str:
+        own, file = sets[keyword], folder / keyword
+        if is_frame(own):
+            write_frame(own, keyword, file, label=label, decimal=decimal)
+            return str(file)
+        has_names = start is None and "data" in pairs and keyword in pairs
+        return _path_of(own, keyword, folder, has_names=has_names)
+
+    if test is not None:
+        options["test"] = path("test")
+    return None if data is None else path("data"), options
+
+
+def path_for_predicting(
+    rows: Any, model: ModelFile, given: Mapping[str, Any], folder: Path
+) -> tuple[str, dict[str, Any]]:
+    """The path of the rows, and the keywords with which to read it."""
+    options = dict(given)
+    # Two rows of numbers are no pair.
+    if _is_pair(rows) and np.ndim(rows[0]) > 1:
+        rows = rows[0]
+    if _is_path(rows):
+        return _path_of(rows, "rows", folder), options
+    file = folder / "rows"
+    # A model has no rules for tables if it was trained on arrays.
+    if is_frame(rows) and (model.columns or model.reading.get("table")):
+        if model.columns and set(model.columns) <= set(names_of(rows)):
+            rows = rows.loc[:, np.isin(names_of(rows), model.columns)]
+        write_frame(rows, "rows", file, decimal=_decimal(given, model, options))
+    elif hasattr(rows, "tocsr"):
+        _write_libsvm(rows.tocsr(copy=True), np.zeros(rows.shape[0]), file)
+    elif (numbers := _numbers(rows, "rows")).ndim < 2:
+        raise ValueError(
+            f"rows: found the shape {numbers.shape}, expected (rows, columns)"
+        )
+    else:
+        _write_arrays({"x": numbers}, file)
+    return str(file), options
+
+
+def _is_path(data: Any) -> bool:
+    return isinstance(data, (str, os.PathLike))
+
+
+def _is_pair(data: Any) -> bool:
+    return isinstance(data, (tuple, list)) and len(data) == 2
+
+
+def _has_frame(data: Any) -> bool:
+    return _is_pair(data) and is_frame(data[0])
+
+
+def _model_at(path: Any) -> ModelFile | None:
+    """None unless the path has a model. The library reports what is wrong with it."""
+    errors = OSError, ValueError, LookupError, TypeError, AttributeError
+    with contextlib.suppress(*errors):
+        if _is_path(path) and os.path.isfile(path):
+            return ModelFile.of(Path(path).read_bytes())
+    return None
+
+
+def _decimal(
+    given: Mapping[str, Any], model: ModelFile | None, options: dict[str, Any]
+) -> str:
+    """The decimal mark for a frame's numbers. It is the one that its strings have."""
+    if given.get("decimal") is None and model is not None and model.decimal == ",":
+        options["decimal"] = ","
+        return ","
+    return "," if given.get("decimal") == "," else "."
+
+
+def _suits_array(dtype: Any) -> bool:
+    return isinstance(dtype, np.dtype) and dtype.kind in "fiub" and dtype.itemsize <= 8
+
+
+def _may_be_arrays(
+    sets: Mapping[str, Any], given: Mapping[str, Any], start: ModelFile | None
+) -> bool:
+    """Whether the pairs with frames can be passed as arrays, which is much faster."""
+    pairs = list(filter(_has_frame, sets.values()))
+    types = [own for frame, labels in pairs for own in (*frame.dtypes, labels.dtype)]
+    if not all(map(_suits_array, types)):
+        return False
+    if start is not None:
+        return not start.reading.get("table") and start.columns is None
+    if any(given.get(keyword) is not None for keyword in _FOR_TABLES):
+        return False
+    has_array = any(_is_pair(own) and not _has_frame(own) for own in sets.values())
+    if has_array or not _has_frame(sets["data"]):
+        return True
+    group = str(given.get("partition")).partition(":")[2]
+    has_named_groups = group in names_of(sets["data"][0]) and not group.isdigit()
+    # The hinge loss has sparse rows, which keep their names only if they come from a table.
+    if has_named_groups or "hinge" in str(given.get("objective")):
+        return False
+    return all(_is_plain(frame) and not labels.hasnans for frame, labels in pairs)
+
+
+def _is_plain(frame: Any) -> bool:
+    """Whether a frame of numbers means the same as an array and as a table."""
+    names = names_of(frame)
+    if frame.columns.nlevels > 1 or len({*names, ""}) <= len(names):
+        return False
+    for name, (_, column) in zip(names, frame.items()):
+        kind = column.dtype.kind
+        may_number_rows = kind in "iu" and column.is_unique
+        if name != name.strip() or kind == "b" or may_number_rows:
+            return False
+        if kind == "f" and np.isinf(column.to_numpy()).any():
+            return False
+    return True
+
+
+def _labels(pair: Any, keyword: str, given: Mapping[str, Any]) -> Any:
+    """The labels of a frame as a series that keeps their type."""
+    import pandas
+
+    frame, labels = pair
+    if is_frame(labels) and labels.shape[1] == 1:
+        labels = labels.iloc[:, 0]
+    if np.shape(labels) not in ((len(frame),), (len(frame), 1)):
+        raise ValueError(
+            f"{keyword}: found {len(frame)} rows and labels of the shape"
+            f" {tuple(np.shape(labels))}, expected one label for each row"
+        )
+    types = pandas.Series, pandas.Index, pandas.api.extensions.ExtensionArray
+    labels = pandas.Series(
+        labels if isinstance(labels, types) else np.ravel(np.asarray(labels))
+    )
+    asks_for_numbers = "squared" in str(given.get("objective")) or str(
+        given.get("positive")
+    ) in ("0", "1")
+    # The labels of a test array are read as numbers, too.
+    asks_for_numbers |= _is_pair(given.get("test")) and not _has_frame(given["test"])
+    return labels.astype(int) if labels.dtype == bool and asks_for_numbers else labels
+
+
+def _label_name(pair: Any) -> str:
+    """The name of a series of labels, or else one that no column has."""
+    name = pair[1].name
+    name = name if isinstance(name, str) and name.isidentifier() else "label"
+    while name in names_of(pair[0]):
+        name += "_"
+    return name
+
+
+def _labelled(pair: Any, keyword: str, name: str) -> Any:
+    frame = pair[0].reset_index(drop=True)
+    if name in names_of(frame):
+        raise ValueError(
+            f"{keyword}: found labels and a column {name!r}, expected one of the two"
+        )
+    # Rows and labels belong together by their position, not by the frame's index.
+    return frame.assign(**{name: pair[1].reset_index(drop=True)})
+
+
+def _aligned(test: Any, data: Any) -> Any:
+    """Reorders the test columns to match the training columns, if both have names."""
+    if not all(_is_pair(own) and hasattr(own[0], "columns") for own in (test, data)):
+        return test
+    wanted, found = list(data[0].columns), list(test[0].columns)
+    if missing := [name for name in wanted if name not in found]:
+        raise ValueError(
+            f"test: found no column {missing[0]!r}, expected those of the training rows"
+        )
+    return test if wanted == found else (test[0][wanted], test[1])
+
+
+def _numbers(rows: Any, keyword: str) -> Any:
+    # pandas would make objects of booleans next to numbers.
+    if is_frame(rows) and {own.kind for own in rows.dtypes} > {"b"}:
+        rows = rows.astype({n: "i1" for n, own in rows.dtypes.items() if own == bool})
+    return as_numbers(rows, keyword)
+
+
+def _path_of(data: Any, keyword: str, folder: Path, *, has_names: bool = False) -> str:
+    """Returns `data` if it is a path, or else writes the pair to `folder`."""
+    if _is_path(data):
+        path = os.fsdecode(data)
+        if "\0" in path:
+            raise ValueError(f"{keyword}: found a null character in {path!r}")
+        return path
+    if not _is_pair(data):
+        raise ValueError(
+            f"{keyword}: found {type(data).__name__}, expected a path, a pair of arrays"
+            " (rows, labels), a data frame of pandas"
+            + (" or a Problem" if keyword == "data" else "")
+        )
+    is_sparse = hasattr(data[0], "tocsr")
+    rows = data[0].tocsr(copy=True) if is_sparse else _numbers(data[0], keyword)
+    labels = as_numbers(data[1], keyword)
+    if (
+        labels.shape[:1] != rows.shape[:1]
+        or labels.ndim == 0
+        or labels.size != len(labels)
+    ):
+        raise ValueError(
+            f"{keyword}: found rows of the shape {rows.shape} and labels of the shape"
+            f" {labels.shape}, expected one label for each row"
+        )
+    # Name the file after the keyword, so that the library's messages and tables show
+    # that name. The library detects the format itself.
+    file = folder / keyword
+    if is_sparse:
+        _write_libsvm(rows, labels.ravel(), file)
+        return str(file)
+    arrays = {"x": rows, "y": labels.ravel()}
+    if has_names:
+        names = {
+            "columns": names_of(data[0]),
+            "label": _label_name(data),
+            "classes": ["False", "True"] if labels.dtype == bool else None,
+        }
+        arrays[_NAMES] = np.frombuffer(json.dumps(names).encode(), np.uint8)
+    _write_arrays(arrays, file)
+    return str(file)
+
+
+def _write_arrays(arrays: Mapping[str, Any], file: Path) -> None:
+    contiguous: Any = {name: np.ascontiguousarray(own) for name, own in arrays.items()}
+    try:
+        with file.open("wb") as stream:
+            np.savez(stream, **contiguous)
+    except ValueError as error:
+        # After Ctrl-C, NumPy can fail to close its archive, which hides the interrupt.
+        if isinstance(error.__context__, KeyboardInterrupt):
+            raise error.__context__ from None
+        raise
+
+
+def _write_libsvm(rows: Any, labels: Any, file: Path) -> None:
+    rows.sum_duplicates()
+    with file.open("w") as stream:
+        for label, start, end in zip(labels.tolist(), rows.indptr, rows.indptr[1:]):
+            pairs = zip(rows.indices[start:end].tolist(), rows.data[start:end].tolist())
+            print(f"{label:.9g}", *(f"{j + 1}:{v:.9g}" for j, v in pairs), file=stream)

@@ -1,0 +1,114 @@
+"""Writes a data frame as a table whose first line declares the columns.
+
+DeclaredColumns.swift describes that line. The rows are as `to_csv` writes them, so that
+a frame and its CSV file give a model the same values.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from .._runs import warn
+
+_MARK = "#relaxed-frame:"
+_MISSING_WORDS = {"", "na", "n/a", "nan", "null", "?"}
+_NESTED = re.compile(r"(large_|fixed_size_)?list|struct|map")
+# Until this year, some time zones had offsets with seconds, which ISO 8601 lacks.
+_LAST_YEAR_OF_ODD_ZONES = 1972
+
+
+def is_frame(data: Any) -> bool:
+    return hasattr(data, "to_csv") and hasattr(data, "columns")
+
+
+def names_of(frame: Any) -> list[str]:
+    return [str(name) for name in frame.columns]
+
+
+def write_frame(
+    frame: Any, keyword: str, file: Path, *, label: Any = None, decimal: str = "."
+) -> None:
+    """Raises a ValueError that names a column if its type has no meaning for a model."""
+    import pandas
+
+    if frame.columns.nlevels > 1:
+        raise ValueError(
+            f"{keyword}: found columns with {frame.columns.nlevels} levels of names,"
+            " expected one name for each column"
+        )
+    names = names_of(frame)
+    if not names:
+        raise ValueError(f"{keyword}: found a frame without columns, expected rows")
+    columns, letters = {}, ""
+    for k, name in enumerate(names):
+        place = f"{keyword}: column {name!r}"
+        column = frame.iloc[:, k].reset_index(drop=True)
+        if isinstance(column.dtype, pandas.SparseDtype):
+            column = column.sparse.to_dense()
+        if str(column.dtype).startswith(("category", "dictionary", "interval")):
+            columns[k] = _category_names(column, place)
+            letters += "c"
+        else:
+            columns[k] = _values(column, place, is_label=name == str(label))
+            letters += "-"
+    quoted = ['"' + name.replace('"', '""') + '"' for name in names]
+    with file.open("w", encoding="utf-8", newline="") as stream:
+        print(_MARK + letters, *quoted, sep=",", file=stream)
+        table = pandas.DataFrame(columns, copy=False)
+        table.to_csv(stream, index=False, header=False, decimal=decimal)
+
+
+def _category_names(column: Any, place: str) -> Any:
+    if str(column.dtype).startswith("dictionary"):
+        column = column.astype(object)
+    column = column.astype("category")
+    names = list(column.cat.categories.astype(str))
+    lost = [name for name in names if name.strip().lower() in _MISSING_WORDS]
+    # A model learns the meaning of "missing", so a single such category keeps its own.
+    if len(lost) + column.hasnans > 1:
+        warn(f"{place} has the category {lost[0]!r}, which is read as a missing value")
+    # A missing value has the code -1.
+    return np.array([*names, None], object)[column.cat.codes.to_numpy()]
+
+
+def _values(column: Any, place: str, *, is_label: bool) -> Any:
+    import pandas
+
+    type_name, kind = str(column.dtype), column.dtype.kind
+    if kind == "c" or _NESTED.match(type_name):
+        raise ValueError(
+            f"{place}: found the type {type_name}, expected real numbers, booleans,"
+            " categories, dates, durations or strings"
+        )
+    # The library reads other periods as they are written, such as 2024-02.
+    if type_name.startswith(("period[Q", "period[W")):
+        return _dates(column.dt.start_time, place, is_label=is_label)
+    if kind == "M":
+        return _dates(column, place, is_label=is_label)
+    if kind == "m" and is_label:
+        return pandas.to_timedelta(column).dt.total_seconds() / 86_400
+    return column
+
+
+def _dates(column: Any, place: str, *, is_label: bool) -> Any:
+    import pandas
+
+    if is_label:
+        dates = pandas.to_datetime(column, utc=True).dt.tz_localize(None)
+        return (dates.to_numpy() - np.datetime64(0, "D")) / np.timedelta64(1, "D")
+    years = column.dt.year.dropna()
+    if years.empty:
+        return column
+    if years.min() < 1000 or years.max() > 9999:
+        raise ValueError(
+            f"{place}: found the years {years.min():.0f} to {years.max():.0f},"
+            " expected 1000 to 9999"
+        )
+    has_zone = getattr(column.dropna().iloc[0], "tzinfo", None) is not None
+    if has_zone and years.min() <= _LAST_YEAR_OF_ODD_ZONES:
+        return column.dt.tz_convert("UTC")
+    return column
