@@ -121,7 +121,7 @@ import Testing
     @Test func `lists may have blanks`() throws {
         try workspace.write(
             "t.csv", "a,b,c,y\n" + (0..<20).map { "\($0 % 3),\($0 % 4),\($0 % 5 > 0 ? "1" : "-"),\($0).5\n" }.joined())
-        let lists = "--ignore 'a, 2' --missing 'x , -' --hidden '2, 2' --seeds '4, 5' --algorithm 'sgd, minibatch-sgd'"
+        let lists = "--ignore 'a, 2' --missing 'x , -' --hidden '2, 2' --seeds '4, 5' --algorithm 'asgd, minibatch-sgd'"
         let outcome = try workspace.shell("relaxed train t.csv --label y --epochs 1 --workers 1 \(lists)")
         #expect(outcome.code == 0, "\(outcome.errors)")
     }

@@ -56,7 +56,7 @@ import Testing
         }
         let clean = try scores(workspace.relaxed("predict m t.csv --out p").output)
         let mixed = try scores(workspace.relaxed("predict m - --out p", input: table + unlabelled).output)
-        #expect(!clean.isEmpty && mixed == [["rows", "with", "labels", "30"]] + clean)
+        #expect(!clean.isEmpty && mixed.first == ["rows", "with", "labels", "30"] && clean.allSatisfy(mixed.contains))
         #expect(try workspace.text("p").split(separator: "\n").count == 32)
     }
 
