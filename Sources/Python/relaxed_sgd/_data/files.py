@@ -41,7 +41,8 @@ def paths_for_training(
     )
     if pairs and are_tables:
         if label is None:
-            label = options["label"] = _label_name(sets[pairs[0]])
+            usual = start.label if start else None
+            label = options["label"] = usual or _label_name(sets[pairs[0]])
         for keyword in pairs:
             sets[keyword] = _labelled(sets[keyword], keyword, str(label))
     decimal = "."

@@ -75,6 +75,10 @@ def test_a_frame_of_numbers_keeps_its_names(options, tmp_path):
     assert np.mean(run.predict(file) == labels) > 0.8
     (more,) = rs.train((rows.iloc[:, ::-1], labels), model_in=model, **OPTIONS)
     assert np.mean(more.predict(rows) == labels) > 0.8
+    rows.assign(area_=labels).to_csv(file, index=False)
+    assert (
+        rs.train(file, model_in=model, test=(rows, list(labels)), **OPTIONS)[0].loss < 1
+    )
     with pytest.raises(ValueError, match='^rows: .*expected a column "debt"'):
         run.predict(rows[["area"]])
 
