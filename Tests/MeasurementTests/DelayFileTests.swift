@@ -9,7 +9,7 @@ import Testing
 
     private func summary(_ text: String) throws -> (taus: [[UInt64]], notes: [String]) {
         var notes: [String] = []
-        let staleness = try StalenessSummary(readingDelays: scratch.file("f", text), notes: &notes)
+        let staleness = try StalenessSummary(delays: Array(text.utf8), name: scratch.file("f", text), notes: &notes)
         return (staleness.perWorker.map { $0.histogram.flatMap { repeatElement($0[0], count: Int($0[1])) } }, notes)
     }
 
@@ -51,6 +51,35 @@ import Testing
         ((0..<200).map { "\($0 / 20),\($0 % 7)\n" }.joined(), "column 1 is sorted like a key"),
     ]) func `a table that only resembles delays is refused`(text: String, found: String) {
         #expect(#expect(throws: InputError.self) { try summary(text) }?.found.hasPrefix(found) == true)
+    }
+
+    @Test(arguments: ["worker_id", "Thread ID", "rank", "local_rank", "tid", "workerIndex"])
+    func `the column of workers has several names`(name: String) throws {
+        #expect(try summary("\(name),tau\n7,1\n3,5\n7,2\n") == ([[5], [1, 2]], []))
+        #expect(try summary("\(name),read_version,write_version\n7,0,0\n3,0,1\n") == ([[1], [0]], []))
+        #expect(try summary("worker0,worker1\n1,5\n2,6\n").taus == [[1, 2], [5, 6]])
+    }
+
+    @Test(arguments: ["n", "updates", "N", "num_updates"]) func `a histogram may call its counts otherwise`(
+        name: String
+    )
+        throws
+    {
+        let found = try summary("tau,\(name)\n0,3\n1,2\n30,1\n")
+        #expect(found.taus == [[0, 0, 0, 1, 1, 30]] && found.notes[0].contains("number of updates with each delay"))
+        #expect(try summary("rank,\(name),tau\n0,2,4\n1,1,4\n").taus == [[4, 4], [4]])
+    }
+
+    @Test(arguments: [
+        "tau,hits\n0,3\n1,2\n2,9\n", "n,tau\n4,0\n4,1\n4,1\n", "loss,tau,times\n.5,0,3\n.4,1,\n.3,1,2\n",
+        "worker,readVersion,writeVersion,count\n0,0,0,5\n0,1,1,5\n0,2,2,5\n",
+    ]) func `a column that may hold counts is not ignored in silence`(text: String) throws {
+        let found = try summary(text)
+        #expect(found.taus[0].count == 3 && found.notes.count == 1 && found.notes[0].contains("one update"))
+    }
+
+    @Test func `steps, times and losses are no counts`() throws {
+        #expect(try summary("step,time,loss,tau\n1,1700000000,0.5,0\n2,1700000001,1,3\n") == ([[0, 3]], []))
     }
 
     @Test func `three columns are a log unless a header or their values say otherwise`() throws {
@@ -111,7 +140,10 @@ import Testing
 
     @Test func `damaged files are read or refused`() throws {
         var random = SplitMix(seed: 1)
-        let texts = Self.runs.map { $0.replacing("N", with: "2") } + ["1,4,2\n3,5,0\n", "rank,tau\n0,1\n", ",0\n0,4\n"]
+        let texts =
+            Self.runs.map { $0.replacing("N", with: "2") } + [
+                "1,4,2\n3,5,0\n", "rank,tau\n0,1\n", "tau,n\n0,1\n1,tau,n\n2,3\n", ",0\n0,4\n",
+            ]
         for round in 0..<300 {
             var text = Array(texts[round % texts.count])
             for _ in 0..<2 {

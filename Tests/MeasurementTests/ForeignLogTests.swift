@@ -5,8 +5,6 @@ import Testing
 
 /// Logs with very many workers, and logs of programs that were killed.
 @Suite struct ForeignLogTests {
-    private let scratch = try! Scratch()
-
     @Test(arguments: [UInt64(3), 2_047, 5_000, 1 << 30], [1, 10, 100, 997])
     func `a worker's figures are those of a recorder`(most: UInt64, count: Int) {
         var random = SplitMix(seed: most &+ UInt64(count))
@@ -37,12 +35,33 @@ import Testing
         let last = line(10_000)
         for length in 0...last.count {
             var notes: [String] = []
-            let path = try scratch.file("log", above + last.prefix(length))
-            let summary = try StalenessSummary(readingDelays: path, notes: &notes)
+            let text = above + last.prefix(length)
+            let summary = try StalenessSummary(delays: Array(text.utf8), name: "log", notes: &notes)
             let isWhole = length == 0 || length == last.count
             #expect(notes.isEmpty == isWhole, "\(last.prefix(length))")
             // Only a delay that may have lost a digit is kept.
             if header != "worker,tau" { #expect(summary.all.histogram == [[12, length == last.count ? 101 : 100]]) }
         }
+    }
+
+    @Test(
+        arguments: [
+            ("worker,readVersion,writeVersion", "0,100,112"), ("# worker readVersion writeVersion", "0 100 112"),
+            ("worker,tau", "0,12"), ("tau", "12"),
+        ], ["\n", "\r\n"])
+    func `joined logs lose only their cut lines`(form: (header: String, line: String), end: String) throws {
+        let whole = form.header + end + String(repeating: form.line + end, count: 3)
+        for length in 1...form.line.count {
+            var notes: [String] = []
+            let text = String(repeating: whole + form.line.prefix(length), count: 2) + whole
+            let summary = try StalenessSummary(delays: Array(text.utf8), name: "log", notes: &notes)
+            #expect(summary.all.histogram == [[12, 9]], "\(text)")
+            #expect(notes.count == 1 && notes[0].contains("line 5, \"\(form.line.prefix(length))\", and 1 more"))
+        }
+    }
+
+    @Test func `a cut line before another header is the one that the error names`() {
+        let text = "worker,readVersion,writeVersion\n0,0,0\n0,1,1worker,writeVersion,readVersion\n1,2,0\n"
+        #expect(#expect(throws: InputError.self) { try StalenessSummary(log: text) }?.place == "log:3")
     }
 }

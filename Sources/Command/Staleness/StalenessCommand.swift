@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import CommandOptions
+import Datasets
 import Experiments
 import Measurement
 import Planning
@@ -67,7 +68,9 @@ struct StalenessCommand: VerbCommand {
         }
         let output = try OutputPlan(given, inputs: [log])
         var notes: [String] = []
-        let staleness = try StalenessSummary(readingDelays: log, notes: &notes)
+        let (name, bytes) = try TextFile.decompressed(
+            log, expected: StalenessSummary.expectedDelays, atMost: StalenessSummary.mostBytes)
+        let staleness = try StalenessSummary(delays: bytes, name: name, notes: &notes)
         output.note(notes)
         var record = RunRecord(log: log, staleness)
         record.notes = notes.map { Note($0) }

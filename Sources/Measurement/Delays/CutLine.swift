@@ -1,13 +1,50 @@
-// Recognises the last line of a log whose program was killed while it wrote.
+// Recognises the last lines of logs whose programs were killed while they wrote.
 
 internal import Platform
 
 /// The last line of a log, if it has no line break and may be incomplete. A number that has lost digits is still a
 /// number, so only the lines above it can tell.
 enum CutLine {
+    /// Returns `text` without the lines that are cut off, and adds notes on them. It may be several joined logs.
+    static func removed(from text: ArraySlice<UInt8>, name: String, notes: inout [String]) -> ArraySlice<UInt8> {
+        withoutLast(withoutThoseBeforeHeaders(text, name: name, notes: &notes), name: name, notes: &notes)
+    }
+
+    /// `cat` puts the first line of the next log directly behind a line that is cut off. Line numbers do not change.
+    private static func withoutThoseBeforeHeaders(_ text: ArraySlice<UInt8>, name: String, notes: inout [String])
+        -> ArraySlice<UInt8>
+    {
+        guard let first = LogLine.all(in: text).first(where: { !$0.bytes.isEmpty }),
+            LogLine.text(first.bytes).contains(where: \.isLetter),
+            first.isComment || first.fields(separator: first.separator).allSatisfy({ Double(LogLine.text($0)) == nil })
+        else { return text }
+        let header = first.bytes
+        let cut = LogLine.all(in: text).compactMap { line -> LogLine? in
+            guard line.bytes.count > header.count, line.bytes.suffix(header.count) == header else { return nil }
+            let rest = line.bytes.dropLast(header.count)
+            let hasDigit = rest.contains { $0 &- 48 < 10 }
+            return hasDigit && !line.isComment ? LogLine(bytes: rest, number: line.number) : nil
+        }
+        guard let example = cut.first else { return text }
+        let more = cut.count > 1 ? ", and \(cut.count - 1) more" : ""
+        notes.append(
+            "\(name.printable): left out line \(example.number), \(LogLine.shown(example.bytes))\(more); a line "
+                + "without a line break before the next header may be cut off")
+        var kept = [UInt8]()
+        kept.reserveCapacity(text.count)
+        var start = text.startIndex
+        for line in cut {
+            kept += text[start..<line.bytes.startIndex]
+            start = line.bytes.endIndex
+        }
+        kept += text[start...]
+        return kept[...]
+    }
+
     /// Returns `text`, without its last line if that is clearly incomplete. Adds a note in that case, and also if the
     /// last number only may have lost digits.
-    static func removed(from text: ArraySlice<UInt8>, name: String, notes: inout [String]) -> ArraySlice<UInt8> {
+    private static func withoutLast(_ text: ArraySlice<UInt8>, name: String, notes: inout [String]) -> ArraySlice<UInt8>
+    {
         guard text.last != 10, text.last != 13 else { return text }
         // The first line of the suffix may itself be cut off.
         let tail = text.suffix(1 << 14)

@@ -7,7 +7,6 @@ internal import Platform
 struct DelayColumns {
     private static let delayNames: Set = ["tau", "delay", "staleness"]
     private static let workerNames: Set = ["worker", "rank", "thread"]
-    private static let countNames: Set = ["count", "counts", "frequency", "freq", "occurrences"]
     /// Names of columns that weight the lines, but do not say how many updates there were.
     private static let shareNames: Set = ["share", "fraction", "probability", "proportion", "percent", "weight"]
     /// The limit on the sum of all delays of a histogram, which keeps that sum from overflowing.
@@ -21,8 +20,10 @@ struct DelayColumns {
     private(set) var byWorker: [Int: [UInt64]] = [:]
     /// For a histogram, the number of updates with each delay of `byWorker`. Otherwise empty.
     private(set) var counts: [Int: [UInt64]] = [:]
+    /// A note on a column that was read as counts without being called so, or that may hold counts and was not used.
+    private(set) var note: String?
 
-    private let name: String
+    private var name: String
     private var header: [LogLine.Field] = []
     /// The number of fields in a line, and their separator; nil until the first line with fields has been read.
     private var form: (count: Int, separator: UInt8)?
@@ -30,11 +31,28 @@ struct DelayColumns {
     private var places: [Int] = []
     private var workerPlace: Int?
     private var countPlace: Int?
+    /// The unused columns in which all values so far could be counts.
+    private var possibleCounts: [Int] = []
     private var weightedSum = 0.0
 
     /// Skips empty lines, comments after `#`, and missing values: columns may differ in length.
     init(_ bytes: ArraySlice<UInt8>, name: String) throws(InputError) {
+        self = try Self(bytes, name: name, countPlace: nil)
+        guard countPlace == nil, let first = possibleCounts.first else { return }
+        let doubtful = LogColumns(header).doubtfulCount.flatMap { possibleCounts.contains($0) ? $0 : nil }
+        let column = LogLine.shown(header[doubtful ?? first])
+        // A histogram has each delay once.
+        if let doubtful, byWorker.values.allSatisfy({ Set($0).count == $0.count }) {
+            self = try Self(bytes, name: name, countPlace: doubtful)
+            note = "the column \(column) was read as the number of updates with each delay"
+        } else {
+            note = "each line was read as one update; if the column \(column) counts updates, call it count"
+        }
+    }
+
+    private init(_ bytes: ArraySlice<UInt8>, name: String, countPlace: Int?) throws(InputError) {
         self.name = name
+        self.countPlace = countPlace
         // Each field takes 8 bytes, in an array that needs up to three times as much while it grows.
         let separators = bytes.count { $0 == 9 || $0 == 32 || $0 == 44 || $0 == 59 }
         try TextLines.requireMemory(24 * (separators + TextLines.lineCount(of: bytes)), toRead: name)
@@ -97,6 +115,10 @@ struct DelayColumns {
             if let number = LogLine.number(fields[place]) { return number }
             throw refusal(LogLine.shown(fields[place]), "a whole number from 0")
         }
+        possibleCounts.removeAll { place in
+            let isCount = LogLine.number(fields[place]).map { $0 < Self.leastTimeStamp }
+            return !(isCount ?? LogLine.isMissing(fields[place]))
+        }
         for place in places where !LogLine.isMissing(fields[place]) {
             let worker = try workerPlace.map(number) ?? place
             let tau = try number(place)
@@ -122,11 +144,12 @@ struct DelayColumns {
         guard isNumbered || areWords else { return false }
         header = fields
         let named = names.indices.filter { Self.delayNames.contains(names[$0]) }
-        workerPlace = names.firstIndex(where: Self.workerNames.contains)
+        workerPlace = LogColumns(fields).worker
         places = places.filter { $0 != workerPlace && !Self.indexNames.contains(names[$0]) }
         if named.count == 1 {
+            possibleCounts = places.filter { $0 != named[0] }
             places = named
-            countPlace = names.firstIndex(where: Self.countNames.contains)
+            countPlace = countPlace ?? LogColumns(fields).count
         }
         // Next to a column of workers, only one column can hold their delays.
         if workerPlace != nil && places.count > 1 || !Self.mayHoldDelays(places.map { names[$0] }) { places = [] }

@@ -23,10 +23,10 @@ package enum DelayTrace: Sendable, Equatable {
         if let run, kind != .json, kind != .histograms {
             throw InputError(at: name, found: "no runs for run=\(run) to choose from", expected: "a record")
         }
-        // A trace has no place for notes, so a last line that is cut off is an error.
+        // A trace has no place for notes, so a line that is cut off is an error.
         var notes: [String] = []
         if kind != .json, CutLine.removed(from: bytes, name: name, notes: &notes).count < bytes.count {
-            throw InputError(at: name, found: "a last line that is cut off", expected: "whole lines; remove that line")
+            throw InputError(at: name, found: "a line that is cut off", expected: "whole lines; remove that line")
         }
         switch kind {
         case .json: try self.init(StoredDelays.all(json: bytes, name: name), run: run, name: name)

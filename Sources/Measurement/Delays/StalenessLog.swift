@@ -5,9 +5,9 @@ public import Platform
 extension StalenessSummary {
     /// The format of a line.
     static let form = UpdateLogReader.columns.joined(separator: ",")
-    static let expectedDelays = "a line \(form) for each update, or columns of delays"
+    package static let expectedDelays = "a line \(form) for each update, or columns of delays"
     private static let mostWorkers = 1 << 16
-    private static let mostBytes = 1 << 32
+    package static let mostBytes = 1 << 32
     /// The maximum number of periods in `overTime`.
     private static let mostPeriods = 64
 
@@ -40,9 +40,9 @@ extension StalenessSummary {
         try self.init(log: Array(text.utf8)[...], name: name, notes: &notes)
     }
 
-    /// Reads a log as `init(readingLog:notes:)` does, or a plain file of delays: one column, or one for each worker.
-    package init(readingDelays path: String, notes: inout [String]) throws(InputError) {
-        let (name, all) = try TextLines.contents(of: path, expected: Self.expectedDelays, atMost: Self.mostBytes)
+    /// Reads the bytes of a log as `init(readingLog:notes:)` does, or of a plain file of delays: one column, or one for
+    /// each worker. Errors call it `name`.
+    package init(delays all: [UInt8], name: String, notes: inout [String]) throws(InputError) {
         let bytes = CutLine.removed(
             from: all[try ByteOrderMark.length(in: all, name: name)...], name: name, notes: &notes)
         switch DelayFile(bytes) {
@@ -84,6 +84,7 @@ extension StalenessSummary {
             let counts = columns.counts[ids[rank]]
             return (columns.byWorker[ids[rank]] ?? []).enumerated().map { ($1, counts?[$0] ?? 1) }
         }
+        if let note = columns.note { notes.append("\(name.printable): \(note)") }
         if columns.hasColumnForEachWorker {
             notes.append("\(name.printable): each column was read as the delays of one worker")
         }
@@ -97,7 +98,8 @@ extension StalenessSummary {
     }
 
     init(log bytes: ArraySlice<UInt8>, name: String, notes: inout [String]) throws(InputError) {
-        try self.init(UpdateLogReader.updates(in: bytes, name: name), name: name, notes: &notes)
+        let updates = try UpdateLogReader.updates(in: bytes, name: name, notes: &notes)
+        try self.init(updates, name: name, notes: &notes)
     }
 
     private init(_ logged: consuming [LoggedUpdate], name: String, notes: inout [String]) throws(InputError) {

@@ -23,11 +23,20 @@ struct UpdateLogReader {
     private var places = [0, 1, 2]
     private var header = columns
     private var hasHeader = false
+    /// The name of a column that seems to count updates.
+    private var countName: String?
 
     private init(name: String) { self.name = name }
 
     /// Returns the updates in the order of the file. Skips empty lines and comments after `#`.
     static func updates(in bytes: ArraySlice<UInt8>, name: String) throws(InputError) -> [LoggedUpdate] {
+        var notes: [String] = []
+        return try updates(in: bytes, name: name, notes: &notes)
+    }
+
+    static func updates(in bytes: ArraySlice<UInt8>, name: String, notes: inout [String]) throws(InputError)
+        -> [LoggedUpdate]
+    {
         var reader = UpdateLogReader(name: name)
         // Check the memory for the updates and for the copy of them that the caller sorts.
         let lines = TextLines.lineCount(of: bytes)
@@ -42,6 +51,10 @@ struct UpdateLogReader {
                 at: name, found: "columns without a header that look like time stamps",
                 expected: "counts of updates, or the header \(StalenessSummary.form)")
         }
+        if let column = reader.countName {
+            notes.append(
+                "\(name.printable): each line is one update, and the column \(TextLines.shown(column)) is not used")
+        }
         return updates
     }
 
@@ -52,9 +65,8 @@ struct UpdateLogReader {
 
     /// The position of each of `columns` if `fields` name all three, in any spelling such as `read_version`.
     static func places(in fields: [LogLine.Field]) -> [Int]? {
-        let words = fields.map(LogLine.word)
-        let found = columns.compactMap { words.firstIndex(of: $0.lowercased()) }
-        return found.count == 3 ? found : nil
+        // With a number, the line is a row that was cut off, followed by a header.
+        fields.contains { LogLine.number($0) != nil } ? nil : LogColumns(fields).ofUpdates
     }
 
     private mutating func read(_ line: LogLine) throws(InputError) -> LoggedUpdate? {
@@ -85,6 +97,7 @@ struct UpdateLogReader {
         guard let found = Self.places(in: fields) else { return false }
         places = found
         header = fields.map(LogLine.text)
+        countName = LogColumns(fields).count.map { header[$0] } ?? countName
         hasHeader = true
         return true
     }

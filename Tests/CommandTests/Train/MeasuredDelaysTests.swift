@@ -58,6 +58,12 @@ import Testing
             ["4 runs", "run=2 (asgd N = 5)"])
     }
 
+    @Test(arguments: ["log.gz", "- < log.gz"]) func `a log may be compressed`(file: String) throws {
+        try workspace.write("log", "worker_id,tau\n" + (0..<30_000).map { "\($0 % 2),\($0 % 5)\n" }.joined())
+        let plain = try workspace.relaxed("staleness --log log").output
+        #expect(try workspace.shell("gzip log; relaxed staleness --log \(file)").output == plain && !plain.isEmpty)
+    }
+
     /// The file is sparse and takes no room on disk. It must be refused because of its size alone.
     @Test(arguments: ["staleness --log huge", "report huge --out page.html", "staleness --log - < huge"])
     func `a file that does not fit into memory is refused in one line`(line: String) throws {

@@ -1,0 +1,40 @@
+// Recognises the columns of a log by their names.
+
+/// The names of a log's columns, in lower case and without marks such as `_`.
+struct LogColumns {
+    private static let workerWords = ["worker", "rank", "thread"]
+    private static let otherWorkerNames: Set<String> = {
+        let words = workerWords + ["process", "client", "localrank", "globalrank"]
+        let names = words.flatMap { word in ["", "id", "idx", "index", "no", "num", "number"].map { word + $0 } }
+        return Set(names + ["workerrank", "wid", "tid", "pid"])
+    }()
+    private static let countNames: Set = ["count", "counts", "cnt", "frequency", "freq", "occurrences"]
+    /// These may also name a counter, or the number of workers.
+    private static let doubtfulCountNames: Set = [
+        "n", "num", "number", "total", "size", "len", "samples", "updates", "nupdates", "numupdates",
+    ]
+
+    private let names: [String]
+
+    init(_ fields: [LogLine.Field]) {
+        names = fields.map { LogLine.text($0).lowercased().filter { $0.isLetter || $0.isNumber } }
+    }
+
+    /// The column with the worker, such as `worker`, `rank` or `thread_id`.
+    var worker: Int? {
+        names.firstIndex(of: "worker") ?? names.firstIndex(where: Self.workerWords.contains)
+            ?? names.firstIndex(where: Self.otherWorkerNames.contains)
+    }
+
+    /// The column that says how many updates each line stands for.
+    var count: Int? { names.firstIndex(where: Self.countNames.contains) }
+
+    /// A column whose name may mean the same as `count`.
+    var doubtfulCount: Int? { names.firstIndex(where: Self.doubtfulCountNames.contains) }
+
+    /// The columns of the worker, the read version and the write version; nil unless there are all three.
+    var ofUpdates: [Int]? {
+        let found = [worker, names.firstIndex(of: "readversion"), names.firstIndex(of: "writeversion")]
+        return found.contains(nil) ? nil : found.compactMap(\.self)
+    }
+}
