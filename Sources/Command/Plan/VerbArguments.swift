@@ -67,7 +67,7 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
             } else {
                 let values = try container.decode(Option<[String]>.self, forKey: key).wrappedValue
                 texts[name] = facts.separator.map { values.isEmpty ? nil : values.joined(separator: $0) } ?? values.last
-                if facts.takesList { texts[name] = texts[name]?.withoutBlanksAtCommas }
+                for mark in facts.listMarks { texts[name] = texts[name]?.withoutBlanks(around: mark) }
             }
         }
         result = Result { () throws(InputError) in try OptionGrid(texts, for: Command.verb) }
@@ -203,21 +203,22 @@ extension String {
 }
 
 extension OptionFacts {
-    /// Whether the value may be a list with commas. The titles of a legend are free text.
-    fileprivate var takesList: Bool {
+    /// The marks between the items, if the value may be a list. The titles of a legend are free text.
+    fileprivate var listMarks: [String] {
+        if name == "codec" { return [",", ";"] }
         let lists: Set = ["columns", "labels", "list", "names", "tokens", "widths"]
-        let others: Set = ["bandwidth", "codec", "collective", "seeds", "tensors", "workers"]
-        return name != "legend" && (valueName.map(lists.contains) == true || others.contains(name))
+        let others: Set = ["bandwidth", "collective", "seeds", "tensors", "workers"]
+        return name != "legend" && (valueName.map(lists.contains) == true || others.contains(name)) ? [","] : []
     }
 }
 
 extension String {
     /// `a,b` for `a, b`. Blanks between quotes stay.
-    fileprivate var withoutBlanksAtCommas: String {
+    fileprivate func withoutBlanks(around mark: String) -> String {
         let pieces = split(separator: "\"", omittingEmptySubsequences: false).enumerated().map { place, piece in
             var text = String(piece)
-            while place.isMultiple(of: 2), text.contains(", ") || text.contains(" ,") {
-                text = text.replacing(", ", with: ",").replacing(" ,", with: ",")
+            while place.isMultiple(of: 2), text.contains(mark + " ") || text.contains(" " + mark) {
+                text = text.replacing(mark + " ", with: mark).replacing(" " + mark, with: mark)
             }
             return text
         }
