@@ -134,7 +134,7 @@ def _sentences(notes: str) -> list[str]:
 def _typed(classes: list[str]) -> NDArray[Any]:
     """The classes as booleans or numbers if that loses nothing, otherwise as strings."""
     if sorted(classes) == ["False", "True"]:
-        return np.array(classes) == "True"
+        return np.array([name == "True" for name in classes])
     try:
         numbers = [int(c) if c.lstrip("-").isdigit() else float(c) for c in classes]
     except ValueError:
