@@ -73,9 +73,10 @@ public struct Advisor {
     private func candidates(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
         let all =
             if let algorithms {
-                try Candidate.running(algorithms, workers: workers, over: cost).filter(suitsModel)
+                try Candidate.running(algorithms, workers: workers, over: cost, parameters: advice.parameters).filter(
+                    suitsModel)
             } else {
-                try Candidate.all(workers: workers, over: cost)
+                try Candidate.all(workers: workers, over: cost, parameters: advice.parameters)
             }
         guard let codecs else { return all }
         return try Candidate.replacingCodecs(of: all, by: codecs)
@@ -96,7 +97,7 @@ public struct Advisor {
 
     /// The synchronous candidates. They are the baseline of the speed-ups, even if `algorithms` excludes them.
     private func exactCandidates(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
-        try Candidate.all(workers: workers, over: cost).filter { $0.relaxation == .none }
+        try Candidate.all(workers: workers, over: cost, parameters: advice.parameters).filter { $0.relaxation == .none }
     }
 
     /// Compares all candidates on one network, and returns them with the mildest relaxation first. `running` is the
@@ -294,7 +295,7 @@ public struct Advisor {
                 let seconds = try times(of: all)
                 let exact = try exactCandidates(workers: workers, over: network)
                 let exactSeconds = algorithms == nil ? Array(seconds.prefix(exact.count)) : try times(of: exact)
-                let best = runs == nil ? NetworkAdvice.choice(seconds) : NetworkAdvice.fastest(seconds)
+                let best = runs == nil ? Candidate.choice(among: all, seconds: seconds) : NetworkAdvice.fastest(seconds)
                 places.append(
                     Place(
                         workers: workers, network: network, winner: all[best], seconds: seconds[best],

@@ -76,6 +76,25 @@ public struct Candidate: Sendable, CustomStringConvertible {
         return [try Candidate(.none, "gradient-aggregation", collective: Hierarchy.name)] + all
     }
 
+    /// The same with the fastest plain exchange for a model of this size, if that is not one of the usual ones.
+    static func all(workers: Int, over cost: NetworkCost, parameters: Int) throws(InputError) -> [Candidate] {
+        var all = try all(workers: workers, over: cost)
+        let name = PlainExchange.fastest(workers: workers, floats: parameters, over: cost).name
+        let exact = all.filter { $0.relaxation == .none }
+        if !exact.contains(where: { $0.collective == name }) {
+            all.insert(try Candidate(.none, "gradient-aggregation", collective: name), at: exact.count)
+        }
+        return all
+    }
+
+    /// The index of the candidate to recommend for these times per gradient: see `NetworkAdvice.choice`. Synchronous
+    /// candidates all make the same steps, so among them the fastest wins.
+    package static func choice(among all: [Candidate], seconds: [Double]) -> Int {
+        let index = NetworkAdvice.choice(seconds)
+        guard all[index].relaxation == .none else { return index }
+        return PlainExchange.indexOfFastest(zip(all, seconds).map { $0.relaxation == .none ? $1 : .infinity })
+    }
+
     private static func hasEqualGroups(_ cost: NetworkCost, workers: Int) -> Bool {
         guard let groups = cost.links?.groups(workers: workers) else { return false }
         return (2..<max(2, workers)).contains(groups.count) && groups.allSatisfy { $0.count == groups[0].count }
@@ -117,9 +136,11 @@ public struct Candidate: Sendable, CustomStringConvertible {
     /// The candidates of `all` and `withLongPeriods` that run one of `algorithms`. An algorithm with settings replaces
     /// the candidates' settings. Throws if an algorithm has no candidate.
     package static func running(
-        _ algorithms: [Algorithm], workers: Int, over cost: NetworkCost
+        _ algorithms: [Algorithm], workers: Int, over cost: NetworkCost, parameters: Int = 1
     ) throws(InputError) -> [Candidate] {
-        let known = try all(workers: workers, over: cost) + withLongPeriods(workers: workers, over: cost)
+        let known =
+            try all(workers: workers, over: cost, parameters: parameters)
+            + withLongPeriods(workers: workers, over: cost)
         var chosen: [Candidate] = []
         for candidate in known {
             for algorithm in algorithms where algorithm.name == candidate.algorithm.name {

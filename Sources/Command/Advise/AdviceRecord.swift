@@ -150,7 +150,9 @@ struct AdviceRecord: AdviceText, JSONRecord {
             guard asked.isWithData else { return row.price.secondsPerGradient }
             return (isRun ? row.measured?.seconds : row.predictedSeconds) ?? .infinity
         }
-        let best = asked.isWithData ? NetworkAdvice.fastest(seconds) : NetworkAdvice.choice(seconds)
+        let best =
+            asked.isWithData
+            ? NetworkAdvice.fastest(seconds) : Candidate.choice(among: rows.map(\.candidate), seconds: seconds)
         advised = best
         let most = (asked.isWithData ? 1.1 : NetworkAdvice.slack) * (seconds.min() ?? 0)
         let faster = asked.isWithData ? [] : rows.map(\.secondsWithFasterCoding)

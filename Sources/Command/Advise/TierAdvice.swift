@@ -20,7 +20,9 @@ struct TierAdvice: JSONRecord {
         lines = all.filter { Tier($0.row.candidate.relaxation) == tier }
         if lines.isEmpty { return nil }
         let seconds = lines.map { isWithData ? $0.row.predictedSeconds ?? .infinity : $0.row.price.secondsPerGradient }
-        let best = isWithData ? NetworkAdvice.fastest(seconds) : NetworkAdvice.choice(seconds)
+        let best =
+            isWithData
+            ? NetworkAdvice.fastest(seconds) : Candidate.choice(among: lines.map(\.row.candidate), seconds: seconds)
         advised = seconds[best].isFinite ? best : nil
     }
 
