@@ -1,7 +1,6 @@
 // Writes the result of a run to the files that the options name. The main thread uses this code.
 
 import CommandOptions
-import Datasets
 import Measurement
 import Messaging
 import Objectives
@@ -36,7 +35,8 @@ struct TrainedModel {
             { try write(names.modelOut) { try rows.write(result.parameters, to: $0, option: $1) } },
             {
                 try write(names.gradientOut) {
-                    try FloatVectorFile.write(try result.gradient(of: rows.problem, team: team), to: $0, option: $1)
+                    let gradient = try result.gradient(of: rows.problem, team: team)
+                    try GradientFile.write(gradient, shapes: rows.problem.parameterShapes, to: $0, option: $1)
                 }
             },
             { try write(names.recordOrder) { path, _ in try result.order?.write(to: path) } },

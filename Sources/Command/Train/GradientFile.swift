@@ -1,0 +1,69 @@
+// Writes `--gradient-out` in the format that the file's name says. The main thread uses this code.
+
+import Compression
+import Datasets
+import Platform
+
+enum GradientFile {
+    /// Writes a tensor for each of `shapes` to an NPZ or safetensors file, and one vector to any other.
+    static func write(_ values: [Float], shapes: [[Int]], to path: String, option: String) throws {
+        func tensor(_ index: Int, _ shape: [Int]) -> StoredTensor {
+            // The names sort in the order of the parameters.
+            let zeros = String(repeating: "0", count: "\(shapes.count - 1)".count - "\(index)".count)
+            return StoredTensor(
+                name: "tensor\(zeros)\(index)", shape: shape, type: .float32, byteCount: 4 * shape.reduce(1, *))
+        }
+        let name = path.lowercased()
+        let format = TensorFormat.allCases.first { name.hasSuffix($0.rawValue) }
+        guard format != nil || name.hasSuffix(".npz") else {
+            return try FloatVectorFile.write(values, to: path, option: option)
+        }
+        let tensors = (format == .npy ? [[values.count]] : shapes).enumerated().map(tensor)
+        var file = try AtomicFile(replacing: path, option: option)
+        if let format {
+            let header = try format.header(of: tensors, at: option)
+            try unsafe file.write(header.span.bytes)
+            try unsafe file.write(values.span.bytes)
+        } else {
+            try unsafe writeArchive(values.span.bytes, of: tensors, to: &file, option: option)
+        }
+        try file.commit()
+    }
+
+    /// Writes a zip file with an uncompressed NPY file for each tensor. The fields are those of PKWARE's APPNOTE, 4.3.
+    private static func writeArchive(
+        _ values: RawSpan, of tensors: [StoredTensor], to file: inout AtomicFile, option: String
+    ) throws {
+        func fields(_ list: (value: Int, bytes: Int)...) -> [UInt8] {
+            list.flatMap { field in (0..<field.bytes).map { UInt8(truncatingIfNeeded: field.value >> (8 * $0)) } }
+        }
+        guard values.byteCount + 1_024 * tensors.count < UInt32.max, tensors.count < UInt16.max else {
+            throw InputError(at: option, found: "a gradient too large for .npz", expected: "a .safetensors file")
+        }
+        var directory: [UInt8] = []
+        var offset = 0
+        var start = 0
+        for tensor in tensors {
+            let name = Array("\(tensor.name).npy".utf8)
+            let header = try TensorFormat.npy.header(of: [tensor], at: option)
+            let numbers = values.extracting(start..<start + tensor.byteCount)
+            var checksum = CRC32()
+            unsafe checksum.add(header.span.bytes)
+            checksum.add(numbers)
+            let size = header.count + tensor.byteCount
+            // Version 2.0, no flags, no compression, and midnight of 1 January 1980.
+            let entry =
+                fields((20, 2), (0, 2), (0, 2), (0, 2), (33, 2))
+                + fields((Int(checksum.value), 4), (size, 4), (size, 4), (name.count, 2), (0, 2))
+            let head = fields((0x0403_4B50, 4)) + entry + name + header
+            try unsafe file.write(head.span.bytes)
+            try file.write(numbers)
+            directory += fields((0x0201_4B50, 4), (20, 2)) + entry + fields((0, 6), (0, 4), (offset, 4)) + name
+            offset += head.count + tensor.byteCount
+            start += tensor.byteCount
+        }
+        let count = tensors.count
+        directory += fields((0x0605_4B50, 4), (0, 4), (count, 2), (count, 2), (directory.count, 4), (offset, 4), (0, 2))
+        try unsafe file.write(directory.span.bytes)
+    }
+}
