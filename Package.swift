@@ -227,6 +227,7 @@ let package = Package(
             dependencies: [
                 "Experiments", "Preparation", "Theory", "Training", "Messaging", "SwitchModel", "Measurement",
                 "Datasets", "Reporting", "CommandOptions", "Platform",
+                "Benchmarks", "Collectives", "Compression", "MPILink",
             ],
             swiftSettings: cold),
         .target(

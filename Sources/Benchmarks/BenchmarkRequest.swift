@@ -1,13 +1,12 @@
-// Runs the benchmarks for a Swift program, with the same parts as `relaxed bench`. The caller's thread waits for them.
+// Describes a benchmark in typed values. `Planning` checks and runs it, for Swift programs and for `relaxed bench`.
 
+public import Collectives
 public import Compression
 public import Messaging
-import Platform
-import Reporting
-import SwitchModel
-public import Training
+public import SwitchModel
 
-/// A comparison of codecs, or of collectives between pinned threads.
+/// A comparison of codecs, collectives or mailboxes. Nil and an empty list stand for the default of `relaxed bench`.
+/// Errors and notes name a setting by its option there.
 ///
 /// ```swift
 /// let request = BenchmarkRequest(codecs: [try CodecConfiguration(parsing: "sign"), mine])
@@ -17,89 +16,109 @@ public struct BenchmarkRequest: Sendable {
     /// Replaces the vector on every rank by the sum of all ranks' vectors.
     public typealias AllReduce = @Sendable (Vector, Communicator) throws -> Void
 
+    /// What is timed.
+    public enum Subject: String, Sendable, CaseIterable { case codecs, collectives, mailboxes }
+
+    /// The clock of collectives. With `mpi`, every process must run the same request, and only process 0 gets rows.
+    public enum Clock: String, Sendable, CaseIterable {
+        case native, wall, virtual, mpi
+
+        package var isModel: Bool { self == .wall || self == .virtual }
+    }
+
+    // MARK: Contestants
+
     /// Without collectives, the codecs are timed alone. Otherwise each collective is timed without a codec and with
     /// each.
-    public var codecs: [CodecConfiguration]
+    public var codecs: [CodecConfiguration] = []
     /// Names as for `relaxed bench collectives --algorithm`, such as `ring-allreduce` or `gossip:topology=torus`.
-    public var collectives: [String]
-    /// Your own AllReduce algorithms, by name. They get no codec.
+    public var collectives: [String] = []
+    /// Your own AllReduce algorithms, by name. They get no codec, and their sums are always checked.
     public var ownCollectives: [String: AllReduce] = [:]
-    /// The sizes of the vectors in bytes, which must be positive multiples of 4.
-    public var sizes = [4 << 20]
-    /// The number of threads. Default: one for codecs alone, and one for each core for collectives.
-    public var workers: Int?
-    /// How often all contestants are timed in turn, from 1 to 1,000. More rounds tell closer contestants apart.
-    public var rounds = BenchHarness.usualRounds
-    /// The numbers that codecs alone encode, repeated to each size. Default: heavy-tailed random numbers.
-    public var input: [Float]?
+    /// Names as for `relaxed bench mailboxes --mailbox`.
+    public var mailboxes: [String] = []
+    /// The number of slots in the ring mailbox.
+    public var mailboxCapacity: Int?
+    /// The largest relative squared error with which a codec may win.
+    public var maxError: Double?
 
+    // MARK: Vectors
+
+    /// The sizes of the vectors in bytes, which must be positive multiples of 4. They replace a range of sizes.
+    public var sizes: [Int] {
+        get { givenSizes ?? [4 << 20] }
+        set { givenSizes = newValue }
+    }
+    /// A range of sizes, as with `-b`, `-e` and `-f`.
+    public var smallestBytes, largestBytes, sizeFactor: Int?
+    /// The numbers that codecs encode, repeated to each size, or the gradient that collectives exchange. Default:
+    /// heavy-tailed random numbers.
+    public var input: [Float]?
+    /// A kind of random numbers or a file, as for `--input`. Collectives also take one file for each worker.
+    public var inputNames: [String] = []
+    /// The tensors to take from a file, as for `--tensors`.
+    public var tensors: String?
+    public var seed: UInt64?
+
+    // MARK: Workers and network
+
+    /// The number of threads. Default: one for codecs alone, and one for each core for collectives.
+    public var workers: Int? {
+        get { workerCounts.max() }
+        set { workerCounts = newValue.map { [$0] } ?? [] }
+    }
+    /// Several numbers of workers for collectives.
+    public var workerCounts: [Int] = []
+    /// Placements as for `--placement`. Collectives and mailboxes can compare several, such as `one-l3` and `spread`.
+    public var placements: [String] = []
+    public var clock = Clock.native
+    /// The networks of a modelled clock. Default: 10 Gbit/s with a latency of 50 us.
+    public var networks: [NetworkCost] = []
+    /// On a modelled clock, the time that a worker computes before each exchange.
+    public var computeSeconds: Double?
+    /// The slow workers of a modelled clock, in the notation of `Straggler`.
+    public var straggler: String?
+    /// The time that codecs take on a modelled clock. Default: `measured`.
+    public var codecTime: CodecTime?
+    public var ranksPerProcess = 1
+    /// Whether to fit a latency and a bandwidth to the times of collectives.
+    public var fitsNetwork = false
+
+    // MARK: Effort and output
+
+    /// How often all contestants are timed in turn, from 1 to 1,000. More rounds tell closer contestants apart. Unless
+    /// you set it, undecided leaders get further rounds.
+    public var rounds: Int {
+        get { givenRounds ?? BenchHarness.usualRounds }
+        set { givenRounds = newValue }
+    }
+    /// The timed and the untimed iterations for each size, and the encodings from which a codec's error is estimated.
+    public var iterations, warmUps, draws: Int?
+    public var checksResults = true
+    /// The time to plan for, on the native clock.
+    public var maxSeconds: Double?
+    /// The memory that the benchmark may take besides its input, if that is less than the free memory.
+    public var memoryLimitBytes: Int?
+    /// Whether codecs are timed at many sizes, and all kinds of mailboxes are timed, by default.
+    public var isExhaustive = false
+    /// Whether the result's description has all rows and columns.
+    public var isDetailed = false
+    /// On the virtual clock, the number of events to keep in the result's timeline.
+    public var timelineEvents = 0
+
+    /// Nil if the contestants decide.
+    package private(set) var givenSubject: Subject?
+    package var givenSizes: [Int]?
+    package var givenRounds: Int?
+    /// Whether the rows name their placement even if there is only one.
+    package var namesPlacements = false
+
+    /// A comparison of these contestants on vectors of 4 MiB.
     public init(codecs: [CodecConfiguration] = [], collectives: [String] = []) {
         self.codecs = codecs
         self.collectives = collectives
     }
 
-    /// Measures all contestants. When `stop` is requested, it returns what it has. Throws `InputError` if the request
-    /// is unusable or does not fit into memory.
-    public func run(stop: StopRequest = StopRequest()) throws -> BenchmarkResult {
-        let timesCodecsAlone = collectives.isEmpty && ownCollectives.isEmpty
-        try require(!timesCodecsAlone || !codecs.isEmpty, "codecs", "needs a codec, unless there is a collective")
-        try require(
-            !sizes.isEmpty && sizes.allSatisfy { $0 > 0 && $0 < 1 << 34 && $0.isMultiple(of: 4) }, "sizes",
-            "needs positive multiples of 4, below 16 GiB")
-        try require((1...1_000).contains(rounds), "rounds", "needs a number from 1 to 1000")
-        try require((1...65_536).contains(workers ?? 1), "workers", "needs a number from 1 to 65536")
-        try require(input == nil || timesCodecsAlone, "input", "cannot be combined with collectives")
-        try require(input.map { !$0.isEmpty && $0.allSatisfy(\.isFinite) } ?? true, "input", "needs finite numbers")
-        var harness = BenchHarness(rounds: rounds, stop: stop)
-        return try timesCodecsAlone ? timeCodecs(in: &harness) : timeCollectives(in: &harness)
-    }
-
-    private func require(_ condition: Bool, _ place: String, _ problem: String) throws(InputError) {
-        if !condition { throw InputError(at: place, problem) }
-    }
-
-    private func timeCodecs(in harness: inout BenchHarness) throws -> BenchmarkResult {
-        let workers = workers ?? 1
-        let largest = sizes.max() ?? 0
-        try BenchHarness.requireMemory(largest * CodecBench.vectorsPerWorker * workers, at: largest, for: "sizes")
-        let placement = try Placement(.physicalFirst, workers: workers, on: .ofThisMachine())
-        let bench = try CodecBench(count: largest / 4, team: WorkerTeam(placement: placement))
-        let values: CodecInput = input.map { .recorded($0, path: "input") } ?? .heavyTailed
-        let sweeps = codecs.flatMap { codec in
-            Set(sizes).sorted().map {
-                CodecSweep(configuration: codec, shape: [$0 / 4], seed: 1, effort: CodecEffort(vectorOf: $0 / 4))
-            }
-        }
-        let outcomes = try bench.run(sweeps, of: values, in: &harness).compactMap(\.self)
-        return BenchmarkResult(
-            answer: Contest(ofCodecs: outcomes.map { [$0] }, limit: ErrorLimit()).lines,
-            rows: outcomes.map(BenchmarkResult.Row.init), warnings: harness.warnings)
-    }
-
-    private func timeCollectives(in harness: inout BenchHarness) throws -> BenchmarkResult {
-        let machine = try Topology.ofThisMachine()
-        let place = "collectives"
-        let workers = workers ?? machine.defaultWorkerCount
-        let own = ownCollectives.sorted { $0.key < $1.key }.map { SweptCollective.own(.init(name: $0, sum: $1)) }
-        let named = try SweptCollective.all(named: collectives, codecs: codecs, at: place)
-        try require(!named.contains(.library), place, "cannot include MPI's own AllReduce")
-        let parts = try (named.flatMap { $0.contestants(workers: workers, seed: 1) } + own).map { collective in
-            let placement = try Placement(.physicalFirst, workers: collective.ranks(workers: workers), on: machine)
-            var sweep = CollectiveSweep(
-                collective: collective, workers: workers, clock: .native, computeSeconds: 0, straggler: .none,
-                sizes: collective == .barrier ? [0] : Set(sizes).sorted(), warmups: 5, keptEvents: 0)
-            if case .hierarchical(let groups) = collective {
-                sweep.hierarchy = try Hierarchy(groups: groups, following: placement.workers, at: place)
-            }
-            try BenchHarness.requireMemory(sweep.memoryBytes, at: sizes.max() ?? 0, for: "sizes")
-            try sweep.prepare(at: place)
-            sweep.planIterations(rounds: rounds)
-            return CollectivePart(sweep: sweep, placement: placement)
-        }
-        let placement = try Placement(.physicalFirst, workers: workers, on: machine)
-        let rows = try harness.rows(of: parts, on: placement).flatMap(\.self)
-        return BenchmarkResult(
-            answer: Contest(ofCollectives: rows).lines, rows: rows.map(BenchmarkResult.Row.init),
-            warnings: placement.notices + harness.warnings)
-    }
+    /// A benchmark with the contestants and sizes that `relaxed bench` has by default.
+    public init(_ subject: Subject) { givenSubject = subject }
 }

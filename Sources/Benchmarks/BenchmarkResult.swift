@@ -1,64 +1,75 @@
 // Holds what a `BenchmarkRequest` has measured.
 
-import Compression
 import Measurement
 import Platform
-import Reporting
+package import Reporting
+public import SwitchModel
 
-/// The times of all contestants at all sizes. Its description is the answer, a table and any warnings.
-public struct BenchmarkResult: Sendable, CustomStringConvertible {
+/// The times of all contestants at all sizes. Its description is what `relaxed bench` prints.
+///
+/// It is `Sendable` because its JSON objects hold only immutable values.
+public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
     /// One contestant at one size.
     public struct Row: Sendable {
         public let name: String
         /// The size of the vector.
         public let bytes: Int
-        /// The median time of one exchange, or of encoding and decoding once.
+        public let workers: Int
+        /// The median time of one exchange or message, or of encoding and decoding once.
         public let seconds: Double
         /// How many times smaller than the vector its messages are; nil without a codec.
-        public let compressionRatio: Double?
+        public package(set) var compressionRatio: Double?
         /// The squared error of the result, divided by the squared norm of the exact one; nil if it was not measured.
-        public let relativeSquaredError: Double?
-        /// The number of wrong results that a check found. It should be 0.
+        public package(set) var relativeSquaredError: Double?
+        /// The bandwidth of the modelled network, if the benchmark names a winner for each.
+        public package(set) var bitsPerSecond: Double?
+        /// The number of wrong results that a check found. Unless it is 0, the contestant cannot win.
         public let wrong: Int
+
+        package init(name: String, bytes: Int, workers: Int, seconds: Double, wrong: Int?) {
+            self.name = name
+            self.bytes = bytes
+            self.workers = workers
+            self.seconds = seconds
+            self.wrong = wrong ?? 0
+        }
     }
 
     /// For each range of sizes, a line that names the fastest contestant, a tie, or undecided leaders. Empty for a single
-    /// contestant.
-    public let answer: [String]
-    public let rows: [Row]
-    /// Why the times may be wrong, such as a busy machine.
-    public let warnings: [String]
+    /// contestant, and if contestants are missing.
+    public package(set) var answer: [String] = []
+    public package(set) var rows: [Row] = []
+    /// Why the times may be wrong or incomplete, such as a busy machine.
+    public package(set) var warnings: [String] = []
+    /// What the benchmark has chosen or left out.
+    public package(set) var notes: [String] = []
+    /// Whether all contestants were measured. A stop request or a lack of memory makes it false.
+    public package(set) var isComplete = true
+    /// The messages of the first iterations, if the request has asked for them.
+    public package(set) var timeline: Timeline?
+
+    /// The tables and their legends.
+    package var tables = ""
+    /// The record without its header, and its rows.
+    package var body: JSONObject = [:]
+    package var bodyRows: [JSONObject] = []
+    /// The seed, if the results depend on it, and whether every run has the same results.
+    package var seed: UInt64?
+    package var isReproducible = false
+    /// The network that was fitted over MPI, as the options `--latency` and `--bandwidth` take it.
+    package var measuredNetwork: (latency: String, bandwidth: String)?
+
+    package init() {}
 
     public var description: String {
-        func number(_ value: Double?) -> String { value.map { Quantity.number($0, digits: 3) } ?? "-" }
-        var table = TextTable([.text("contestant")] + ["size", "time", "ratio", "error", "#wrong"].map { .number($0) })
-        for row in rows {
-            table.append([
-                row.name, Quantity.bytes(row.bytes), Quantity.seconds(row.seconds), number(row.compressionRatio),
-                number(row.relativeSquaredError), "\(row.wrong)",
-            ])
-        }
-        func text(_ lines: [String]) -> String { lines.map { $0.printable.wrapped() + "\n" }.joined() }
-        return text(answer) + table.rendered(width: nil) + text(warnings)
-    }
-}
-
-extension BenchmarkResult.Row {
-    init(_ outcome: CodecSweep.Outcome) {
-        let speed = outcome.speed
-        let accuracy = outcome.accuracy
-        self.init(
-            name: outcome.configuration.description, bytes: 4 * outcome.count,
-            seconds: speed.encode.p50Seconds + speed.decode.p50Seconds,
-            compressionRatio: Double(4 * outcome.count) / accuracy.encodedBytes,
-            relativeSquaredError: accuracy.squaredNorm > 0 ? accuracy.squaredError.value / accuracy.squaredNorm : nil,
-            wrong: outcome.wrong ?? 0)
+        Self.text(of: notes.map { Note($0).description } + answer) + tables + Self.text(of: warnings)
     }
 
-    init(_ row: CollectiveRow) {
-        self.init(
-            name: row.algorithm.label, bytes: row.bytes, seconds: row.done.p50Seconds,
-            compressionRatio: row.compressionRatio, relativeSquaredError: row.relativeSquaredError,
-            wrong: row.wrong ?? 0)
+    /// The JSON text that `relaxed bench --json` writes. `relaxed report` and `relaxed bench compare` read it.
+    public func record() throws -> String {
+        try JSONOutput.text(
+            of: HeadedRecord(environment: RunEnvironment(seed: seed, isReproducible: isReproducible), body: body))
     }
+
+    package static func text(of lines: [String]) -> String { lines.map { $0.printable.wrapped() + "\n" }.joined() }
 }

@@ -44,7 +44,7 @@ package struct CodecBench: Sendable {
     /// Makes room for vectors of up to `count` elements.
     package init(count: Int, team: WorkerTeam) throws {
         self.team = team
-        arenas = try Self.onWorkers(of: team) { try CodecArena(count: count, rank: $0) }
+        arenas = try team.results { try CodecArena(count: count, rank: $0) }
     }
 
     /// Loads a tensor of floats as the input of the following sweeps. The tensor must have at least one element.
@@ -100,7 +100,7 @@ package struct CodecBench: Sendable {
 
     private func run(_ sweep: CodecSweep, findsErrors: Bool) throws -> (CodecSweep.Times, CodecSweep.Outcome?) {
         let lockstep = Lockstep(count: team.count)
-        return try Self.onWorkers(of: team) { rank in
+        return try team.results { rank in
             try sweep.run(on: arenas[rank], rank: rank, in: lockstep, findsErrors: findsErrors)
         }[0]
     }
@@ -113,13 +113,13 @@ package struct CodecBench: Sendable {
             if rank > 0 { unsafe (own + range.lowerBound).update(from: first + range.lowerBound, count: range.count) }
         }
     }
+}
 
+extension WorkerTeam {
     /// Runs `body` on every worker, and returns the results by rank.
-    private static func onWorkers<Value: Sendable>(of team: WorkerTeam, _ body: @Sendable (Int) throws -> Value) throws
-        -> [Value]
-    {
-        let results = Locked([Result<Value, any Error>?](repeating: nil, count: team.count))
-        team.run { rank in
+    func results<Value: Sendable>(of body: @Sendable (Int) throws -> Value) throws -> [Value] {
+        let results = Locked([Result<Value, any Error>?](repeating: nil, count: count))
+        run { rank in
             let result = Result { try body(rank) }
             results.withLock { $0[rank] = result }
         }
@@ -168,5 +168,6 @@ extension Contest.Entry {
             roundSeconds: (rounds.isEmpty ? [coding] : rounds).map { $0 + transferSeconds },
             seconds: coding + transferSeconds)
         measuredShare = coding / (coding + transferSeconds)
+        isWrong = outcomes.contains { $0.wrong ?? 0 > 0 }
     }
 }

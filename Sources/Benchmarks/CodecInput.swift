@@ -14,6 +14,8 @@ package enum CodecInput: Sendable {
     /// The numbers of a file, repeated as often as needed. Each further copy begins at a random place, because equal
     /// copies would make a matrix of low rank.
     case recorded([Float], path: String)
+    /// A file of `count` numbers for each worker of a collective. `read` returns the numbers of one worker.
+    case byWorker(count: Int, paths: [String], read: @Sendable (Int) throws -> [Float])
 
     private static let random = [Self.heavyTailed, .normal, .sparse]
     /// The names of the random vectors.
@@ -31,13 +33,21 @@ package enum CodecInput: Sendable {
         case .normal: "normal"
         case .sparse: "sparse"
         case .recorded(_, let path): path
+        case .byWorker(_, let paths, _): paths.joined(separator: ",")
         }
     }
 
     /// The number of elements in the file; nil for random vectors.
     package var recordedCount: Int? {
-        if case .recorded(let values, _) = self { values.count } else { nil }
+        switch self {
+        case .recorded(let values, _): values.count
+        case .byWorker(let count, _, _): count
+        case .heavyTailed, .normal, .sparse: nil
+        }
     }
+
+    /// Whether all workers have the same gradient.
+    package var isShared: Bool { if case .recorded = self { true } else { false } }
 
     /// Writes the elements in `range`. `stream` must have made the elements before them.
     func fill(_ vector: UnsafeMutablePointer<Float>, _ range: Range<Int>, from stream: inout RandomStream) {
@@ -50,6 +60,7 @@ package enum CodecInput: Sendable {
             for i in range {
                 unsafe vector[i] = stream.next(upperBound: 100) == 0 ? Float(stream.nextNormal()) : 0
             }
+        case .byWorker: preconditionFailure("only collectives take a file for each worker")
         case .recorded(let values, _):
             for copy in range.lowerBound / values.count...(range.upperBound - 1) / values.count {
                 var places = RandomStream(seed: UInt64(copy))
@@ -61,9 +72,11 @@ package enum CodecInput: Sendable {
         }
     }
 
-    /// One worker's gradient of `count` floats. All workers get the numbers of a file, but different random numbers.
-    func gradient(count: Int, seed: UInt64, rank: Int) -> SampleGradient {
+    /// One worker's gradient of `count` floats. Workers get different random numbers.
+    func gradient(count: Int, seed: UInt64, rank: Int) throws -> SampleGradient {
         if case .recorded(let values, _) = self { return SampleGradient(real: values) }
+        // A dedicated server ignores its gradient.
+        if case .byWorker(_, let paths, let read) = self { return SampleGradient(real: try read(rank % paths.count)) }
         var stream = RandomStream(seed: seed &* 65_537 &+ UInt64(rank))
         return SampleGradient(count: count) { count in
             var numbers = [Float](repeating: 0, count: count)

@@ -23,7 +23,11 @@ public final class SweepSection: OptionSection {
         """
         The vectors to encode: heavy-tailed, normal or sparse random numbers, or a file: safetensors, .npy, .npz, or \
         float32 as from train --gradient-out. Default: heavy-tailed.
-        """, [.benchCodecs, .benchCollectives], example: "normal")
+        """, [.benchCodecs, .benchCollectives],
+        OptionTraits(help: [
+            .benchCollectives:
+                "The gradient: heavy-tailed, normal or sparse random numbers, or a safetensors, .npy, .npz or float32 file. For one file per worker, separate them by commas. Default: heavy-tailed."
+        ]), example: "normal")
 
     public let tensors = text(
         "tensors", "pattern",

@@ -53,10 +53,12 @@ import Training
     private struct Probed: Decodable {
         let cacheLineSeconds: Double?
         let warnings, answer: [String]?
+        let notes: [Note]?
         let shareOfCalls: [String: Double]?
     }
     private struct Warned: Decodable {
         let warnings, answer: [String]?
+        let notes: [Note]?
         let shareOfCalls: [String: Double]?
     }
 
@@ -67,6 +69,9 @@ import Training
         let rows: [Row]
         let runs: [RunRecord]
         let latency: CoreLatencies?
+        let cacheLineSeconds: Double?
+        let warnings, answer: [String]?
+        let shareOfCalls: [String: Double]?
     }
     private struct Runs: Decodable {
         let runs: [RunRecord]
@@ -94,6 +99,8 @@ import Training
 
     private static let standing = #""standing": "", "relativeTime": 1, "relativeTimeLow": 1, "relativeTimeHigh": 1"#
 
+    private static let stopped = #""isComplete": false"#
+
     /// Parts of records with the keys that depend on measured times, or on rare options and data.
     private static let rare = [
         "train": #"{"movingShare": 1}"#,
@@ -103,14 +110,14 @@ import Training
          "asked": {"straggler": ""}}
         """,
         "bench-codecs": """
-        {"smallestCodec": "", "choices": [{"compressedSeconds": 1, "givenCodec": ""}], "rows": [{\(standing)}],
+        {"smallestCodec": "", "choices": [{"compressedSeconds": 1, "givenCodec": "", "neededBytesPerSecond": 1}], "rows": [{\(standing), \(stopped)}],
          "totals": [{\(standing)}]}
         """,
         "bench-collectives": """
         {"straggler": "", "fits": [{"distance": ""}], "placement": {"notices": [""]}, "cost": {"links": [""]},
-         "rows": [{"lateP50Seconds": 1, "lateMaximumSeconds": 1, "distance": "", "cpus": ""}]}
+         "rows": [{"lateP50Seconds": 1, "lateMaximumSeconds": 1, "distance": "", "cpus": "", \(stopped)}]}
         """,
-        "bench-mailboxes": #"{"rows": [{"distance": "", "cpus": "", \#(standing)}]}"#,
+        "bench-mailboxes": #"{"rows": [{"distance": "", "cpus": "", \#(standing), \#(stopped)}]}"#,
         "bench-compare": #"{"rows": [{"distance": "", "bitsPerSecond": 1}]}"#,
         "topology": #"{"imaginaryParts": [1]}"#, "predict": #"{"meanSquaredError": 1, "classes": [""]}"#,
         "data": #"{"labelRange": {"min": 1, "max": 1, "mean": 1}}"#, "data-dense": #"{"labelRange": {"min": 1}}"#,
@@ -196,7 +203,7 @@ import Training
                     "bench codecs --input tensors -n 1 --draws 2 --codec bf16 --max-error 0",
                 ]
             ),
-            ("survey", [Surveyed.self, Probed.self], []),
+            ("survey", [Surveyed.self], []),
             ("container", [], ["codecs sign --encode-file tensors --out encoded"]),
             ("bench-mailboxes", [Probed.self], ["bench mailboxes --mailbox latest-value -b 64 -e 64 -n 1 --rounds 2"]),
             ("bench-compare", [], ["bench compare times.json times.json --threshold 0"]),

@@ -38,15 +38,17 @@ extension BenchHarness {
     /// Measures each part's rows, by size. After a stop request, sizes may be missing. Only process 0 gets rows.
     package mutating func rows(
         of parts: [CollectivePart], on placement: Placement?, timesCacheLine: Bool = false, isChecked: Bool = true,
-        timeline show: (Timeline, CollectiveSweep) throws -> Void = { _, _ in }
+        timeline keep: (Timeline) -> Void
     ) throws -> [[CollectiveRow]] {
         let stop = stop
         func run(_ part: CollectivePart, sizes: [Int], round: Int) throws -> [CollectiveRound] {
             var sweep = part.sweep.restricted(to: sizes)
             sweep.stop = stop
-            if let pricing = part.pricing { return try pricing.round(round, of: sweep) }
-            let (times, timeline) = try sweep.run(placement: part.placement, isChecked: isChecked && round == 0)
-            if let timeline, round == 0 { try show(timeline, sweep) }
+            // A program's own collective must not win without a check.
+            let isChecked = round == 0 && (isChecked || sweep.collective.isOwn)
+            if let pricing = part.pricing { return try pricing.round(round, of: sweep, isChecked: isChecked) }
+            let (times, timeline) = try sweep.run(placement: part.placement, isChecked: isChecked)
+            if let timeline, round == 0 { keep(timeline) }
             return times
         }
         func label(_ part: CollectivePart) -> String { "\(part.sweep.collective.label), N = \(part.sweep.workers)" }

@@ -22,7 +22,7 @@ package struct CollectiveSweep: Sendable {
     package private(set) var sizes: [Int]
     /// The number of timed iterations for each size, in one round.
     package var iterations: [Int] = []
-    package let warmups: Int
+    package private(set) var warmups: Int
     /// The number of messages and computations to keep in the timeline. Only the virtual clock records a timeline.
     let keptEvents: Int
     /// The time limit for the timed iterations of one size. Once it has passed, the remaining iterations are skipped.
@@ -136,6 +136,15 @@ package struct CollectiveSweep: Sendable {
         return sweep
     }
 
+    /// The same sweep with one iteration on vectors of at most `bytes`.
+    func shortened(to bytes: Int) -> CollectiveSweep {
+        var sweep = self
+        sweep.sizes = [min(bytes, sizes.max() ?? 0)]
+        sweep.iterations = [1]
+        sweep.warmups = 0
+        return sweep
+    }
+
     /// Whether a rank needs a second vector: for memcpy, for mixing, or to check a codec.
     private var needsSpare: Bool { !clock.isModel || collective.codec != nil || gossip != nil }
 
@@ -152,6 +161,7 @@ package struct CollectiveSweep: Sendable {
         case .lists(_, let density): vectors += 1 + Int(12 * density * Double(workers))
         default: break
         }
+        if case .byWorker = input, collective.codec != nil { vectors += 2 }
         let ranks = min(collective.ranks(workers: workers), processes?.ranksPerProcess ?? .max)
         return (ranks * vectors).multiplied(by: sizes.max() ?? 0)
     }
@@ -246,9 +256,9 @@ package struct CollectiveSweep: Sendable {
     }
 
     /// The part with which this rank would exchange such a vector in training.
-    func part(of communicator: Communicator, vector: Vector, spare: Vector) throws(InputError) -> any TimedCollective {
+    func part(of communicator: Communicator, vector: Vector, spare: Vector) throws -> any TimedCollective {
         let coded = try codedMessages(rank: communicator.rank, elements: vector.count)
-        let gradient = coded.map { _ in input.gradient(count: vector.count, seed: seed, rank: communicator.rank) }
+        let gradient = coded == nil ? nil : try input.gradient(count: vector.count, seed: seed, rank: communicator.rank)
         if let mixing = gossip?.mixing {
             return GossipRound(
                 mixing, through: coded as? CompressedGossip, input: gradient, communicator, vector: vector, spare: spare

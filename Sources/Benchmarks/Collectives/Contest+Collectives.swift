@@ -38,6 +38,7 @@ extension CollectiveRow {
         var entry = Contest.Entry(
             name: algorithm.label, bytes: bytes, roundSeconds: samples.map { exchanges * $0 }, seconds: secondsToTenth)
         entry.measuredShare = measuredShare
+        entry.isWrong = wrong ?? 0 > 0
         return entry
     }
 }

@@ -90,7 +90,9 @@ package enum SweptCollective: Hashable, Sendable {
     }
 
     /// Whether the sizes of messages follow from the size of the vector, so that the switch model can predict them.
-    package var isPredictable: Bool { if case .lists = self { false } else { codec == nil } }
+    package var isPredictable: Bool { density == nil && codec == nil && !isOwn }
+
+    var isOwn: Bool { if case .own = self { true } else { false } }
 
     /// Whether every worker ends with the sum or the mean of all vectors.
     package var isAllReduce: Bool {
@@ -150,10 +152,20 @@ extension SweptCollective: Encodable {
     }
 }
 
+extension CodecConfiguration {
+    /// Whether another thread runs the codec, as for a codec in Python.
+    package var delegatesCoding: Bool { (try? makeCodec(count: 1)) is any DelegatingCodec }
+}
+
 /// An AllReduce of another package. Two are equal if their names are.
 package struct OwnCollective: Hashable, Sendable {
     let name: String
     let sum: BenchmarkRequest.AllReduce
+
+    package init(name: String, sum: @escaping BenchmarkRequest.AllReduce) {
+        self.name = name
+        self.sum = sum
+    }
 
     package static func == (a: Self, b: Self) -> Bool { a.name == b.name }
     package func hash(into hasher: inout Hasher) { hasher.combine(name) }

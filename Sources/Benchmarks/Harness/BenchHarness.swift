@@ -1,7 +1,7 @@
 // Runs the rounds of every benchmark, and watches the machine meanwhile. The main thread uses this code.
 
 @_spi(Bench) import Measurement
-import Messaging
+package import Messaging
 package import Platform
 import Reporting
 package import Training
@@ -24,14 +24,20 @@ package struct BenchHarness {
     package let stop: StopRequest
     /// Whether `measureFurther` may add rounds.
     package var addsRounds = false
+    /// Whether a case that runs out of memory is left out, instead of ending the benchmark.
+    package var outlivesLackOfMemory = false
+    /// Whether no case is missing.
+    package var isComplete: Bool { !stop.isRequested && outOfMemory.isEmpty }
     /// The time to pass a cache line between the workers, as the median over the rounds; nil if it was not measured.
     package var cacheLineSeconds: Double? { lineSeconds.isEmpty ? nil : Samples(lineSeconds).p50Seconds }
     /// Called before each case, with its name and the share of the work that is done.
     package var progress: (_ label: String, _ fraction: Double) -> Void = { _, _ in }
     /// Whether the time limit has passed.
-    package var isOverdue: Bool { monotonicNanoseconds() >= deadline }
+    package var isOverdue: Bool { now() >= deadline }
 
-    private let start = monotonicNanoseconds()
+    /// The clock of the time limit, in nanoseconds.
+    private let now: () -> UInt64
+    private let start: UInt64
     /// No round begins that would probably end after this time.
     private let deadline: UInt64
     /// The fewest rounds that any case has had before the deadline.
@@ -40,11 +46,20 @@ package struct BenchHarness {
     private var probes: [[Double]] = []
     private var nextProbe: UInt64 = 0
     private var readsRealClock = false
+    /// The labels of the cases that ran out of memory.
+    private var outOfMemory: [String] = []
+    /// What other programs did to the first process of MPI that noticed them.
+    private var loadOfProcesses: String?
 
-    package init(rounds: Int, mostSeconds: Double = .infinity, stop: StopRequest) {
+    package init(
+        rounds: Int, mostSeconds: Double = .infinity, stop: StopRequest,
+        now: @escaping () -> UInt64 = monotonicNanoseconds
+    ) {
         self.rounds = rounds
         self.stop = stop
-        deadline = monotonicNanoseconds(in: mostSeconds)
+        self.now = now
+        start = now()
+        deadline = start + UInt64(1e9 * min(mostSeconds, 1e9))
         fewestRounds = rounds
     }
 
@@ -60,8 +75,9 @@ package struct BenchHarness {
         readsRealClock = readsRealClock || placement != nil
         try probe(placement)
         var expected: UInt64 = 0
+        var dropped: Set<Int> = []
         for round in 0..<rounds where !stop.isRequested {
-            let begin = monotonicNanoseconds()
+            let begin = now()
             if round > 0 && begin + expected > deadline {
                 fewestRounds = min(fewestRounds, round)
                 break
@@ -69,13 +85,21 @@ package struct BenchHarness {
             if timesCacheLine, let placement, let seconds = try CacheLineProbe.seconds(across: placement) {
                 lineSeconds.append(seconds)
             }
-            for (index, one) in cases.enumerated() where !stop.isRequested {
+            for (index, one) in cases.enumerated() where !stop.isRequested && !dropped.contains(index) {
                 progress(label(one), Double(round * cases.count + index) / Double(rounds * cases.count))
-                do { found[index].append(try body(one, round)) } catch is CancellationError {}
+                do {
+                    found[index].append(try body(one, round))
+                } catch is CancellationError {
+                    continue
+                } catch let error as InputError where outlives(error) {
+                    dropped.insert(index)
+                    outOfMemory.append(label(one))
+                    if dropped.count == cases.count && found.allSatisfy(\.isEmpty) { throw error }
+                }
             }
             try probe(placement, isForced: probes.count < 2 && round == rounds - 1)
             // The first round also checks the results and estimates errors.
-            expected = (monotonicNanoseconds() - begin) / (round == 0 ? 2 : 1)
+            expected = (now() - begin) / (round == 0 ? 2 : 1)
         }
         return found
     }
@@ -84,20 +108,34 @@ package struct BenchHarness {
     package func measureFurther<Case>(
         _ undecided: () -> [Case], _ body: (_ cases: [Case], _ round: Int) throws -> Void
     ) throws {
-        let spent = Double(monotonicNanoseconds() - start) / 1e9
+        let spent = now() - start
         // A further round may take as long as a planned one.
-        guard addsRounds, monotonicNanoseconds(in: spent / Double(fewestRounds)) < deadline else { return }
-        let end = min(deadline, monotonicNanoseconds(in: max(1, Self.shareOfFurtherRounds * spent)))
+        guard addsRounds, isComplete, now() + spent / UInt64(fewestRounds) < deadline else { return }
+        let end = min(deadline, now() + UInt64(max(1e9, Self.shareOfFurtherRounds * Double(spent))))
         var expected: UInt64 = 0
         for round in rounds..<max(rounds, Self.mostRounds) {
-            let begin = monotonicNanoseconds()
+            let begin = now()
             guard !stop.isRequested, begin + expected < end, case let cases = undecided(), !cases.isEmpty else {
                 return
             }
             progress("further rounds for undecided leaders", 1)
-            do { try body(cases, round) } catch is CancellationError { return }
-            expected = monotonicNanoseconds() - begin
+            do { try body(cases, round) } catch is CancellationError {
+                return
+            } catch let error as InputError where outlives(error) {
+                return
+            }
+            expected = now() - begin
         }
+    }
+
+    private func outlives(_ error: InputError) -> Bool { outlivesLackOfMemory && error.place == "memory" }
+
+    /// Tells process 0 what the probes of all processes have found. All processes must call this.
+    package mutating func gatherLoad(from group: ProcessGroup) throws(InputError) {
+        var message = ControlMessage()
+        message.add(text: MachineLoad(probes: probes).finding ?? "")
+        var all = try group.gather(message)
+        loadOfProcesses = all.indices.map { all[$0].takeText() }.first { !$0.isEmpty }
     }
 
     /// Probes the load, unless that was done just now. A file of many small tensors would otherwise mostly wait for
@@ -112,21 +150,15 @@ package struct BenchHarness {
 
     /// Why the times may be wrong or incomplete; empty if there is no reason to think so.
     package var warnings: [String] {
-        let load = MachineLoad(probes: probes).finding
+        let load = loadOfProcesses ?? MachineLoad(probes: probes).finding
         return [
             load.map { "the machine is busy: \($0). Repeat the measurement when it is idle" },
             readsRealClock ? ClockCost.warning : nil,
             fewestRounds < rounds
                 ? "the time limit ended the benchmark after \(fewestRounds) of \(rounds) rounds" : nil,
             stop.isRequested ? "the benchmark was interrupted, so rows or rounds are missing" : nil,
+            outOfMemory.isEmpty
+                ? nil : "memory ran out, so rows or rounds are missing for \(outOfMemory.distinct.abridged)",
         ].compactMap(\.self)
-    }
-
-    /// Throws if a sweep needs more memory than is free: about `memory` bytes at the size `largest`.
-    package static func requireMemory(_ memory: Int, at largest: Int, for place: String) throws(InputError) {
-        guard let available = availableMemoryBytes(), memory > available else { return }
-        throw InputError(
-            at: place, found: "\(Quantity.bytes(largest)), which needs about \(Quantity.bytes(memory)) of memory",
-            expected: "at most \(Quantity.bytes(available)), the free memory")
     }
 }

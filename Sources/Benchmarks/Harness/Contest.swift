@@ -19,6 +19,8 @@ package struct Contest {
         package var measuredShare = 1.0
         /// Whether the answer names the field's winner. Only such fields get further rounds.
         package var isInAnswer = true
+        /// Whether a check has found wrong results. The contestant then competes at no size.
+        package var isWrong = false
 
         /// `seconds` is the time that the table shows, so that the answer agrees with it. Default: the rounds' median.
         package init(name: String, bytes: Int, roundSeconds: [Double], seconds: Double? = nil) {
@@ -81,8 +83,9 @@ package struct Contest {
     package init(_ entries: [Entry?]) {
         self.entries = entries
         standings = entries.map { _ in nil }
+        let wrong = Set(entries.compactMap { $0?.isWrong == true ? $0?.name : nil })
         let usable = entries.enumerated().compactMap { index, entry in entry.map { (index: index, entry: $0) } }
-            .filter(\.entry.isUsable)
+            .filter { $0.entry.isUsable && !wrong.contains($0.entry.name) }
         for field in usable.grouped(by: \.entry.field) {
             for rivals in field.sorted(by: { $0.entry.bytes < $1.entry.bytes }).grouped(by: \.entry.bytes) {
                 if rivals.count > 1 { judge(rivals.sorted { $0.entry.seconds < $1.entry.seconds }) }
@@ -149,7 +152,7 @@ package struct Contest {
         let sizes = [span.sizes.lowerBound, span.sizes.upperBound].distinct.map { Quantity.bytes($0) }
         let head = "\(field) for \(sizes.joined(separator: " to ")): \(shortList(span.names))"
         guard span.place == .fastest else {
-            return span.place == .equal ? "tie\(head), equal within 5%" : "undecided\(head)"
+            return span.place == .equal ? "tie\(head), within 5%" : "undecided\(head)"
         }
         let leads = span.leads.map(\.value)
         let factor = range(leads.min() ?? 1, leads.max() ?? 1)

@@ -196,8 +196,3 @@ struct NetworkSweep {
         isRange = workers.count > 1 || networks.count > 1
     }
 }
-
-extension NetworkCost {
-    /// The bandwidth of a port in bits per second.
-    var bitsPerSecond: Double { 8e6 / secondsPerMegabyte }
-}

@@ -4,10 +4,6 @@
 import ArgumentParser
 import Benchmarks
 import CommandOptions
-import Compression
-import Datasets
-import Platform
-import Reporting
 
 struct BenchCodecsCommand: VerbCommand {
     static let verb = Verb.benchCodecs
@@ -22,26 +18,5 @@ struct BenchCodecsCommand: VerbCommand {
 
     @OptionGroup var arguments: VerbArguments<Self>
 
-    func run() throws {
-        let plan = try CodecPlan(given)
-        if let random = try given.randomInput() { return try VectorComparison(plan, input: random).run() }
-        let name = given.input ?? ""
-        let checkpoint = try given.inputFile()
-        if let file = checkpoint.vector, file.isRaw || plan.hasSizes {
-            let tensor = try checkpoint.floats(matching: given.tensors).tensors[0]
-            return try VectorComparison(plan, input: .recorded(file.values(of: tensor), path: name)).run()
-        }
-        try TensorComparison(plan, file: checkpoint, path: name).run()
-    }
-}
-
-extension CodecConfiguration {
-    /// Every codec with typical settings.
-    static var examples: [CodecConfiguration] {
-        get throws(InputError) {
-            try CodecKind.builtIn.flatMap(\.facts.examples).map { text throws(InputError) in
-                try CodecConfiguration(parsing: text)
-            }
-        }
-    }
+    func run() throws { try runBenchmark(of: .codecs) }
 }

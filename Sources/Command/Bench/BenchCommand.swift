@@ -1,9 +1,10 @@
-// `relaxed bench` groups the microbenchmarks. Each measured part of the project has a verb of its own. The main thread
-// runs them.
+// `relaxed bench` groups the microbenchmarks. Each verb makes a `BenchmarkRequest` from its options, runs it, and prints
+// the result. The main thread runs them.
 
 import ArgumentParser
 import Benchmarks
 import CommandOptions
+import Planning
 import Platform
 import Reporting
 import Training
@@ -17,83 +18,56 @@ struct BenchCommand: ParsableCommand {
         ])
 }
 
-/// One line of a benchmark's results.
-protocol BenchRow: JSONRecord, SendableMetatype {
-    /// The number of wrong results; nil if they were not checked.
-    var wrong: Int? { get }
-}
+extension VerbCommand {
+    /// Throws exit code 1 if a result is wrong or missing, or the signal's exit code after an interruption.
+    func runBenchmark(of subject: BenchmarkRequest.Subject) throws {
+        let grid = try arguments.grid()
+        var request = try BenchmarkRequest(subject, grid)
+        request.timelineEvents = try OutputPlan(given).keptEvents
+        let plan = try BenchmarkPlan(request, notes: grid.compared?.notes ?? [])
+        let output = try OutputPlan(given, inputs: plan.inputPaths, skipsWriteCheck: true)
+        output.note(plan.notes)
 
-extension BenchRow {
-    static var wrongField: TableField<Self> { .number("#wrong") { $0.wrong.map { "\($0)" } ?? "-" } }
-}
+        // Processes cannot stop early, so there a signal still ends the command at once.
+        let stop = given.processes == nil ? console.stopRequest() : StopRequest()
+        let running = output.running()
+        var line = ProgressLine(isQuiet: output.isQuiet)
+        let result = try plan.run(stop: stop, progress: { line.update(.init(label: $0, fraction: $1)) })
+        line.clear()
+        if Processes.isFollower { return }
 
-/// A result line of a benchmark that can compare placements of its workers (`--placement distances`).
-protocol PlacedBenchRow: BenchRow {
-    /// The cores on which the ranks ran; nil unless distances are compared.
-    var compared: Placement? { get }
-}
-
-extension PlacedBenchRow {
-    var distance: String? { compared?.rule.description }
-    static var distanceField: TableField<Self> { .text("distance", width: 14) { $0.distance ?? "-" } }
-}
-
-extension Array where Element: BenchRow {
-    /// At most `most` evenly spaced indices, including the first and the last. `most` must be at least 2.
-    func evenlySpacedIndices(atMost most: Int) -> [Int] {
-        let step = Double(count - 1) / Double(most - 1)
-        return count <= most ? [Int](indices) : (0..<most).map { Int((Double($0) * step).rounded()) }
+        let calls = console.parts.sharesOfCalls.sorted { $0.key < $1.key }.map {
+            "\($0): \(Quantity.percent($1)) of its time is the call into your program, with the copies of vectors"
+        }
+        running?.show(
+            BenchmarkResult.text(of: result.answer) + result.tables + BenchmarkResult.text(of: calls + result.warnings))
+        output.note(Array(result.notes.dropFirst(plan.notes.count)))
+        try output.write(result)
+        running?.end()
+        try Interruption.endOfRuns([], stop: stop)
+        if !result.isComplete || result.rows.contains(where: { $0.wrong > 0 }) { throw ExitCode(1) }
     }
-}
-
-/// A result with its standing in a contest.
-struct Judged<Row: JSONRecord & SendableMetatype>: JSONRecord {
-    let row: Row
-    let standing: Contest.Standing?
-
-    var json: JSONObject { standing.map { row.json.merging($0.json) } ?? row.json }
-}
-
-extension Judged: BenchRow where Row: BenchRow {
-    var wrong: Int? { row.wrong }
-}
-
-extension Contest {
-    /// `rows` has the result of each entry.
-    func judging<Row>(_ rows: [Row]) -> [Judged<Row>] { zip(rows, standings).map(Judged.init) }
 }
 
 extension OutputPlan {
-    /// Writes the warnings and the results of a benchmark, and ends its output. Throws exit code 1 if a result is
-    /// wrong, or the signal's exit code if the harness was stopped.
-    func finish(
-        _ rows: [some BenchRow], _ record: JSONObject, _ environment: RunEnvironment, _ running: RunningOutput?,
-        answer: [String], warnings own: [String] = [], _ harness: BenchHarness
-    ) throws {
-        let all = harness.warnings + own
+    /// Writes the files of a benchmark. If one cannot be written, the others still are, and the first error is thrown.
+    fileprivate func write(_ result: BenchmarkResult) throws {
         let calls = console.parts.sharesOfCalls
-        running?.show(
-            lines: calls.sorted { $0.key < $1.key }.map {
-                "\($0): \(Quantity.percent($1)) of its time is the call into your program, with the copies of vectors"
-            } + all)
-        let options = given.texts(without: (Options.output.options + Options.files.options).map(\.facts))
-        let added: JSONObject = [
-            "options": options, "rows": rows, "warnings": all.isEmpty ? nil : all,
-            "answer": answer.isEmpty ? nil : answer, "shareOfCalls": calls.isEmpty ? nil : calls,
+        let record = result.body.merging([
+            "options": given.texts(without: (Options.output.options + Options.files.options).map(\.facts)),
+            "shareOfCalls": calls.isEmpty ? nil : calls,
+        ])
+        let outcomes = [
+            Result {
+                try writeJSON(record, console.environment(seed: result.seed, isReproducible: result.isReproducible))
+            },
+            Result { try writeCSV(result.bodyRows) },
+            Result {
+                guard let timeline = result.timeline, let row = result.rows.first else { return }
+                try write(timeline, title: row.name, workers: row.workers)
+            },
+            Result { if let network = result.measuredNetwork { try MeasuredNetwork.save(network) } },
         ]
-        try writeJSON(record.merging(added), environment)
-        try writeCSV(rows)
-        running?.end()
-        try Interruption.endOfRuns([], stop: harness.stop)
-        if rows.contains(where: { ($0.wrong ?? 0) > 0 }) { throw ExitCode(1) }
+        for outcome in outcomes { try outcome.get() }
     }
-}
-
-extension Samples {
-    /// `seconds` in microseconds, as text for a table.
-    static func microseconds(_ seconds: Double?) -> String { seconds.map { Quantity.number(1e6 * $0) } ?? "-" }
-}
-
-extension RunningOutput {
-    func show(lines: [String]) { show(lines.map { $0.printable.wrapped() + "\n" }.joined()) }
 }

@@ -22,6 +22,7 @@ struct BenchCompareCommand: VerbCommand {
 
     /// The number of rows in the default output.
     private static let mostRows = 20
+    private static let mostChanges = 4
 
     func run() throws {
         let output = try OutputPlan(given, inputs: [old, new])
@@ -36,7 +37,7 @@ struct BenchCompareCommand: VerbCommand {
             "medianNoiseRatio": comparison.medianNoiseRatio, "copyTimeRatio": comparison.copyTimeRatio,
             "latencyRatio": comparison.latencyRatio, "differences": comparison.differences,
             "verdict": comparison.conclusion, "reason": comparison.reason,
-            "shiftNoiseRatio": comparison.shiftNoiseRatio,
+            "shiftNoiseRatio": comparison.shiftNoiseRatio, "changes": comparison.changes,
         ]
         try output.writeJSON(record)
         try output.writeCSV(comparison.rows)
@@ -64,6 +65,12 @@ struct BenchCompareCommand: VerbCommand {
             notes.append(
                 "not compared: \(Quantity.plural(comparison.onlyOld, "row")) only in the old record, "
                     + "\(comparison.onlyNew) only in the new one")
+        }
+        let changes = comparison.changes.prefix(isDetailed ? .max : Self.mostChanges)
+        notes += changes.map(\.printable)
+        if changes.count < comparison.changes.count {
+            notes.append(
+                "\(Options.output.details) shows \(comparison.changes.count - changes.count) more such changes")
         }
         if !isWhole { notes.append("these are the largest changes; \(Options.output.details) shows all rows") }
         let table = Self.table(isWhole ? rows : Self.largestChanges(rows), isDetailed: isDetailed)

@@ -1,10 +1,12 @@
 // Encodes the tensors of a file and decodes them again, for `relaxed codecs --encode-file` and `--decode-file`. Runs on
 // the main thread.
 
+import Benchmarks
 import CommandOptions
 import Compression
 import Datasets
 import FoundationEssentials
+import Planning
 import Platform
 import Reporting
 

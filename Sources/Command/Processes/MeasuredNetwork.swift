@@ -4,7 +4,6 @@
 import CommandOptions
 import FoundationEssentials
 import Platform
-import Reporting
 import SwitchModel
 
 enum MeasuredNetwork {
@@ -18,22 +17,13 @@ enum MeasuredNetwork {
         return (own ?? (environment["HOME"] ?? URL.homeDirectory.path) + "/.local/state") + "/relaxed/measured-network"
     }
 
-    /// The latency and the bandwidth as the options take them, such as `62.1us` and `95.6Mbps`.
-    static func texts(of fit: NetworkFit) -> (latency: String, bandwidth: String) {
-        let bits = 8e6 / fit.secondsPerMegabyte
-        let (unit, name) = bits < 1e9 ? (1e6, "Mbps") : (1e9, "Gbps")
-        return (
-            Quantity.plain(max(0, fit.latencySeconds) * 1e6, digits: 3) + "us",
-            Quantity.plain(bits / unit, digits: 3) + name
-        )
-    }
-
-    static func save(_ fit: NetworkFit) throws {
-        let (latency, bandwidth) = texts(of: fit)
+    /// Saves a latency and a bandwidth as the options take them, such as `62.1us` and `95.6Mbps`.
+    static func save(_ network: (latency: String, bandwidth: String)) throws {
         // Ignore a failure here, because the following write then fails and reports it.
         try? FileManager.default.createDirectory(
             at: URL(fileURLWithPath: path).deletingLastPathComponent(), withIntermediateDirectories: true)
-        try AtomicFile.write("between \(latency) \(bandwidth)\n", to: path, option: "\(Options.sweep.fit)")
+        try AtomicFile.write(
+            "between \(network.latency) \(network.bandwidth)\n", to: path, option: "\(Options.sweep.fit)")
     }
 
     static func read() throws(InputError) -> NetworkLinks.Link {

@@ -62,6 +62,8 @@ package struct BenchComparison: Sendable {
     package let latencyRatio: Double?
     /// The settings that differ between the runs, such as `placement: compact, then scatter`.
     package let differences: [String]
+    /// What has changed apart from times: errors, the bytes of messages, and rows that have vanished.
+    package let changes: [String]
 
     /// The median of the rows' time ratios. `shiftNoiseRatio` is the largest median that noise could explain, and
     /// `shift` is the verdict on the median.
@@ -111,10 +113,9 @@ package struct BenchComparison: Sendable {
         let pairs = new.timings.compactMap { timing in waiting[timing.subject]?.popLast().map { (old: $0, new: timing) }
         }
         guard !pairs.isEmpty else {
-            func text(_ subject: BenchSubject) -> String { "\(subject.name) at \(Quantity.bytes(subject.bytes))" }
             throw InputError(
-                at: newRecord.path, found: "rows such as \(text(new.timings[0].subject))",
-                expected: "a row in common with \(oldRecord.path), such as \(text(old.timings[0].subject))")
+                at: newRecord.path, found: "rows such as \(new.timings[0].subject.nameAndSize)",
+                expected: "a row in common with \(oldRecord.path), such as \(old.timings[0].subject.nameAndSize)")
         }
         self.threshold = threshold
         let noise = BenchNoise(pairs, old: old, new: new)
@@ -169,6 +170,23 @@ package struct BenchComparison: Sendable {
         copyTimeRatio = noise.copyTimeRatio
         latencyRatio = noise.latencyRatio
         differences = old.differences(to: new)
+        let vanished = old.timings.map(\.subject).distinct.filter { waiting[$0]?.isEmpty == false }
+        changes = pairs.flatMap(Self.changes) + vanished.map { "\($0.nameAndSize) has vanished" }
+    }
+
+    /// Lines on an error or on bytes that have changed by more than 1 percent, and by more than their draws explain.
+    private static func changes(old: BenchTimes.Timing, new: BenchTimes.Timing) -> [String] {
+        func line(_ quantity: String, _ before: Double?, _ after: Double?, noise: Double) -> String? {
+            guard let before, let after, abs(after - before) > max(0.01 * max(before, after), noise) else { return nil }
+            return "\(new.subject.nameAndSize): \(quantity) \(Quantity.plain(before, digits: 3)), "
+                + "then \(Quantity.plain(after, digits: 3))"
+        }
+        // Errors below 1e-13 are the rounding of floats.
+        let noise = max(1e-13, 4 * hypot(old.error?.standardError ?? 0, new.error?.standardError ?? 0))
+        return [
+            line("error", old.error?.value, new.error?.value, noise: noise),
+            line("bytes", old.messageBytes, new.messageBytes, noise: 0),
+        ].compactMap(\.self)
     }
 
     private static func explanation(_ source: RatioError.Source) -> String {

@@ -12,6 +12,9 @@ struct BenchTimes: Decodable, Sendable {
         let roundSeconds: [Double]
         /// The rate of memcpy, measured next to the operation.
         let copyBytesPerSecond: Double?
+        /// The bytes of the messages, and the codec's relative squared error with its standard error.
+        var messageBytes: Double?
+        var error: (value: Double, standardError: Double)?
     }
 
     /// The timings in the order of the record, except that all decoding times come after all encoding times.
@@ -51,6 +54,8 @@ struct BenchTimes: Decodable, Sendable {
         let seconds, encodeSeconds, decodeSeconds: Times?
         let roundSeconds, encodeRoundSeconds, decodeRoundSeconds: [Double]?
         let copyBytesPerSecond, encodeBytesPerSecond, decodeBytesPerSecond: Double?
+        let encodedBytes, sentBytes: Double?
+        let relativeSquaredError, relativeSquaredErrorStandardError, resultRelativeSquaredError: Double?
 
         /// The timing of one operation of this row; nil if the row has none. If `times` is missing, the time is derived
         /// from `rate`.
@@ -62,10 +67,17 @@ struct BenchTimes: Decodable, Sendable {
                 algorithm: algorithm, mailbox: mailbox, codec: codec, operation: operation, tensor: tensor,
                 workers: operation != nil && workers == 1 ? nil : workers, distance: distance,
                 bitsPerSecond: bitsPerSecond, bytes: bytes)
-            return Timing(
+            var timing = Timing(
                 subject: subject, seconds: seconds, minimumSeconds: Self.usable(times?.minimumSeconds),
                 roundSeconds: (rounds ?? []).filter(Self.isUsable),
                 copyBytesPerSecond: Self.usable(copyBytesPerSecond))
+            // A codec's two timings have the same messages.
+            guard operation != "decode" else { return timing }
+            timing.messageBytes = encodedBytes ?? sentBytes
+            timing.error = (relativeSquaredError ?? resultRelativeSquaredError).map {
+                ($0, relativeSquaredErrorStandardError ?? 0)
+            }
+            return timing
         }
 
         /// Whether the value is in a range where ratios and their logarithms stay finite.
@@ -152,6 +164,8 @@ package struct BenchSubject: Codable, Hashable, Sendable {
 
     /// The subject as text, without the size. Example: `ring-allreduce, N = 4`.
     package var name: String { [series, tensor].compactMap(\.self).joined(separator: ", ") }
+
+    var nameAndSize: String { "\(name) at \(Quantity.bytes(bytes))" }
 
     /// The name without the tensor.
     var series: String {

@@ -73,16 +73,22 @@ extension ReportFigures {
         }
         let sizes = rows.map { Double($0.subject.bytes) }.filter { $0 > 0 }
         guard let first = sizes.min(), let last = sizes.max() else { return [] }
-        curves.append(Figure.Curve("no change", [.init(first / 2, 1), .init(2 * last, 1)], color: 7, isDashed: true))
+        // At one size, all series would lie on one vertical line. Each then gets a row of a dot chart.
+        let hasOneSize = first == last && curves.count > 1
+        if !hasOneSize {
+            curves.append(
+                Figure.Curve("no change", [.init(first / 2, 1), .init(2 * last, 1)], color: 7, isDashed: true))
+        }
         var y = Figure.Axis("time, \(files[1]) / \(files[0])", .logarithmic)
         let widest = curves.flatMap(\.points).map { max($0.high ?? 1, 1 / ($0.low ?? 1)) }.max() ?? 1
         if widest < 10 { y.tics = [0.125, 0.25, 0.5, 0.67, 0.8, 0.9, 1, 1.1, 1.25, 1.5, 2, 4, 8] }
         if widest > 2 { y.tics.removeAll { [0.8, 0.9, 1.1, 1.25].contains($0) } }
-        return [
-            Figure(
-                "bench-ratio", title: "One run against the other",
-                caption: "The ratio of the median times, ± one standard error. Above 1, \(files[1]) is slower.",
-                x: .ofSizes(sizes), y: y, .curves(curves))
-        ]
+        let bars = hasOneSize ? "" : ", ± one standard error"
+        var figure = Figure(
+            "bench-ratio", title: "One run against the other",
+            caption: "The ratio of the median times\(bars). Above 1, \(files[1]) is slower.", x: .ofSizes(sizes), y: y,
+            .curves(curves))
+        figure.showsContestants = hasOneSize
+        return [figure]
     }
 }

@@ -57,8 +57,8 @@ extension Figure {
             let isGrey = curve.isMinor && !curve.isRenamed
             curve.color = isGrey ? 7 : colors.next() ?? 0
             guard isGrey else { return }
-            curve.label = "others"
-            curve.dash = 0
+            curve.label = curve.minorGroup.label
+            curve.dash = curve.minorGroup.dash
             curve.shade = 2
             curve.pointNames = []
         }
@@ -66,7 +66,8 @@ extension Figure {
         // Grey curves come first, so that the others are drawn over them.
         var sorted = short
         sorted.content = .curves(
-            all.filter { $0.label == "others" } + all.filter { $0.label != "others" }, marks: marks)
+            all.filter { $0.label == $0.minorGroup.label } + all.filter { $0.label != $0.minorGroup.label },
+            marks: marks)
         return sorted
     }
 

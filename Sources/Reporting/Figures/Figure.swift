@@ -88,6 +88,8 @@ public struct Figure: Sendable {
         var shade = 0
         /// Whether a file shows the curve in grey and without its name, so that the best curves stand out.
         var isMinor = false
+        /// The entry in the legend and the dash pattern that a minor curve shares with others.
+        var minorGroup = (label: "others", dash: 0)
         /// Whether a user has chosen the label.
         var isRenamed = false
         /// The label for a legend that serves all panels; nil to use `label`.

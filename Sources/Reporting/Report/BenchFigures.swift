@@ -31,7 +31,7 @@ extension ReportFigures {
                 sweeps.contains { $0.rows[0].mailbox != nil }
                     ? "The bandwidth at the median time; for collectives, the bus bandwidth."
                     : "The bus bandwidth at the median time, as nccl-tests defines it.", ofCodecs: false
-            ) { $0.mailbox != nil ? $0.bytesPerSecond : $0.medianBusBytesPerSecond },
+            ) { $0.medianBusBytesPerSecond },
             rate(
                 "bench-encode", "Encoding against size", "Gigabytes of floats encoded per second.", ofCodecs: true,
                 \.encodeBytesPerSecond),
@@ -56,32 +56,39 @@ extension ReportFigures {
         let all = sweeps.filter { $0.rows[0].bitsPerSecond != nil }
         let workers = all.compactMap(\.rows[0].workers).max()
         let bytes = all.compactMap(\.rows.last?.bytes).max()
-        let rows = all.flatMap { sweep in sweep.rows.map { (file: sweep.file, row: $0) } }
+        let largest = all.flatMap { sweep in sweep.rows.map { (file: sweep.file, row: $0) } }
             .filter { $0.row.workers == workers && $0.row.bytes == bytes }
-        let hasFiles = rows.grouped { "\($0.row.contestant) \($0.row.bitsPerSecond ?? 0)" }.contains { $0.count > 1 }
-        let namesCollectives = Set(rows.map(\.row.contestant)).count > Set(rows.map(\.row.codec)).count
-        let contestants = rows.grouped { own in
-            (namesCollectives ? own.row.contestant : own.row.codec ?? "no codec") + (hasFiles ? " (\(own.file))" : "")
+        let hasFiles = largest.grouped { "\($0.row.contestant) \($0.row.bitsPerSecond ?? 0)" }.contains { $0.count > 1 }
+        let coded = largest.filter { $0.row.codec != nil }
+        let namesCollectives = Set(coded.map(\.row.contestant)).count > Set(coded.map(\.row.codec)).count
+        // Codecs are compared with the fastest plain exchange at each bandwidth.
+        let plain = largest.filter { $0.row.codec == nil }.grouped { "\($0.file) \($0.row.bitsPerSecond ?? 0)" }
+            .compactMap { $0.min { $0.row.time ?? .infinity < $1.row.time ?? .infinity } }
+        func name(_ own: (file: String, row: StoredRecord.BenchRow)) -> String {
+            let codec = namesCollectives && own.row.codec != nil ? own.row.contestant : own.row.codec
+            return (coded.isEmpty ? own.row.contestant : codec ?? "no codec") + (hasFiles ? " (\(own.file))" : "")
         }
+        let contestants = (coded.isEmpty ? largest : plain + coded).grouped(by: name)
         let curves = contestants.enumerated().compactMap { index, own -> Figure.Curve? in
             let points = own.compactMap { _, row in
                 row.time.map { Figure.Point((row.bitsPerSecond ?? 0) / 1e9, $0) }
             }
             guard points.count > 1 else { return nil }
             let first = own[0].row
-            let name = namesCollectives ? first.contestant : first.codec ?? "no codec"
+            let isExcluded = first.isWithinErrorLimit == false
             var curve = Figure.Curve(
-                name + (hasFiles ? " (\(own[0].file))" : "")
-                    + (first.isWithinErrorLimit == false ? " (error too large)" : ""),
-                points.sorted { $0.x < $1.x }, color: Figure.Curve.color(ofSeries: index))
-            let isBaseline = first.codec.map { $0.hasPrefix("bf16") || $0.hasPrefix("fp16") } ?? !namesCollectives
-            curve.isMinor = !isBaseline && !own.contains { $0.row.relativeTime == 1 }
+                name(own[0]) + (isExcluded ? " (error too large)" : ""), points.sorted { $0.x < $1.x },
+                color: Figure.Curve.color(ofSeries: index))
+            let isBaseline = first.codec.map { $0.hasPrefix("bf16") || $0.hasPrefix("fp16") } ?? !coded.isEmpty
+            curve.isMinor = isExcluded || !isBaseline && !own.contains { $0.row.relativeTime == 1 }
+            if isExcluded { curve.minorGroup = ("error too large", dash: 2) }
             return curve
         }
         let size = bytes.flatMap(Int.init(exactly:)).map { Quantity.bytes($0) } ?? ""
         var figure = Figure(
             "bench-network", title: "Time of an exchange against the bandwidth",
-            caption: "The median time of one exchange of \(size) among \(workers ?? 0) workers, with its codec.",
+            caption: "The median time of one exchange of \(size) among \(workers ?? 0) workers, with its codec."
+                + (coded.isEmpty ? "" : " No codec: the fastest plain AllReduce at each bandwidth."),
             x: .init("bandwidth (Gbit/s)", .logarithmic), y: .init("seconds of an exchange", .logarithmic),
             .curves(curves))
         figure.heading = "\(size), \(Quantity.plural(workers ?? 0, "worker"))"
@@ -214,8 +221,9 @@ extension StoredRecord.BenchRow {
     fileprivate var name: String { operation + (distance.map { ", " + $0 } ?? "") }
 
     /// The bus bandwidth at the median time. It is recomputed here, because older records computed it from the mean
-    /// time.
+    /// time, as all records do for a mailbox.
     fileprivate var medianBusBytesPerSecond: Double? {
+        if mailbox != nil { return time.map { bytes / $0 } ?? bytesPerSecond }
         guard let bus = busBytesPerSecond, let plain = algorithmBytesPerSecond, plain > 0,
             let time, time > 0
         else { return nil }

@@ -67,7 +67,10 @@ extension ReportFigures {
                     return low == high ? nil : "\(low) to \(high)"
                 }
             ),
-            ("verdict", { $0.isWithinErrorLimit == false ? "error too large" : $0.standing }),
+            (
+                "verdict",
+                { $0.isWithinErrorLimit == false ? "error too large" : $0.standing?.replacing("equal", with: "tie") }
+            ),
         ]
         let shown = columns.filter { column in rows.contains { column.cell($0) != nil } }
         let meanings = [

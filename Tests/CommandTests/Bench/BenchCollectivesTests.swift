@@ -6,6 +6,7 @@ import SwitchModel
 import Testing
 
 @testable import Command
+@testable import Planning
 
 /// Worker counts, further collectives, codecs, ranks and rounds of `relaxed bench collectives`.
 struct BenchCollectivesTests {
@@ -36,8 +37,7 @@ struct BenchCollectivesTests {
     }
 
     private func plan(_ options: [String: String]) throws -> CollectivePlan {
-        let given = try GivenOptions(options, for: .benchCollectives)
-        return try CollectivePlan([given], gradient: ExchangedGradient(given), keptEvents: 0)
+        try CollectivePlan(BenchmarkRequest(.collectives, OptionGrid(options, for: .benchCollectives)))
     }
 
     @Test func `hierarchical and pairs take the times of their formulas at each worker count`() throws {

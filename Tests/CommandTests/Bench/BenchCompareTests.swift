@@ -21,7 +21,7 @@ struct BenchCompareTests {
         let onlyOld, onlyNew: Int
         let threshold, medianTimeRatio, medianNoiseRatio: Double
         let copyTimeRatio, latencyRatio: Double?
-        let differences: [String]
+        let differences, changes: [String]
     }
 
     private let workspace = try! Workspace()
@@ -75,6 +75,29 @@ struct BenchCompareTests {
         #expect(lines[6].hasPrefix("median of all rows: new / old 1.04; noise explains up to "))
         #expect(lines[7] == "not compared: 1 row only in the old record, 2 only in the new one")
         #expect(try compare("--threshold 0.6").rows.map(\.verdict) == ["same", "faster", "same"])
+    }
+
+    @Test func `a changed error, changed bytes and a vanished row are named`() throws {
+        func coded(error: Double, sent: Int, bytes: Int) -> String {
+            row(1, bytes: bytes, #""resultRelativeSquaredError": \#(error), "sentBytes": \#(sent),"#)
+        }
+        try write("old", [coded(error: 0.2, sent: 40, bytes: 4), coded(error: 0.2, sent: 40, bytes: 8), row(1)])
+        try write("new", [coded(error: 0.5, sent: 40, bytes: 4), coded(error: 0.201, sent: 80, bytes: 8)])
+        let expected = [
+            "direct, N = 4 at 4 B: error 0.2, then 0.5", "direct, N = 4 at 8 B: bytes 40, then 80",
+            "direct, N = 4 at 64 B has vanished",
+        ]
+        #expect(try compare().changes == expected)
+        #expect(
+            try workspace.relaxed("bench compare old new").output.hasSuffix(expected.joined(separator: "\n") + "\n"))
+    }
+
+    @Test func `at one size, the figure of ratios has a row for each series`() throws {
+        try write("old", [row(1), row(2, #""codec": "sign","#)])
+        let figure = try #require(
+            ReportFigures(Array(repeating: StoredRecord(readingFrom: workspace.folder.path + "/old"), count: 2)).ratios
+                .first)
+        #expect(DotChart(figure, width: 330)?.names.count == 2)
     }
 
     @Test func `the error grows with the spread of rounds, but not with one disturbed round`() throws {

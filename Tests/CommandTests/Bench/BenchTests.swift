@@ -247,7 +247,7 @@ struct BenchTests {
         ("collectives --clock virtual --latency 1e299 -b 4 -e 64M", "beyond 1e300"),
         ("collectives --clock virtual --compute 1 --straggler lognormal:1e308", "at most 10 "),
         ("collectives --clock virtual --compute 1 --straggler exponential:1e308", "in place of 1e+308"),
-        ("collectives --clock virtual --workers 64 -b 1024G -e 1024G", "128 TiB of memory"),
+        ("collectives --clock wall --workers 64 -b 1024G -e 1024G", "128 TiB of memory"),
         ("collectives -b 1024G -e 1024G -n 1", "of memory"), ("mailboxes -b 1024G -e 1024G -n 1", "of memory"),
         ("collectives --clock wall --workers 4 --latency 1e9", "at most 1 h 00 min"),
         ("collectives --clock virtual --workers 64 -b 1K -e 1K -n 1000000", "messages"),

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 @testable import Benchmarks
-@testable import Command
+@testable import Planning
 
 /// The recommendation of `relaxed bench codecs` from given times, and its default repetitions.
 struct CodecChoiceTests {
@@ -39,9 +39,13 @@ struct CodecChoiceTests {
         #expect(choices(nil) == ["qsgd", "sign", nil, "sign", nil, nil])
         #expect(choices(2) == ["ternary", "sign", "ternary", "sign", nil, nil])
         #expect(choices(0.1) == ["qsgd", "qsgd", nil, nil, nil, nil])
-        let text = CodecChoices(totals, largestError: nil).text(of: "it").replacing("\n  ", with: " ")
-        #expect(
-            text.contains("csgd with qsgd (2.90 ms) or ec-sgd with sign (550 us); without a codec 8 ms"), "\(text)")
+        // Sign saves 31 / 32 of the plain time, in which it must code a million bytes.
+        expectLines(
+            CodecChoices(totals, largestError: nil).text(of: "it"),
+            [
+                "network|codec|for|time|plain|needs", "1.00 Gbps|sign|ec-sgd|550 us|8 ms|0.13",
+                "10.0 Gbps|sign|ec-sgd|325 us|800 us|1.3", "100 Gbps|none|-|80.0 us|80.0 us|13",
+            ])
     }
 
     @Test func `a codec with a large error in one tensor is not advised`() throws {

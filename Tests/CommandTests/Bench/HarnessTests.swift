@@ -1,5 +1,6 @@
 import Compression
 import Foundation
+import Planning
 import Platform
 import TestSupport
 import Testing
@@ -42,6 +43,15 @@ struct HarnessTests {
         #expect(harness.warnings == ["the time limit ended the benchmark after 1 of 5 rounds"])
     }
 
+    @Test func `the figure of mailboxes has the bandwidth at the median time`() throws {
+        let workspace = try Workspace()
+        let row = #"{"mailbox": "m", "bytes": 1000, "bytesPerSecond": 5e8, "seconds": {"p50Seconds": 1e-6}}"#
+        try workspace.write("r.json", #"{"schema": 1, "rows": [\#(row)]}"#)
+        _ = try workspace.relaxed("report r.json --figure bench-bandwidth --out f.csv")
+        let line = try workspace.text("f.csv").split(whereSeparator: \.isNewline)[1].split(separator: ",")
+        #expect(try abs(#require(Double(line[2])) - 1) < 1e-9)
+    }
+
     @Test func `a slow clock gets a warning, but a disturbed one does not`() {
         func warning(_ steps: [UInt64]) -> String? {
             var (now, count) = (UInt64(0), 0)
@@ -73,7 +83,7 @@ struct HarnessTests {
     /// The ranks' vectors would fit into the limit, but not together with their messages.
     @Test(arguments: [
         "mailboxes -b 256M -e 256M",
-        "collectives --workers 8 --algorithm recursive-doubling --clock virtual -b 48M -e 48M",
+        "collectives --workers 8 --algorithm recursive-doubling --clock wall -b 48M -e 48M",
         "collectives --workers 4 --algorithm ring-allreduce --codec top-k -b 64M -e 64M",
     ])
     func `the check of memory counts messages and codecs`(line: String) throws {

@@ -66,7 +66,7 @@ struct JudgeTests {
         #expect(
             contest.lines == [
                 "fastest for 4 B to 16 B: a, by a factor of 2.0 to 3.0 (interval 1.9 to 3.1)",
-                "undecided for 64 B: a and b", "tie for 256 B: a and b, equal within 5%",
+                "undecided for 64 B: a and b", "tie for 256 B: a and b, within 5%",
             ])
         #expect(contest.undecided == [4, 5] && contest.standings[8] == nil)
         #expect(Contest([entry("a", 4, 1)]).lines == [])

@@ -81,17 +81,17 @@ struct WinnerTests {
         let choices = try #require(record.choices)
         #expect(
             choices.map { $0.givenCodec == nil } == [false, true]
-                && record.answer?[1].hasPrefix("at 100 Gbps: no codec") == true)
+                && record.answer?[1].hasPrefix("at 100 Gbps: plain recursive-doubling") == true)
         let slow = record.rows.filter { $0.bitsPerSecond == 1e7 }
         let allowed = slow.filter { $0.resultRelativeSquaredError ?? 0 <= 0.01 }.compactMap {
             $0.doneSeconds?["p50Seconds"]
         }
         #expect(choices[0].seconds == allowed.min() && allowed.count < slow.count)
-        // Six messages of a quarter of the vector, one after the other.
-        let message: Double = 1e-6 + 4_096.0 * 8 / 1e7
+        // Halving-doubling has four messages, with six quarters of the vector in all.
+        let expected: Double = 4e-6 + 6 * 4_096.0 * 8 / 1e7
         let plain = try #require(choices[0].uncompressedSeconds)
         let half = try #require(choices[0].halfSeconds)
-        #expect(abs(plain - 6 * message) < 1e-9)
+        #expect(abs(plain - expected) < 1e-9)
         #expect((1.9...2).contains(plain / half))
         #expect(slow.contains { $0.algorithm == "natural" && $0.codec == "low-rank:rank=4" })
 

@@ -4,7 +4,7 @@ import Reporting
 import Testing
 
 @testable import Benchmarks
-@testable import Command
+@testable import Planning
 
 extension Samples {
     /// Times whose minimum, median, mean and p99 are 1, 2, 4 and 9 times `microseconds`.

@@ -4,7 +4,7 @@ import Reporting
 import Testing
 
 @testable import Benchmarks
-@testable import Command
+@testable import Planning
 
 /// Each column and key of `bench collectives` shows its own quantity.
 @Suite struct KnownCollectivesTests {
@@ -52,6 +52,7 @@ import Testing
     }
 
     @Test func `wrong elements are summed over the rows`() {
-        #expect(CollectiveRow.warnings([row(), row(), row()]) == ["21 elements of the results are wrong"])
+        let lines = BenchmarkPlan.wrongResults(in: [row(), row(), row()].map(\.summary))
+        #expect(lines == ["ring-allreduce cannot win, because a check found wrong results: 21"])
     }
 }

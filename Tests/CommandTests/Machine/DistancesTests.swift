@@ -7,6 +7,7 @@ import Testing
 import Training
 
 @testable import Command
+@testable import Planning
 @testable import Reporting
 
 /// `--placement distances`, and the short output of the benchmarks that take it.
@@ -111,6 +112,5 @@ import Training
         #expect(lines.count <= 12 && lines.allSatisfy { $0.count <= 80 })
         // 1 MiB in the median time of 200 us.
         #expect(lines[2].hasPrefix("communicator") && lines[2].hasSuffix("5.24"))
-        #expect(MailboxRow.warnings(rows) == [])
     }
 }

@@ -60,7 +60,7 @@ struct StatedFactsTests {
     @Test func `a generous limit does not recommend such a codec for error feedback`() throws {
         let line = "bench codecs -b 4K -e 4K -n 1 --draws 2 --codec random-k:fraction=0.1 --max-error 20"
         let text = try workspace.relaxed(line).output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        #expect(text.contains("at most 20 for csgd and 1 for ec-sgd") && !text.contains("ec-sgd with"), "\(text)")
+        #expect(text.contains("at most 20 for csgd and 1 for ec-sgd") && !text.contains("0.1 ec-sgd"), "\(text)")
         #expect(text.contains("smallest codec within 20: random-k"))
     }
 }

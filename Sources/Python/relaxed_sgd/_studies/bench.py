@@ -60,7 +60,8 @@ def bench(subject: str, arrays: Any = None, /, **options: Any) -> Benchmark:
         subject: "codecs", "collectives" or "mailboxes".
         arrays: What codecs encode, or collectives exchange: an array, a list of them, or a dict from names to
             arrays. Entries that are None are left out, such as gradients of frozen
-            parameters.
+            parameters. For collectives, a list of dicts gives each worker its own
+            gradient.
         options: The options of `relaxed bench SUBJECT`, such as `codec=["sign", "fp16"]`,
             `workers=[2, 4]` or `bandwidth=["1Gbps", "10Gbps"]`. `codec` also takes your
             own objects, as in `train`.
@@ -83,8 +84,7 @@ def bench(subject: str, arrays: Any = None, /, **options: Any) -> Benchmark:
         if not isinstance(options["json"], (str, Path)) or options["json"] == "-":
             raise ValueError(f"json: found {options['json']!r}, expected a path")
         if arrays is not None:
-            options["input"] = Path(folder, "arrays.safetensors")
-            _write(_named(arrays), options["input"])
+            options["input"] = _input(subject, arrays, Path(folder))
         words = [word for item in options.items() for word in _words(*item)]
         words = ["bench", subject, *words]
         try:
@@ -139,6 +139,21 @@ def _words(keyword: str, value: Any) -> list[str]:
         # The settings of one codec have commas between them.
         value = ";".join(text_of(item, keyword) for item in value)
     return [f"--{name}={text_of(value, keyword)}"]
+
+
+def _input(subject: str, arrays: Any, folder: Path) -> str:
+    """Writes the arrays, and returns the value of `--input`."""
+    files = {"arrays": arrays}
+    if isinstance(arrays, (list, tuple)) and any(
+        isinstance(item, Mapping) for item in arrays
+    ):
+        if subject != "collectives":
+            raise ValueError("arrays: only collectives take a dict for each worker")
+        files = {f"worker{rank}": own for rank, own in enumerate(arrays)}
+    paths = [folder / f"{name}.safetensors" for name in files]
+    for path, own in zip(paths, files.values()):
+        _write(_named(own), path)
+    return ",".join(map(str, paths))
 
 
 def _named(arrays: Any) -> dict[str, Floats]:

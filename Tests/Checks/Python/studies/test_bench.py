@@ -1,6 +1,7 @@
 """`rs.bench` gives the command's figures for the user's arrays."""
 
 import json
+import time
 
 import numpy as np
 import pytest
@@ -74,11 +75,36 @@ def test_a_python_codec_is_timed_next_to_ours(subject, options):
     assert "TopByte: " in str(result)
 
 
+def test_a_python_codec_is_not_charged_while_it_does_not_run():
+    class Sleepy(TopByte):
+        def encode(self, values):
+            time.sleep(0.02)
+            return super().encode(values)
+
+    options = {"clock": "virtual", "workers": 2, "rounds": 1, "latency": 0}
+    result = rs.bench("collectives", np.ones(64), codec=Sleepy(), **options)
+    # In real time, each worker's three encodings would take at least 0.06 s.
+    assert result.record["rows"][-1]["doneSeconds"]["p50Seconds"] < 0.02
+
+
 def test_an_error_of_a_python_codec_reaches_the_caller():
     codec = TopByte()
     codec.decode = lambda message: 1 / 0
     with pytest.raises(ZeroDivisionError):
         rs.bench("codecs", np.ones(9), codec=codec, **BRIEF)
+
+
+def test_each_worker_may_have_its_own_gradient():
+    gradients = [{"w": np.float32([4, 1, 8, 2])}, {"w": np.float32([-3, 2, -6, 4])}]
+    options = {"codec": "top-k:k=1", "clock": "virtual", "codec_time": "none"}
+    result = rs.bench("collectives", gradients, **options)
+    row = result.record["rows"][-1]
+    assert row["workers"] == 2
+    assert row["resultRelativeSquaredError"] == pytest.approx(0.9)
+    assert "same gradient" not in str(result)
+    equal = rs.bench("collectives", gradients[0], **options)
+    assert "same gradient" in str(equal)
+    assert "same gradient" in equal.record["notes"][0]["text"]
 
 
 def test_gradients_lead_to_a_choice_for_each_bandwidth():

@@ -1,84 +1,79 @@
-// Compares codecs on vectors of one or more sizes, for `relaxed bench codecs`. The main thread uses this code.
+// Compares codecs on vectors of one or more sizes. The main thread uses this code.
 
 import Benchmarks
-import CommandOptions
 import Compression
 import Platform
 import Reporting
 import Training
 
 /// Measures each codec at all sizes.
-struct VectorComparison {
+struct VectorComparison: PlannedBenchmark {
+    private(set) var notes: [String]
     private let plan: CodecPlan
     private let input: CodecInput
     /// The sizes of the vectors in bytes, increasing.
     private let sizes: [Int]
-    private let leavesOutSizes: Bool
+    private let placement: Placement
 
+    var inputPaths: [String] { input.isShared ? plan.request.inputNames : [] }
     private var largest: Int { sizes[sizes.count - 1] }
 
     init(_ plan: CodecPlan, input: CodecInput) throws(InputError) {
-        let given = plan.given
-        let recorded = input.recordedCount.flatMap { plan.hasSizes ? nil : "\(4 * $0)" }
+        let request = plan.request
+        let recorded = input.recordedCount.flatMap { request.hasSizes ? nil : 4 * $0 }
         // By default, measure only one size. That is enough to choose a codec, and takes a tenth of the time.
-        let isSweep = plan.hasSizes || given.details != nil || given.json != nil || given.csv != nil
-        let usual = isSweep ? ("1K", "64M") : ("4M", "4M")
-        let asked = try given.sizes(unit: 4, smallest: recorded ?? usual.0, largest: recorded ?? usual.1)
+        let isSweep = request.hasSizes || request.isExhaustive
+        let usual = isSweep ? (1 << 10, 64 << 20) : (4 << 20, 4 << 20)
+        let asked = try request.sweptSizes(smallest: recorded ?? usual.0, largest: recorded ?? usual.1)
         // If time is short, a smaller size takes the place of the single default.
         let isSingle = !isSweep && recorded == nil
         let candidates = isSingle ? [256, 64, 16, 4].map { asked[0] / $0 } + asked : asked
-        let fitting = given.sizesInTime(candidates, contestants: plan.configurations.count)
+        let fitting = request.sizesInTime(candidates, contestants: plan.configurations.count)
         let sizes = isSingle ? Array(fitting.suffix(1)) : fitting
-        leavesOutSizes = sizes.last != asked.last
         let largest = sizes.last ?? 0
         guard largest / 4 <= UInt32.max else {
             throw InputError(
-                at: "\(Options.sweep.e)", found: "vectors of \(largest) bytes",
+                at: "-e", found: "vectors of \(largest) bytes",
                 expected: "less than 16G, because codecs count floats with 32 bits")
         }
-        try given.requireMemory(plan.memory(for: largest / 4), at: largest)
+        try request.requireMemory(plan.memory(for: largest / 4), at: largest)
         guard largest > 0 else {
             throw InputError(
-                at: "\(Options.sweep.e)", found: "vectors of up to \(given.e ?? "0") bytes",
+                at: "-e", found: "vectors of up to \(request.largestBytes ?? 0) bytes",
                 expected: "at least 4 (one float)")
         }
         self.plan = plan
         self.input = input
         self.sizes = sizes.filter { $0 > 0 }
         try plan.check(self.sizes.map { [$0 / 4] })
+        let placed = try request.place(workers: plan.workers)
+        placement = placed.placements[0]
+        notes = placed.notes + request.notesOnTime(bytes: largest, contestants: plan.configurations.count)
+        if sizes.last != asked.last { notes.append(BenchmarkRequest.note(onEndOf: sizes)) }
     }
 
-    func run() throws {
-        let output = try OutputPlan(plan.given, inputs: [plan.given.input])
-        let placement = try output.placement(workers: plan.workers)
-        if leavesOutSizes { output.note(GivenOptions.note(onEndOf: sizes)) }
-        var harness = try plan.given.harness()
-        let rows = try harness.showingProgress(isQuiet: output.isQuiet) {
-            try measure(on: WorkerTeam(placement: placement), &$0)
-        }
-        let running = output.running()
+    func measure(in harness: inout BenchHarness) throws -> (rows: [any BenchRow], result: BenchmarkResult) {
+        let isDetailed = plan.request.isDetailed
+        let rows = try rows(on: WorkerTeam(placement: placement), &harness)
         let ofLargest = rows.filter { $0.bytes == rows.map(\.bytes).max() }
         let totals = ofLargest.map { CodecTotal([$0]) }
-        let choices = totals.isEmpty ? nil : CodecChoices(totals, largestError: plan.given.maxError)
-        // Give no answer and no advice after an interruption, because some codecs were not measured.
-        let isWhole = !harness.stop.isRequested
-        let shown = output.isDetailed ? rows : ofLargest
-        let answer = isWhole ? contest(shown.map(\.outcome)).lines : []
-        running?.show(lines: answer)
+        // Advice needs all codecs.
+        let choices = harness.isComplete ? CodecChoices(totals, largestError: plan.request.maxError) : nil
+        let shown = isDetailed ? rows : ofLargest
+        var result = BenchmarkResult()
+        result.answer = contest(shown.map(\.outcome)).lines
         if let bytes = ofLargest.first?.bytes {
-            running?.show(
-                heading(placement, bytes: bytes, isDetailed: output.isDetailed)
-                    + tables(shown, isDetailed: output.isDetailed))
-            running?.show(CodecTotal.copyLine(totals))
+            result.tables =
+                heading(bytes: bytes, isDetailed: isDetailed) + tables(shown, isDetailed: isDetailed)
+                + CodecTotal.copyLine(totals) + (choices?.text(of: "a vector of \(Quantity.bytes(largest))") ?? "")
         }
-        if isWhole, let choices { running?.show(choices.text(of: "a vector of \(Quantity.bytes(largest))")) }
-        try output.finish(
-            contest(rows.map(\.outcome)).judging(rows),
-            [
-                "input": input.name, "placement": placement, "workers": plan.workers, "choices": choices?.all ?? [],
-                "smallestCodec": choices?.smallest?.configuration.description,
-            ],
-            console.environment(seed: plan.seed), running, answer: answer, warnings: inputWarnings, harness)
+        result.warnings = inputWarnings
+        result.body = [
+            "input": input.name, "placement": placement, "workers": plan.workers, "choices": choices?.all ?? [],
+            "smallestCodec": choices?.smallest?.configuration.description,
+        ]
+        result.seed = plan.seed
+        return (contest(rows.map(\.outcome)).judging(rows), result)
     }
 
     private func contest(_ outcomes: [CodecSweep.Outcome]) -> Contest {
@@ -103,7 +98,7 @@ struct VectorComparison {
         return TextTable(rows, CodecRow.speedFields).rendered() + "\n" + TextTable(rows, CodecRow.errors).rendered()
     }
 
-    private func heading(_ placement: Placement, bytes: Int, isDetailed: Bool) -> String {
+    private func heading(bytes: Int, isDetailed: Bool) -> String {
         guard isDetailed else {
             return """
                 vectors of \(Quantity.bytes(bytes)), input \(input.name.printable). encode, decode: GB/s of floats\
@@ -115,7 +110,7 @@ struct VectorComparison {
         return "# input \(input.name.printable), seed \(plan.seed), \(workers)\n"
     }
 
-    private func measure(on team: WorkerTeam, _ harness: inout BenchHarness) throws -> [CodecRow] {
+    private func rows(on team: WorkerTeam, _ harness: inout BenchHarness) throws -> [CodecRow] {
         let bench = try CodecBench(count: largest / 4, team: team)
         // Rivals of one size are timed one after the other, but the rows are ordered by codec.
         let sweeps = sizes.flatMap { bytes in
@@ -130,7 +125,7 @@ struct VectorComparison {
         // Without --details, the answer is only about the largest size.
         func undecided() -> [Int] {
             contest(outcomes.compactMap(\.self)).undecided.filter {
-                plan.given.details != nil || outcomes[$0]?.count == largest / 4
+                plan.request.isDetailed || outcomes[$0]?.count == largest / 4
             }
         }
         try harness.measureFurther(undecided) { cases, _ in

@@ -1,30 +1,43 @@
-// Checks the options of `relaxed bench codecs` that apply to every input. The main thread uses this code.
+// Checks the settings of a benchmark of codecs that apply to every input. The main thread uses this code.
 
 import Benchmarks
-import CommandOptions
-import Compression
-import Platform
+package import Compression
+import Datasets
+package import Platform
 import Reporting
 import Training
 
 /// The codecs to measure, and how to measure them.
 struct CodecPlan {
-    let given: GivenOptions
+    let request: BenchmarkRequest
     let configurations: [CodecConfiguration]
     let workers: Int
 
-    var seed: UInt64 { given.seed ?? 1 }
-    var errorLimit: ErrorLimit { ErrorLimit(given.maxError) }
-    var hasSizes: Bool { given.b != nil || given.e != nil }
+    var seed: UInt64 { request.seed ?? 1 }
+    var errorLimit: ErrorLimit { ErrorLimit(request.maxError) }
 
-    init(_ given: GivenOptions) throws(InputError) {
-        self.given = given
-        configurations = if let listed = try given.codecList() { listed } else { try CodecConfiguration.examples }
-        if let draws = given.draws, !draws.isMultiple(of: 2) {
-            throw InputError(at: "\(Options.sweep.draws)", found: "\(draws)", expected: "an even number")
+    init(_ request: BenchmarkRequest) throws(InputError) {
+        self.request = request
+        let examples = CodecKind.builtIn.flatMap(\.facts.examples)
+        configurations =
+            request.codecs.isEmpty
+            ? try examples.map { text throws(InputError) in try CodecConfiguration(parsing: text) } : request.codecs
+        if let draws = request.draws, !draws.isMultiple(of: 2) {
+            throw InputError(at: "--draws", found: "\(draws)", expected: "an even number")
         }
-        workers = try given.workerCount() ?? 1
-        _ = try given.placementPolicy()
+        workers = request.workers ?? 1
+    }
+
+    /// A comparison on vectors, or on the tensors of a file.
+    func comparison() throws -> any PlannedBenchmark {
+        if let numbers = try request.inputWithoutFile() { return try VectorComparison(self, input: numbers) }
+        let name = request.inputNames[0]
+        let checkpoint = try request.firstInputFile()
+        guard let file = checkpoint.vector, file.isRaw || request.hasSizes else {
+            return try TensorComparison(self, file: checkpoint, path: name)
+        }
+        let tensor = try checkpoint.floats(matching: request.tensors).tensors[0]
+        return try VectorComparison(self, input: .recorded(file.values(of: tensor), path: name))
     }
 
     /// The bytes that all workers need for vectors of `count` floats.
@@ -33,13 +46,13 @@ struct CodecPlan {
     /// Throws if a codec cannot encode one of the shapes, or if its messages could be too large. The messages of all
     /// workers together may take a third of the free memory, which leaves room for the codec's buffers.
     func check(_ shapes: [[Int]]) throws(InputError) {
-        let most = availableMemoryBytes().map { $0 / 3 / workers } ?? .max
+        let most = request.freeBytes.map { $0 / 3 / workers } ?? .max
         for configuration in configurations {
             for shape in shapes {
                 let message = try configuration.makeCodec(shape: shape).maximumEncodedBytes
                 guard message > most else { continue }
                 throw InputError(
-                    at: "\(Options.exchange.codec)",
+                    at: "\(Setting.codec)",
                     found: "\(configuration) with messages of up to \(Quantity.bytes(message))",
                     expected: "at most \(Quantity.bytes(most)), a third of the free memory"
                         + (workers > 1 ? " for each worker" : ""))
@@ -47,20 +60,20 @@ struct CodecPlan {
         }
     }
 
-    /// The measurement of a codec on one shape. Options override the `usual` effort. `share` is the fraction of the
+    /// The measurement of a codec on one shape. The request overrides the `usual` effort. `share` is the fraction of the
     /// codec's time budget that this measurement gets.
     func sweep(_ configuration: CodecConfiguration, shape: [Int], usual: CodecEffort, share: Double) -> CodecSweep {
         var effort = usual
         // Give the timed rounds a quarter of the time limit. The rest is for warm-ups, error estimates and checks.
-        if let limit = given.maxSeconds {
+        if let limit = request.maxSeconds {
             let quarter = limit * share / Double(4 * configurations.count)
             effort.shorten(to: quarter)
-            if given.draws == nil { effort.errorSeconds = quarter / 2 }
+            if request.draws == nil { effort.errorSeconds = quarter / 2 }
         }
-        effort.rounds = given.n
-        effort.isChecked = given.checksResults
-        effort.warmups = given.w ?? usual.warmups
-        effort.draws = given.draws ?? usual.draws
+        effort.rounds = request.iterations
+        effort.isChecked = request.checksResults
+        effort.warmups = request.warmUps ?? usual.warmups
+        effort.draws = request.draws ?? usual.draws
         return CodecSweep(configuration: configuration, shape: shape, seed: seed, effort: effort)
     }
 }
@@ -76,7 +89,7 @@ extension CodecConfiguration {
 
     /// Runs `body`, which encodes some numbers with this codec. If the codec refuses the numbers, returns an error that
     /// explains why; otherwise nil. `place` tells the user where the numbers came from.
-    func refusal(at place: String, _ body: () throws -> Void) throws -> InputError? {
+    package func refusal(at place: String, _ body: () throws -> Void) throws -> InputError? {
         do { try body() } catch CodecError.notFinite(let index, let value) {
             return InputError(
                 at: "\(place), element \(index)", found: "\(value) in \(self)",

@@ -45,16 +45,17 @@ struct MailboxRow: PlacedBenchRow {
         distance.map { .init(name: mailbox.name, bytes: bytes, distance: $0, seconds: seconds.p50Seconds) }
     }
 
-    /// A line on damaged messages; empty if there are none.
-    static func warnings(_ rows: [Self]) -> [String] {
-        let wrong = rows.reduce(0) { $0 + ($1.wrong ?? 0) }
-        return wrong > 0 ? ["\(Quantity.grouped(wrong)) messages arrived damaged"] : []
+    var summary: BenchmarkResult.Row {
+        .init(name: mailbox.name, bytes: bytes, workers: 2, seconds: seconds.p50Seconds, wrong: wrong)
     }
 
     /// The row as a contestant. Only round trips compete, because the other rows time different things.
     var contestant: Contest.Entry? {
         guard mailbox.isRoundTrip, compared == nil else { return nil }
-        return Contest.Entry(name: mailbox.name, bytes: bytes, roundSeconds: roundSeconds, seconds: seconds.p50Seconds)
+        var entry = Contest.Entry(
+            name: mailbox.name, bytes: bytes, roundSeconds: roundSeconds, seconds: seconds.p50Seconds)
+        entry.isWrong = wrong ?? 0 > 0
+        return entry
     }
 
     /// The table of `--details`.

@@ -1,16 +1,17 @@
-// Compares codecs on the tensors of a file, for `relaxed bench codecs`. The main thread uses this code.
+// Compares codecs on the tensors of a file. The main thread uses this code.
 
 import Benchmarks
-import CommandOptions
+import Collectives
 import Compression
 import Datasets
-import Planning
 import Platform
 import Reporting
 import Training
 
-/// Measures all codecs on one tensor after the other, and prints their totals.
-struct TensorComparison {
+/// Measures all codecs on one tensor after the other, and adds them up.
+struct TensorComparison: PlannedBenchmark {
+    let notes: [String]
+    let usualRounds = 1
     private let plan: CodecPlan
     private let file: Checkpoint
     private let path: String
@@ -19,16 +20,17 @@ struct TensorComparison {
     private let skipped: [String]
     /// The number of elements of the largest tensor.
     private let largest: Int
+    private let placement: Placement
+
+    var inputPaths: [String] { file.paths }
 
     init(_ plan: CodecPlan, file: Checkpoint, path: String) throws(InputError) {
-        let sweep = Options.sweep
-        if let size = [sweep.b.facts, sweep.e.facts, sweep.f.facts].first(where: plan.given.has), file.vector == nil {
-            throw InputError(at: "\(size)", "cannot be used with \(file.name), whose tensors have their own sizes")
-        }
+        let request = plan.request
+        if file.vector == nil { try request.refuseSizes(besides: file.name) }
         self.plan = plan
         self.file = file
         self.path = path
-        (tensors, skipped) = try file.floats(matching: plan.given.tensors)
+        (tensors, skipped) = try file.floats(matching: request.tensors)
         let largest = tensors.max { $0.count < $1.count }!
         self.largest = largest.count
         var memory = MemoryEstimate()
@@ -36,26 +38,24 @@ struct TensorComparison {
         try memory.requireFit(
             at: try file.file(of: largest).place(of: largest.name),
             "the shape \(largest.shape) for \(Quantity.plural(plan.workers, "worker"))")
+        try request.requireMemory(memory.bytes, at: 4 * largest.count, for: file.name)
         try plan.check(Set(tensors.map(\.shape)).sorted { $0.lexicographicallyPrecedes($1) })
+        let placed = try request.place(workers: plan.workers)
+        placement = placed.placements[0]
+        notes =
+            placed.notes + BenchmarkRequest.notes(onSkipped: skipped)
+            + request.notesOnTime(
+                bytes: 4 * tensors.reduce(0) { $0 + $1.count }, contestants: plan.configurations.count)
     }
 
-    func run() throws {
-        let output = try OutputPlan(plan.given, inputs: file.paths)
-        let placement = try output.placement(workers: plan.workers)
-        if !skipped.isEmpty {
-            output.note(
-                "skipped \(Quantity.plural(skipped.count, "tensor")) without any float: "
-                    + skipped.abridged)
-        }
-        var harness = try plan.given.harness(usual: 1)
-        let (byCodec, unusable) = try measure(on: WorkerTeam(placement: placement), &harness)
-        if byCodec[0].isEmpty {
-            return try output.finish(
-                [CodecRow](), ["input": path], console.environment(seed: plan.seed), output.running(),
-                answer: [], harness)
-        }
+    func measure(in harness: inout BenchHarness) throws -> (rows: [any BenchRow], result: BenchmarkResult) {
+        var result = BenchmarkResult()
+        result.seed = plan.seed
+        result.body = ["input": path]
+        let (byCodec, unusable) = try rows(on: WorkerTeam(placement: placement), &harness)
+        if byCodec[0].isEmpty { return ([], result) }
         if !unusable.isEmpty {
-            output.note(
+            result.notes.append(
                 "skipped \(Quantity.plural(unusable.count, "tensor")) with numbers that are infinite, NaN or too large: "
                     + unusable.abridged)
         }
@@ -63,27 +63,25 @@ struct TensorComparison {
         var totals = byCodec.map(CodecTotal.init)
         try addTrainingErrors(to: &totals, of: measured, in: harness)
         let rows = measured.indices.flatMap { tensor in byCodec.map { $0[tensor] } }
-        let choices = CodecChoices(totals, largestError: plan.given.maxError)
-        let running = output.running()
+        // Advice needs all tensors.
+        let choices = harness.isComplete ? CodecChoices(totals, largestError: plan.request.maxError) : nil
         // With an error limit, show the worst tensors instead of the speeds. There is no room for both in 80 columns.
-        let showsWorst = plan.given.maxError != nil && measured.count > 1
+        let showsWorst = plan.request.maxError != nil && measured.count > 1
         let showsRatio = totals.allSatisfy { $0.configuration.description.count <= 30 }
         let fields = showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.tensorFields(showsRatio: showsRatio)
         let contest = contest(byCodec)
-        let answer = harness.stop.isRequested ? [] : contest.lines
-        running?.show(lines: answer)
-        running?.show(
+        result.answer = contest.lines
+        result.tables =
             heading(totals[0], of: measured, showsWorst: showsWorst, showsRatio: showsRatio)
-                + TextTable(totals, fields).rendered(width: nil)
-                + CodecTotal.copyLine(totals) + choices.text(of: measured.count == 1 ? "the tensor" : "the tensors"))
-        if output.isDetailed { running?.show("\n" + TextTable(rows, CodecRow.ofTensors).rendered()) }
-        try output.finish(
-            rows,
-            [
-                "input": path, "placement": placement, "workers": plan.workers, "totals": contest.judging(totals),
-                "skipped": skipped + unusable, "choices": choices.all,
-                "smallestCodec": choices.smallest?.configuration.description,
-            ], console.environment(seed: plan.seed), running, answer: answer, harness)
+            + TextTable(totals, fields).rendered(width: nil) + CodecTotal.copyLine(totals)
+        result.tables += choices?.text(of: measured.count == 1 ? "the tensor" : "the tensors") ?? ""
+        if plan.request.isDetailed { result.tables += "\n" + TextTable(rows, CodecRow.ofTensors).rendered() }
+        result.body = result.body.merging([
+            "placement": placement, "workers": plan.workers, "totals": contest.judging(totals),
+            "skipped": skipped + unusable, "choices": choices?.all ?? [],
+            "smallestCodec": choices?.smallest?.configuration.description,
+        ])
+        return (rows, result)
     }
 
     /// The codecs' times for all tensors together, round by round.
@@ -91,23 +89,28 @@ struct TensorComparison {
         Contest(ofCodecs: byCodec.map { $0.map(\.outcome) }, limit: plan.errorLimit)
     }
 
-    /// Measures each codec's error in a training step. The error stays nil if a chunk does not fit into memory, if
-    /// the codec refuses it, or if `--max-seconds` have passed.
+    /// Measures each codec's error in the first step of `ec-sgd` with its default collective. The tensors, joined into
+    /// one vector, are every worker's gradient. The error stays nil if that vector does not fit into memory, if the codec
+    /// refuses it, or if the time limit has passed.
     private func addTrainingErrors(to totals: inout [CodecTotal], of tensors: [StoredTensor], in harness: BenchHarness)
         throws
     {
-        let stop = harness.stop
-        let longest = TrainingError.longestPart(of: tensors, workers: WorkerCount.usual)
-        guard !stop.isRequested,
-            longest.multiplied(by: 4 * CodecBench.vectorsPerWorker) <= availableMemoryBytes() ?? .max
-        else { return }
-        let step = try TrainingError(tensors, of: file, workers: WorkerCount.usual, seed: plan.seed)
-        var line = ProgressLine(isQuiet: plan.given.quiet != nil)
-        for index in totals.indices where !stop.isRequested && !(harness.isOverdue && plan.given.maxSeconds != nil) {
-            line.update(ProgressLine.State(label: "errors in training", fraction: Double(index) / Double(totals.count)))
-            totals[index].trainingError = try? step.relativeError(of: totals[index].configuration)
+        func hasTime() -> Bool { harness.isComplete && !(harness.isOverdue && plan.request.maxSeconds != nil) }
+        let count = tensors.reduce(0) { $0 + $1.count }
+        guard hasTime(), (count + largest).multiplied(by: 4) <= plan.request.freeBytes ?? .max else { return }
+        let gradient = CodecInput.recorded(try file.joined(tensors).values, path: path)
+        for index in totals.indices where hasTime() {
+            harness.progress("errors in training", Double(index) / Double(totals.count))
+            guard let (exchange, codec) = try? totals[index].configuration.usualExchange(shapes: tensors.map(\.shape))
+            else { continue }
+            let step = ExchangeError(
+                codec, by: exchange, of: gradient, count: count, workers: WorkerCount.usual, seed: plan.seed)
+            guard step.memoryBytes <= plan.request.freeBytes ?? .max, let found = try? step.measure(stop: harness.stop)
+            else { continue }
+            // Report a tiny error as 0: even with a lossless codec, averaging causes rounding errors.
+            let error = found.relativeSquaredError ?? 0
+            totals[index].trainingError = error <= 1e-13 ? 0 : error
         }
-        line.clear()
     }
 
     private func heading(_ total: CodecTotal, of tensors: [StoredTensor], showsWorst: Bool, showsRatio: Bool) -> String
@@ -124,7 +127,7 @@ struct TensorComparison {
 
     /// Measures every codec on every tensor. If any codec refuses a tensor, that tensor is dropped for all codecs, so
     /// that the totals stay comparable. Throws if this leaves no tensor.
-    private func measure(on team: WorkerTeam, _ harness: inout BenchHarness) throws -> (
+    private func rows(on team: WorkerTeam, _ harness: inout BenchHarness) throws -> (
         rows: [[CodecRow]], unusable: [String]
     ) {
         let bench = try CodecBench(count: largest, team: team)
@@ -136,11 +139,14 @@ struct TensorComparison {
         }
         var measured: [Int] = []
         var done = 0
-        var line = ProgressLine(isQuiet: plan.given.quiet != nil)
+        // Progress goes by tensors, not by the codecs of one tensor.
+        let progress = harness.progress
+        harness.progress = { _, _ in }
+        defer { harness.progress = progress }
         var rows = [[CodecRow]](repeating: [], count: plan.configurations.count)
         var faults: [(tensor: String, error: InputError)] = []
         for (index, tensor) in tensors.enumerated() where !harness.stop.isRequested {
-            line.update(.init(label: "tensor \(index + 1) of \(tensors.count)", fraction: Double(done) / work))
+            progress("tensor \(index + 1) of \(tensors.count)", Double(done) / work)
             done += tensor.count
             let source = try file.file(of: tensor)
             if let fault = try bench.load(tensor, from: source) {
@@ -157,7 +163,6 @@ struct TensorComparison {
                 measured.append(index)
             } catch let refusal as CodecConfiguration.Refusal { faults.append((tensor.name, refusal.error)) }
         }
-        line.clear()
         if faults.count == tensors.count { throw faults[0].error }
         func undecided() -> [Int] { contest(rows).undecided }
         try harness.measureFurther(undecided) { codecs, _ in
@@ -172,37 +177,4 @@ struct TensorComparison {
         }
         return (rows, faults.map(\.tensor))
     }
-}
-
-extension Checkpoint {
-    /// The tensors that match `--tensors`, and the names of matching entries that are not tensors.
-    func selection(matching pattern: String?) throws(InputError) -> (tensors: [StoredTensor], others: [String]) {
-        guard let pattern else { return (tensors, otherMembers) }
-        let names = try TensorPattern(pattern).select(from: tensors.map(\.name) + otherMembers, of: name)
-        return (tensors.filter { names.contains($0.name) }, otherMembers.filter(names.contains))
-    }
-
-    /// Splits the entries that match `--tensors` into the tensors that codecs can encode, and the names of the rest.
-    /// Throws if no tensor can be encoded.
-    func floats(matching pattern: String?) throws(InputError) -> (tensors: [StoredTensor], skipped: [String]) {
-        let (selected, others) = try selection(matching: pattern)
-        let floats = selected.filter(\.isEncodable)
-        let rest = selected.filter { !$0.isEncodable }
-        guard !floats.isEmpty else {
-            let found = rest.map { "\($0.name) (\($0.count == 0 ? "empty" : "\($0.type)"))" } + others
-            throw InputError(
-                at: name, found: found.isEmpty ? "no tensors" : "only " + found.abridged,
-                expected: "a tensor of float8, float16, bfloat16, float32 or float64 that is not empty")
-        }
-        return (floats, rest.map(\.name) + others)
-    }
-}
-
-extension StoredTensor {
-    var isEncodable: Bool { type.isFloat && count > 0 }
-}
-
-extension [String] {
-    /// The first few elements, and the number of the others.
-    var abridged: String { prefix(3).joined(separator: ", ") + (count > 3 ? " and \(count - 3) more" : "") }
 }

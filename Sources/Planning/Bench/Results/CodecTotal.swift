@@ -28,7 +28,7 @@ struct CodecTotal: JSONRecord {
     /// it.
     private let name: String
     let outcomes: [CodecSweep.Outcome]
-    private let count: Int
+    let count: Int
     private let workers: Int
 
     /// Adds up `rows`, which must all have the same codec and must not be empty.

@@ -1,10 +1,8 @@
 // Recommends a codec for each network, for `relaxed bench codecs`. The main thread uses this code.
 
 import Benchmarks
-import CommandOptions
 import Compression
 import Measurement
-import Planning
 import Platform
 import Reporting
 import Training
@@ -19,14 +17,17 @@ struct CodecChoices {
         let plainSeconds: Double
         /// The codec, and its time to encode, send and decode; nil if no suitable codec saves time.
         let best: (codec: String, seconds: Double)?
-        /// Whether the choice is clearly faster than all alternatives.
-        let hasClearLead: Bool
+        /// How the choice stands against the alternatives.
+        let place: Contest.Place
+        /// The bytes of floats per second, for encoding and decoding together, from which the codec saves time. Without
+        /// a choice, it is that of the suitable codec with the smallest messages. Nil if no speed suffices.
+        let neededBytesPerSecond: Double?
 
         var json: JSONObject {
             [
                 "bitsPerSecond": bitsPerSecond, "algorithm": algorithm, "maxError": largestError,
                 "uncompressedSeconds": plainSeconds, "givenCodec": best?.codec, "compressedSeconds": best?.seconds,
-                "hasClearLead": hasClearLead,
+                "hasClearLead": place == .fastest, "neededBytesPerSecond": neededBytesPerSecond,
             ]
         }
     }
@@ -53,44 +54,54 @@ struct CodecChoices {
     init(_ totals: [CodecTotal], largestError: Double?) {
         givenLimit = largestError
         hasTensors = totals[0].tensorCount > 1
+        let right = totals.filter { $0.outcomes.allSatisfy { $0.wrong ?? 0 == 0 } }
         smallest = largestError.flatMap { limit in
-            totals.filter { $0.worst.error <= limit }.min { $0.encodedBytes < $1.encodedBytes }
+            right.filter { $0.worst.error <= limit }.min { $0.encodedBytes < $1.encodedBytes }
         }
         self.totals = totals
-        all = Self.choices(among: totals, largestError: largestError, by: \.worst.error)
-        withoutTiny = Self.choices(among: totals, largestError: largestError, by: \.worstOfLarge)
+        all = Self.choices(among: right, for: totals[0], largestError: largestError, by: \.worst.error)
+        withoutTiny = Self.choices(among: right, for: totals[0], largestError: largestError, by: \.worstOfLarge)
     }
 
-    private static func choices(among totals: [CodecTotal], largestError: Double?, by error: (CodecTotal) -> Double)
+    private static func choices(
+        among totals: [CodecTotal], for input: CodecTotal, largestError: Double?, by error: (CodecTotal) -> Double
+    )
         -> [Choice]
     {
         networks.flatMap { rate in
             algorithms.map { algorithm in
                 let limit = ErrorLimit(largestError).value(withFeedback: algorithm.hasFeedback)
-                let plain = 8 * Double(totals[0].storedBytes) / rate
+                let plain = 8 * Double(input.storedBytes) / rate
                 let suitable = totals.filter { ($0.isUnbiased || algorithm.hasFeedback) && error($0) <= limit }
-                let times: [(codec: String, seconds: Double)] = suitable.map {
-                    ($0.configuration.description, $0.seconds.encode + 8 * $0.encodedBytes / rate + $0.seconds.decode)
+                func seconds(_ total: CodecTotal) -> Double {
+                    total.seconds.encode + 8 * total.encodedBytes / rate + total.seconds.decode
                 }
+                let best = suitable.filter { seconds($0) < plain }.min { seconds($0) < seconds($1) }
+                let fewestBytes = best?.encodedBytes ?? suitable.map(\.encodedBytes).min() ?? .infinity
+                let saved = plain - 8 * fewestBytes / rate
                 return Choice(
                     bitsPerSecond: rate, algorithm: algorithm.name, largestError: limit, plainSeconds: plain,
-                    best: times.filter { $0.seconds < plain }.min { $0.seconds < $1.seconds },
-                    hasClearLead: leadIsClear(suitable, bitsPerSecond: rate, plainSeconds: plain))
+                    best: best.map { ($0.configuration.description, seconds($0)) },
+                    place: placeOfLeader(suitable, bitsPerSecond: rate, plainSeconds: plain),
+                    neededBytesPerSecond: saved > 0 ? Double(4 * input.count) / saved : nil)
             }
         }
     }
 
-    private static func leadIsClear(_ totals: [CodecTotal], bitsPerSecond: Double, plainSeconds: Double) -> Bool {
+    private static func placeOfLeader(_ totals: [CodecTotal], bitsPerSecond: Double, plainSeconds: Double)
+        -> Contest.Place
+    {
         let codecs = totals.map {
             Contest.Entry(ofCodec: $0.outcomes, transferSeconds: 8 * $0.encodedBytes / bitsPerSecond)
         }
-        guard let first = totals.first else { return true }
+        guard let first = totals.first else { return .fastest }
         let rounds = totals.flatMap(\.outcomes).map(\.roundSeconds.count).max() ?? 0
         var plain = Contest.Entry(
-            name: "no codec", bytes: 4 * first.outcomes.reduce(0) { $0 + $1.count },
+            name: "no codec", bytes: 4 * first.count,
             roundSeconds: Array(repeating: plainSeconds, count: max(1, rounds)))
         plain.measuredShare = 0
-        return Contest(codecs + [plain]).standings.contains { $0?.place == .fastest }
+        let places = Contest(codecs + [plain]).standings.map { $0?.place }
+        return [.fastest, .undecided].first(where: places.contains) ?? .equal
     }
 
     /// The recommendation as text. `subject` names the input.
@@ -101,27 +112,39 @@ struct CodecChoices {
             ? Quantity.plain(all[0].largestError)
             : limits.map { "\(Quantity.plain($0.largestError)) for \($0.algorithm)" }.listed("and")
         var lines = [
-            "what to choose: the fastest way to encode, send and decode \(subject), with an error of at most \(limit) "
-                + "\(hasTensors ? "in each " : "")(\(Options.sweep.maxError))"
+            "the fastest way to send \(subject), with an error of at most \(limit) "
+                + "\(hasTensors ? "in each " : "")(--max-error); needs: GB/s from which a codec pays"
         ]
         if let givenLimit {
             let found = smallest.map { "\($0.configuration), \(Quantity.fixed($0.bitsPerValue, decimals: 2)) bits" }
             lines.insert("smallest codec within \(Quantity.plain(givenLimit)): \(found ?? "none")", at: 0)
         }
-        for rate in Self.networks {
-            let own = all.filter { $0.bitsPerSecond == rate }
-            let plain = Quantity.seconds(own[0].plainSeconds)
-            let found = own.compactMap { choice -> String? in
-                let doubt = choice.hasClearLead ? "" : ", no clear lead"
-                return choice.best.map {
-                    "\(choice.algorithm) with \($0.codec) (\(Quantity.seconds($0.seconds))\(doubt))"
-                }
-            }
-            let line =
-                found.isEmpty ? "no codec (\(plain))" : found.joined(separator: " or ") + "; without a codec \(plain)"
-            lines.append("\(Quantity.bitRate(rate)): \(line)")
+        let doubts = [(Contest.Place.equal, "tie"), (.undecided, "undecided")].compactMap { place, word -> String? in
+            let rates = all.filter { $0.place == place }.map { Quantity.bitRate($0.bitsPerSecond) }.distinct
+            return rates.isEmpty ? nil : "\(word) at \(rates.listed("and"))"
         }
-        return "\n" + (lines + vetoes).joined(separator: "\n").wrapped() + "\n" + trainingOptions
+        let remarks = (doubts.isEmpty ? [] : [doubts.joined(separator: "; ")]) + vetoes
+        return BenchmarkResult.text(of: lines) + table.rendered(width: nil) + BenchmarkResult.text(of: remarks)
+            + trainingOptions
+    }
+
+    /// A line for each bandwidth, with the algorithm whose codec is faster. Of equal ones, it has the first.
+    private var table: TextTable {
+        let fastest = all.grouped(by: \.bitsPerSecond).compactMap { own in
+            func key(_ choice: Choice) -> (Double, Double) {
+                (choice.best?.seconds ?? .infinity, choice.neededBytesPerSecond ?? .infinity)
+            }
+            return own.min { key($0) < key($1) }
+        }
+        return TextTable(
+            fastest,
+            [
+                .number("network") { Quantity.bitRate($0.bitsPerSecond) }, .text("codec") { $0.best?.codec ?? "none" },
+                .text("for") { $0.best == nil ? "-" : $0.algorithm },
+                .number("time") { Quantity.seconds($0.best?.seconds ?? $0.plainSeconds) },
+                .number("plain") { Quantity.seconds($0.plainSeconds) },
+                .number("needs") { $0.neededBytesPerSecond.map { Quantity.number($0 / 1e9, digits: 2) } ?? "-" },
+            ])
     }
 
     private func total(of choice: Choice) -> CodecTotal? {

@@ -15,6 +15,14 @@ struct CodecRow: BenchRow {
     let tensor: StoredTensor?
 
     var wrong: Int? { outcome.wrong }
+    var summary: BenchmarkResult.Row {
+        var row = BenchmarkResult.Row(
+            name: outcome.configuration.description, bytes: bytes, workers: outcome.workers,
+            seconds: speed.encode.p50Seconds + speed.decode.p50Seconds, wrong: wrong)
+        row.compressionRatio = ratio
+        row.relativeSquaredError = accuracy.squaredNorm > 0 ? relativeError : nil
+        return row
+    }
     var bytes: Int { 4 * outcome.count }
     /// The size without a codec.
     var storedBytes: Int { tensor?.byteCount ?? bytes }

@@ -134,7 +134,8 @@ struct CollectiveOutline {
     }
 
     private var notes: [String] {
-        guard let best = sweeps.max(by: { Self.average($0) < Self.average($1) }) else { return spread(barriers) }
+        let right = sweeps.filter { sweeps.count == 1 || $0.allSatisfy { $0.wrong ?? 0 == 0 } }
+        guard let best = right.max(by: { Self.average($0) < Self.average($1) }) else { return spread(barriers) }
         let rate = CollectiveRow.gigabytes(Self.average(best))
         let legend =
             if sweeps.count == 1 {
@@ -148,7 +149,7 @@ struct CollectiveOutline {
             }
         var notes = [legend]
         if shownSweeps.count < sweeps.count { notes.append("these are the fastest for each N; --details shows all") }
-        return notes + barrierNote + spread(sweeps.map { $0[$0.count - 1] })
+        return notes + barrierNote + spread(right.map { $0[$0.count - 1] })
     }
 
     private var barrierNote: [String] {

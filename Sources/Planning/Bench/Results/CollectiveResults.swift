@@ -5,7 +5,6 @@ import Collectives
 import Compression
 import Platform
 import Reporting
-import SwitchModel
 
 extension CollectiveRow: PlacedBenchRow {
     private var busFactor: Double { mixing?.degree ?? algorithm.busFactor(workers: workers) }
@@ -39,6 +38,15 @@ extension CollectiveRow: PlacedBenchRow {
             "rho": mixing?.rho, "secondsToTenth": secondsToTenth, "sentBytes": sentBytes, "doneSeconds": done,
             "bitsPerSecond": bitsPerSecond, "isWithinErrorLimit": isWithinErrorLimit,
         ]
+    }
+
+    var summary: BenchmarkResult.Row {
+        var row = BenchmarkResult.Row(
+            name: algorithm.label, bytes: bytes, workers: workers, seconds: done.p50Seconds, wrong: wrong)
+        row.compressionRatio = compressionRatio
+        row.relativeSquaredError = relativeSquaredError
+        row.bitsPerSecond = bitsPerSecond
+        return row
     }
 
     /// This row as an entry of the table of distances; nil unless distances are compared.
@@ -122,68 +130,5 @@ extension CollectiveRow: PlacedBenchRow {
                 + "\(Quantity.number(first.time, digits: 2)) at \(Quantity.bytes(first.bytes))"
                 + (rates.isEmpty ? "" : "; bus bandwidth " + rates.joined(separator: ", ")) + "\n"
         }.joined()
-    }
-
-    /// A line on wrong results; empty if there are none.
-    static func warnings(_ rows: [Self]) -> [String] {
-        let wrong = rows.reduce(0) { $0 + ($1.wrong ?? 0) }
-        return wrong > 0 ? ["\(Quantity.grouped(wrong)) elements of the results are wrong"] : []
-    }
-}
-
-/// Latency and transfer time fitted to one algorithm's times, or the reason why there is no fit.
-struct CollectiveFit: Encodable {
-    let algorithm: SweptCollective
-    let workers: Int
-    /// The distance between the ranks' cores; nil unless distances are compared.
-    let distance: String?
-    let fit: NetworkFit?
-    let reason: String?
-
-    /// Fits the rows of one algorithm. In shared memory, `direct` counts as one message of the vector's size.
-    init(of rows: [CollectiveRow], ports: PortSemantics, isOverMPI: Bool = false) {
-        let algorithm = rows[0].algorithm
-        let workers = rows[0].workers
-        // Over MPI, fit only the smallest and largest sizes. On real networks, buffers and protocol switches make the
-        // middle sizes deviate from any straight line.
-        let ends = rows.filter { $0.bytes <= max(256, rows[0].bytes) || 16 * $0.bytes >= rows[rows.count - 1].bytes }
-        let rows = isOverMPI ? ends : rows
-        let samples = (algorithm.hasClosedForm ? rows : []).compactMap { row -> NetworkFit.Sample? in
-            let seconds = row.done.p50Seconds
-            let megabytes = Double(row.bytes) / 1e6
-            if let groups = row.groups {
-                // The rings within and between the groups together move as many bytes as a single ring.
-                let rounds = 2 * (workers / groups + groups - 2)
-                let share = algorithm.busFactor(workers: workers)
-                return NetworkFit.Sample(seconds: seconds, latencies: Double(rounds), megabytes: share * megabytes)
-            }
-            guard let pattern = algorithm.pattern ?? (isOverMPI && algorithm != .pairs ? .multiServer : nil) else {
-                return NetworkFit.Sample(seconds: seconds, latencies: 1, megabytes: megabytes)
-            }
-            return NetworkFit.Sample(
-                seconds: seconds, pattern: pattern, workers: workers, megabytes: megabytes, ports: ports)
-        }
-        self.algorithm = algorithm
-        self.workers = workers
-        distance = rows.first?.distance
-        fit = NetworkFit(samples)
-        reason =
-            if fit != nil { nil } else if !algorithm.hasClosedForm {
-                "its time has no closed form"
-            } else if samples.count < rows.count {
-                "with \(workers) workers and \(ports.rawValue) ports its closed form is not linear in "
-                    + "latency and transfer time"
-            } else if workers == 1 { "one worker sends no messages" } else {
-                "the sizes cannot separate latency from transfer time"
-            }
-    }
-
-    func line(namingWorkers: Bool) -> String {
-        let name = algorithm.name + (namingWorkers ? ", N = \(workers)" : "") + (distance.map { ", " + $0 } ?? "")
-        guard let fit else { return "no fit of \(name): \(reason ?? "")" }
-        let latency = Quantity.seconds(fit.latencySeconds)
-        let transfer = Quantity.seconds(fit.secondsPerMegabyte)
-        return "fit of \(name): t_latency \(latency), t_transfer \(transfer) per MB, "
-            + "residual \(Quantity.percent(fit.relativeResidual))"
     }
 }

@@ -1,0 +1,270 @@
+// Measures the error of a compressed average of whole gradients, without running its ranks. The main thread starts it.
+
+package import Collectives
+package import Compression
+import Kernels
+import Messaging
+import Platform
+package import Training
+
+/// The first step of a `CompressedAverage` of N workers, with the same chunks and random draws.
+///
+/// A real exchange holds several vectors for each worker. Here the workers take turns on one result, so the memory does
+/// not grow with N. If all have the same gradient, the result is made one chunk at a time on each core.
+package struct ExchangeError: Sendable {
+    /// The sums from which the error and the compression ratio follow.
+    package struct Totals: Sendable {
+        fileprivate var squaredError = 0.0
+        fileprivate var squaredNorm = 0.0
+        fileprivate var plainBytes = 0
+        fileprivate var encodedBytes = 0
+
+        /// |result - mean|^2 / |mean|^2; nil if the mean is 0.
+        package var relativeSquaredError: Double? { squaredNorm > 0 ? squaredError / squaredNorm : nil }
+        var compressionRatio: Double? { encodedBytes > 0 ? Double(plainBytes) / Double(encodedBytes) : nil }
+
+        fileprivate mutating func add(_ other: Totals) {
+            squaredError += other.squaredError
+            squaredNorm += other.squaredNorm
+            plainBytes += other.plainBytes
+            encodedBytes += other.encodedBytes
+        }
+    }
+
+    private let configuration: CodecConfiguration
+    private let exchange: CompressedExchange
+    private let input: CodecInput
+    private let count: Int
+    private let workers: Int
+    private let seed: UInt64
+
+    /// In a chunk of at least this length, equal messages of three workers show that the codec draws nothing.
+    private static let tellingLength = 4_096
+
+    package init(
+        _ codec: CodecConfiguration, by exchange: CompressedExchange, of input: CodecInput, count: Int, workers: Int,
+        seed: UInt64
+    ) {
+        configuration = codec
+        self.exchange = exchange
+        self.input = input
+        self.count = count
+        self.workers = workers
+        self.seed = seed
+    }
+
+    private var isRing: Bool { exchange.collective == .ring }
+    private var chunkCount: Int { isRing || exchange.collective == .multiServer ? workers : 1 }
+    private func chunk(_ site: Int) -> Range<Int> { count * site / chunkCount..<count * (site + 1) / chunkCount }
+
+    /// The threads that work on chunks. Together they hold at most half of the chunks. A delegating codec has only one
+    /// thread behind it.
+    private var threads: Int {
+        guard input.isShared, count >= 1 << 18, !configuration.delegatesCoding else { return 1 }
+        return max(1, min(Affinity.processCPUCount, chunkCount / 2))
+    }
+
+    /// The memory besides a shared input: the result, a message, and the codec's buffers. Different gradients also need
+    /// their sum, and room to read one.
+    package var memoryBytes: Int {
+        (count / chunkCount + 1).multiplied(by: 4 * 4 * threads) + (input.isShared ? 0 : count.multiplied(by: 4 * 5))
+    }
+
+    /// Throws if the codec refuses the length or the values of a chunk, and `CancellationError` after a stop request.
+    package func measure(stop: StopRequest) throws -> Totals {
+        var totals = Totals()
+        if exchange == CompressedExchange(.natural),
+            case .sums(let codec) = try configuration.makeCodec(count: count).aggregation
+        {
+            try sum(by: codec, into: &totals, stop: stop)
+        } else if input.isShared {
+            let threads = threads
+            let shares = try WorkerTeam(placement: .unpinned(workers: threads)).results { thread in
+                try stride(from: thread, to: chunkCount, by: threads).map { site in
+                    var own = Totals()
+                    try average(site..<site + 1, into: &own, stop: stop)
+                    return own
+                }
+            }
+            // Add in the order of the chunks, so that the number of threads does not change the sums.
+            for site in 0..<chunkCount { totals.add(shares[site % threads][site / threads]) }
+        } else {
+            try average(0..<chunkCount, into: &totals, stop: stop)
+        }
+        return totals
+    }
+
+    /// Averages the chunks of adjacent sites.
+    private func average(_ sites: Range<Int>, into totals: inout Totals, stop: StopRequest) throws {
+        let range = chunk(sites.lowerBound).lowerBound..<chunk(sites.upperBound - 1).upperBound
+        let used = sites.filter { !chunk($0).isEmpty }
+        if used.isEmpty { return }
+        let result = try Vector(count: range.count)
+        let gradients = try Gradients(input, count: count, workers: workers, seed: seed)
+        let coder = try Coder(configuration, longest: used.map { chunk($0).count }.max() ?? 0)
+        func part(_ site: Int) -> UnsafeMutablePointer<Float> {
+            unsafe result.floats.baseAddress! + (chunk(site).lowerBound - range.lowerBound)
+        }
+        func draw(rank: Int, site: Int) -> CodecDraw {
+            CompressedAverage.draw(seed: seed, rank: rank, site: site, step: 0)
+        }
+        let mayRepeat = input.isShared && range.count >= Self.tellingLength
+        var firstMessage: [UInt8]?
+        // On the ring, chunk c starts at rank c and goes round once.
+        for turn in 0..<(isRing ? 2 * workers - 1 : workers) {
+            let own = used.filter { !isRing || ($0..<$0 + workers).contains(turn) }
+            if own.isEmpty { continue }
+            if stop.isRequested { throw CancellationError() }
+            let rank = turn % workers
+            try unsafe gradients.read(rank) { gradient in
+                for site in own {
+                    let values = unsafe gradient + chunk(site).lowerBound
+                    let length = chunk(site).count
+                    if isRing {
+                        unsafe addScaled(into: part(site), values, scale: 1, count: length)
+                        try unsafe coder.replace(part(site), count: length, draw(rank: rank, site: site))
+                        continue
+                    }
+                    if rank < 3 || firstMessage == nil {
+                        try unsafe coder.encode(values, count: length, draw(rank: rank, site: site))
+                        if mayRepeat && rank == 0 { firstMessage = coder.message }
+                        if let first = firstMessage, first != coder.message { firstMessage = nil }
+                    }
+                    try unsafe coder.add(1 / Float(workers), to: part(site))
+                }
+            }
+        }
+        // A server compresses the mean once more.
+        for site in used where exchange.collective.hasServers {
+            let own =
+                exchange.collective == .multiServer ? draw(rank: site, site: workers) : draw(rank: workers, site: 0)
+            try unsafe coder.replace(part(site), count: chunk(site).count, own)
+        }
+        if isRing { result.scale(by: 1 / Float(workers)) }
+        totals.plainBytes += coder.plainBytes
+        totals.encodedBytes += coder.encodedBytes
+        try gradients.compare(result, in: range, into: &totals)
+    }
+
+    /// Averages with a linear codec, whose contributions are summed. Equal gradients then count as one.
+    private func sum(by codec: any SummedCodec, into totals: inout Totals, stop: StopRequest) throws {
+        let workers = input.isShared ? 1 : workers
+        let gradients = try Gradients(input, count: count, workers: workers, seed: seed)
+        let draw = CodecDraw(seed: seed, step: 0)
+        let share = 1 / Float(workers)
+        var floats = [Float](repeating: 0, count: codec.roundCounts.reduce(0, +))
+        var start = 0
+        for (round, length) in codec.roundCounts.enumerated() {
+            let before = floats
+            var sums = [Float](repeating: 0, count: length)
+            for rank in 0..<workers {
+                if stop.isRequested { throw CancellationError() }
+                floats = before
+                try unsafe gradients.read(rank) { gradient in
+                    var span = floats.mutableSpan
+                    try unsafe codec.contribute(
+                        Span(_unsafeStart: gradient, count: count), to: round, share: share, draw: draw, floats: &span)
+                }
+                for i in sums.indices { sums[i] += floats[start + i] }
+            }
+            floats.replaceSubrange(start..<start + length, with: sums)
+            start += length
+        }
+        totals.plainBytes = 4 * count
+        totals.encodedBytes = 4 * floats.count
+        let result = try Vector(count: count)
+        var span = floats.mutableSpan
+        var target = unsafe MutableSpan(_unsafeElements: result.floats)
+        try codec.recover(from: &span, share: share, draw: draw, into: &target)
+        try gradients.compare(result, in: 0..<count, into: &totals)
+    }
+}
+
+/// The workers' gradients, one at a time, and their exact mean.
+private final class Gradients {
+    private let input: CodecInput
+    private let workers: Int
+    private let seed: UInt64
+    /// A worker's gradient, and the sum of those of the `summed` ranks. Both are empty for a shared input.
+    private let own: Vector
+    private let sum: Vector
+    private var summed: Set<Int> = []
+
+    init(_ input: CodecInput, count: Int, workers: Int, seed: UInt64) throws {
+        self.input = input
+        self.workers = workers
+        self.seed = seed
+        own = try Vector(count: input.isShared ? 0 : count)
+        sum = try Vector(count: own.count)
+    }
+
+    /// Calls `body` with the gradient of a rank.
+    func read(_ rank: Int, _ body: (UnsafePointer<Float>) throws -> Void) throws {
+        if case .recorded(let values, _) = input {
+            return try unsafe values.withUnsafeBufferPointer { try unsafe body($0.baseAddress!) }
+        }
+        try input.gradient(count: own.count, seed: seed, rank: rank).fill(own, iteration: 0)
+        if summed.insert(rank).inserted { sum.add(times: own) }
+        try unsafe body(own.floats.baseAddress!)
+    }
+
+    /// Adds the error of `result`, which has the elements in `range` of an average. All ranks must have been read.
+    func compare(_ result: Vector, in range: Range<Int>, into totals: inout ExchangeError.Totals) throws {
+        var error = 0.0
+        var norm = 0.0
+        func add(_ exact: UnsafePointer<Float>, over divisor: Double) {
+            let found = unsafe result.floats
+            for i in 0..<range.count {
+                let mean = unsafe Double(exact[range.lowerBound + i]) / divisor
+                let difference = unsafe Double(found[i]) - mean
+                error += difference * difference
+                norm += mean * mean
+            }
+        }
+        if input.isShared {
+            try unsafe read(0) { unsafe add($0, over: 1) }
+        } else {
+            unsafe add(sum.floats.baseAddress!, over: Double(workers))
+        }
+        totals.squaredError += error
+        totals.squaredNorm += norm
+    }
+}
+
+/// Encodes one chunk after the other into one message, each as a codec's first vector.
+private final class Coder {
+    private(set) var plainBytes = 0
+    private(set) var encodedBytes = 0
+    private let configuration: CodecConfiguration
+    private var codec: any Codec
+    private var buffer: PageBuffer<UInt8>
+    private var length = 0
+
+    init(_ configuration: CodecConfiguration, longest: Int) throws {
+        self.configuration = configuration
+        codec = try configuration.makeCodec(count: longest)
+        buffer = try PageBuffer(count: codec.maximumEncodedBytes)
+    }
+
+    var message: [UInt8] { unsafe Array(UnsafeBufferPointer(start: buffer.pointer, count: length)) }
+
+    func encode(_ values: UnsafePointer<Float>, count: Int, _ draw: CodecDraw) throws {
+        if codec.count != count || codec.hasMemory { codec = try configuration.makeCodec(count: count) }
+        if codec.maximumEncodedBytes > buffer.count { buffer = try PageBuffer(count: codec.maximumEncodedBytes) }
+        var bytes = unsafe MutableRawSpan(_unsafeStart: buffer.pointer, byteCount: buffer.count)
+        length = try unsafe codec.encode(Span(_unsafeStart: values, count: count), draw: draw, into: &bytes)
+        plainBytes += 4 * count
+        encodedBytes += length
+    }
+
+    /// Adds the last message, decoded and times `scale`.
+    func add(_ scale: Float, to target: UnsafeMutablePointer<Float>) throws {
+        try unsafe codec.decode(buffer.pointer, length, adding: scale, to: target)
+    }
+
+    /// Encodes the values, and decodes them in place.
+    func replace(_ values: UnsafeMutablePointer<Float>, count: Int, _ draw: CodecDraw) throws {
+        try unsafe encode(values, count: count, draw)
+        try unsafe codec.decode(buffer.pointer, length, into: values)
+    }
+}

@@ -1,0 +1,108 @@
+// Checks a benchmark's request and runs it, for every front end. The caller's thread waits for it.
+
+public import Benchmarks
+import Glibc
+import MPILink
+import Measurement
+import Messaging
+import Platform
+import Reporting
+public import Training
+
+extension BenchmarkRequest {
+    /// Measures all contestants. When `stop` is requested, it returns what it has. Throws `InputError` if the request
+    /// is unusable or does not fit into memory.
+    public func run(stop: StopRequest = StopRequest()) throws -> BenchmarkResult {
+        if clock == .mpi && MPIWorld.group == nil {
+            let group = try MPIWorld.start(isShared: true)
+            atexit { MPIWorld.end() }
+            try SharedCPUs.find(in: group, placementRules()[0])
+        }
+        return try BenchmarkPlan(self).run(stop: stop)
+    }
+}
+
+/// The part of a plan that differs between codecs, collectives and mailboxes. Its initialiser makes all refusals.
+protocol PlannedBenchmark {
+    /// What was chosen or left out.
+    var notes: [String] { get }
+    /// The files that are read.
+    var inputPaths: [String] { get }
+    /// The number of rounds if the request names none.
+    var usualRounds: Int { get }
+    /// Whether further rounds could decide a contest.
+    var isNoisy: Bool { get }
+    /// Returns the rows, and a result with the answer, the tables, and the subject's own keys, notes and warnings.
+    func measure(in harness: inout BenchHarness) throws -> (rows: [any BenchRow], result: BenchmarkResult)
+}
+
+extension PlannedBenchmark {
+    var inputPaths: [String] { [] }
+    var usualRounds: Int { BenchHarness.usualRounds }
+    var isNoisy: Bool { true }
+}
+
+/// A request that has passed all checks.
+package struct BenchmarkPlan {
+    /// The notes that are known before the start. The result's notes begin with them.
+    package let notes: [String]
+    package var inputPaths: [String] { planned.inputPaths }
+    private let request: BenchmarkRequest
+    private let planned: any PlannedBenchmark
+
+    /// Unless the request fixes the rounds, none begins that would end after this time.
+    private static let usualSeconds = 40.0
+
+    /// `notes` are those of the front end.
+    package init(_ request: BenchmarkRequest, notes: [String] = []) throws {
+        try request.check()
+        self.request = request
+        planned =
+            switch request.subject {
+            case .codecs: try CodecPlan(request).comparison()
+            case .collectives: try CollectivePlan(request)
+            case .mailboxes: try MailboxPlan(request)
+            }
+        self.notes = notes + planned.notes
+    }
+
+    /// `now` is the clock of the time limit, in nanoseconds. `progress` gets what runs, and the share that is done.
+    package func run(
+        stop: StopRequest, now: @escaping () -> UInt64 = monotonicNanoseconds,
+        progress: @escaping (String, Double) -> Void = { _, _ in }
+    ) throws -> BenchmarkResult {
+        let hasFixedRounds = request.givenRounds != nil
+        // Processes cannot end early or leave out a case, because they would have to agree on it.
+        let isAlone = request.clock != .mpi
+        var harness = BenchHarness(
+            rounds: request.rounds(usual: planned.usualRounds),
+            mostSeconds: min(hasFixedRounds ? .infinity : Self.usualSeconds, 0.9 * (request.maxSeconds ?? .infinity)),
+            stop: isAlone ? stop : StopRequest(), now: now)
+        harness.addsRounds = planned.isNoisy && !hasFixedRounds && request.iterations == nil
+        harness.outlivesLackOfMemory = isAlone
+        harness.progress = progress
+
+        var (rows, result) = try planned.measure(in: &harness)
+        result.isComplete = harness.isComplete
+        if !result.isComplete { result.answer = [] }
+        result.rows = rows.map(\.summary)
+        result.notes = notes + result.notes
+        result.warnings = harness.warnings + result.warnings + Self.wrongResults(in: result.rows)
+        // Each row says so, because a CSV file has only the rows.
+        result.bodyRows = rows.map { $0.json.merging(["isComplete": harness.isComplete ? nil : false]) }
+        result.body = result.body.merging([
+            "rows": result.bodyRows, "answer": result.answer.isEmpty ? nil : result.answer,
+            "notes": result.notes.isEmpty ? nil : result.notes.map { Note($0) },
+            "warnings": result.warnings.isEmpty ? nil : result.warnings,
+        ])
+        return result
+    }
+
+    /// A line for each contestant that has failed its check.
+    static func wrongResults(in rows: [BenchmarkResult.Row]) -> [String] {
+        rows.filter { $0.wrong > 0 }.grouped(by: \.name).map { own in
+            "\(own[0].name) cannot win, because a check found wrong results: "
+                + Quantity.grouped(own.reduce(0) { $0 + $1.wrong })
+        }
+    }
+}

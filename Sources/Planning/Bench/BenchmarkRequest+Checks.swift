@@ -1,0 +1,111 @@
+// Checks the settings that all benchmarks share, and places their workers.
+
+import Benchmarks
+import MPILink
+import Messaging
+import Platform
+import Reporting
+
+extension BenchmarkRequest {
+    var subject: Subject {
+        if let givenSubject { return givenSubject }
+        if !mailboxes.isEmpty { return .mailboxes }
+        return collectives.isEmpty && ownCollectives.isEmpty ? .codecs : .collectives
+    }
+
+    func rounds(usual: Int) -> Int { givenRounds ?? (iterations == nil ? usual : 1) }
+
+    /// Throws for a value out of range, and for a setting that the subject or the clock would ignore.
+    func check() throws(InputError) {
+        func require(_ condition: Bool, _ place: String, _ problem: String) throws(InputError) {
+            if !condition { throw InputError(at: place, problem) }
+        }
+        try require(
+            givenSubject != nil || subject != .codecs || !codecs.isEmpty, "codecs",
+            "needs a codec, unless there is a collective")
+        try require(
+            !sizes.isEmpty && sizes.allSatisfy { $0 > 0 && $0 < 1 << 34 && $0.isMultiple(of: 4) }, "sizes",
+            "needs positive multiples of 4, below 16 GiB")
+        try require(input.map { !$0.isEmpty && $0.allSatisfy(\.isFinite) } ?? true, "input", "needs finite numbers")
+        try require(input == nil || inputNames.isEmpty, "input", "cannot be combined with inputNames")
+        try require(givenSizes == nil || !hasSizeRange, "sizes", "cannot be combined with a range of sizes")
+        let counts: [(place: String, value: Int?, range: ClosedRange<Int>)] =
+            [
+                ("--rounds", givenRounds, 1...1_000), ("-n", iterations, 1...1_000_000), ("-w", warmUps, 0...1_000_000),
+                ("--draws", draws, 2...100_000), ("--capacity", mailboxCapacity, 1...1 << 20),
+                ("-b", smallestBytes, 0...1 << 40), ("-e", largestBytes, 0...1 << 40),
+                ("--ranks-per-process", ranksPerProcess, 1...65_536), ("timelineEvents", timelineEvents, 0...1 << 30),
+            ] + workerCounts.map { ("--workers", $0, 1...65_536) }
+        for case (let place, let value?, let range) in counts where !range.contains(value) {
+            throw InputError(at: place, found: "\(value)", expected: "\(range.lowerBound) to \(range.upperBound)")
+        }
+        try require(maxError ?? 0 >= 0, "--max-error", "needs a number of at least 0")
+        try require(maxSeconds ?? 1 > 0, "--max-seconds", "needs a positive time")
+        try require((0..<Double.infinity).contains(computeSeconds ?? 0), "--compute", "needs a time of at least 0")
+
+        let hasInput = input != nil || !inputNames.isEmpty || tensors != nil
+        let ofNetwork = !networks.isEmpty || computeSeconds != nil || straggler != nil || codecTime != nil
+        let ofCollectives =
+            !collectives.isEmpty || !ownCollectives.isEmpty || clock != .native || fitsNetwork || workerCounts.count > 1
+        let ofCodecs = !codecs.isEmpty || hasInput || maxError != nil
+        try require(
+            subject == .collectives || !ofCollectives, "collectives, clocks and several worker counts",
+            "need the subject collectives")
+        try require(
+            subject == .mailboxes || mailboxes.isEmpty && mailboxCapacity == nil, "--mailbox and --capacity",
+            "need the subject mailboxes")
+        try require(
+            subject != .mailboxes || !ofCodecs && workers ?? 2 == 2, "mailboxes",
+            "have two workers, and take no codec or input")
+        try require(subject == .codecs || draws == nil, "--draws", "needs the subject codecs")
+        try require(subject != .codecs || placements.count < 2, "--placement", "needs one value for codecs")
+        try require(subject == .collectives || inputNames.count < 2, "--input", "needs one file for bench codecs")
+        try require(clock.isModel || !ofNetwork, "a modelled network or time", "needs --clock virtual or wall")
+        try require(clock == .mpi || ranksPerProcess == 1, "--ranks-per-process", "needs --clock mpi")
+        try require(clock == .virtual || timelineEvents == 0, "a timeline", "needs --clock virtual")
+        try require(
+            maxSeconds == nil || clock == .native && iterations == nil, "--max-seconds",
+            "needs --clock native, and cannot be combined with -n")
+        try require(
+            !fitsNetwork || !ofCodecs && computeSeconds == nil, "--fit",
+            "cannot be combined with a codec, an input or --compute")
+        try require(placements.count < 2 || clock == .native || clock == .wall, "--placement", "needs one value")
+    }
+
+    // MARK: Memory
+
+    /// The memory that the benchmark may take; nil if it is unknown.
+    var freeBytes: Int? { [availableMemoryBytes(), memoryLimitBytes].compactMap(\.self).min() }
+
+    /// Throws if a sweep needs more memory than is free: about `memory` bytes at the size `largest`.
+    func requireMemory(_ memory: Int, at largest: Int, for place: String = "-e") throws(InputError) {
+        guard let freeBytes, memory > freeBytes else { return }
+        throw InputError(
+            at: place, found: "\(Quantity.bytes(largest)), which needs about \(Quantity.bytes(memory)) of memory",
+            expected: "at most \(Quantity.bytes(freeBytes)), the free memory")
+    }
+
+    // MARK: Placement
+
+    var comparesPlacements: Bool { namesPlacements || placements.count > 1 }
+
+    /// Which process runs which ranks; nil unless the clock is `mpi`.
+    var processes: RankLayout? {
+        clock == .mpi ? MPIWorld.group.map { RankLayout($0, ranksPerProcess: ranksPerProcess) } : nil
+    }
+
+    /// Never empty. By default, the launcher places the processes of MPI.
+    func placementRules() throws(InputError) -> [PlacementRule] {
+        if placements.isEmpty { return [.policy(clock == .mpi ? .none : .physicalFirst)] }
+        return try placements.map { name throws(InputError) in try PlacementRule(parsing: name) }
+    }
+
+    /// Places `workers` by each rule. Default: one worker on each usable core.
+    func place(workers: Int?) throws(InputError) -> (placements: [Placement], notes: [String]) {
+        let machine = try Topology.ofThisMachine()
+        let all = try placementRules().map { rule throws(InputError) in
+            try Placement(rule, workers: workers, on: machine)
+        }
+        return (all, (machine.notices + all.flatMap(\.notices)).distinct)
+    }
+}

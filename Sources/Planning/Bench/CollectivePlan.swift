@@ -1,0 +1,400 @@
+// Turns a request for collectives into sweeps, and refuses those that cannot run. Runs on the main thread.
+
+import Benchmarks
+import Collectives
+import Compression
+import Messaging
+import Platform
+import Reporting
+package import SwitchModel
+import Theory
+
+/// What a benchmark of collectives measures.
+struct CollectivePlan {
+    let collectives: [SweptCollective]
+    /// The worker counts in ascending order.
+    let workerCounts: [Int]
+    /// The placement of the workers at the largest worker count. There are several if the request compares them.
+    let placements: [Placement]
+    /// The sizes in bytes, which are the same for all worker counts.
+    let sizes: [Int]
+    /// The modelled networks, from the slowest to the fastest.
+    let networks: [NetworkCost]
+    let hasRandomDelays: Bool
+    private(set) var parts: [CollectivePart] = []
+    private(set) var notes: [String] = []
+
+    let request: BenchmarkRequest
+    let gradient: ExchangedGradient
+    /// The number of rounds if the user asks for no other.
+    let usualRounds: Int
+    /// Whether the times include the real time of codecs.
+    let timesCodecs: Bool
+    /// Whether the switch model prices the exchanges that it can, so that they need not run.
+    private let isPriced: Bool
+    private var rounds: Int { request.rounds(usual: usualRounds) }
+    /// The number of messages that one round of the benchmark sends on a modelled clock. `modelledSeconds` is the
+    /// duration of that round.
+    private var messages = 0.0
+    private var modelledSeconds = 0.0
+
+    /// The longest sweep that the wall clock accepts, in seconds.
+    private static let longestWait = 3600.0
+    /// A limit on the default sizes: the vectors of all workers together take at most this many bytes.
+    private static let mostBytes = 512 << 20
+    /// On the virtual clock, a sweep whose vectors would take more bytes than this is priced.
+    private static let mostBytesToRun = 4 << 30
+    /// The most messages that a modelled clock carries.
+    private static let mostMessages = 1_000_000_000
+
+    /// Throws if a sweep needs more memory than is free, if a modelled clock would have to carry too many messages, or
+    /// if the wall clock would run for more than an hour.
+    init(_ request: BenchmarkRequest) throws(InputError) {
+        self.request = request
+        gradient = try ExchangedGradient(request)
+        networks =
+            request.networks.isEmpty
+            ? [
+                try NetworkCost(
+                    latencySeconds: 50e-6, secondsPerMegabyte: Bandwidth(parsing: "10Gbps").secondsPerMegabyte)
+            ]
+            : request.networks.distinct.sorted { $0.secondsPerMegabyte > $1.secondsPerMegabyte }
+        if networks.count > 1, request.fitsNetwork { throw InputError(at: "--fit", "needs one \(Setting.bandwidth)") }
+        if networks.count > 1, Set(networks.compactMap(\.namedBandwidth)).count < networks.count {
+            throw InputError(at: "networks", "need different bandwidths, and equal links within each")
+        }
+        collectives = try request.sweptCollectives(shapes: gradient.shapes)
+        timesCodecs = request.codecTime ?? .measured == .measured && collectives.contains { $0.codec != nil }
+        isPriced = request.clock == .virtual && request.asksForChoice && request.timelineEvents == 0
+        usualRounds = request.clock == .native || isPriced && timesCodecs ? BenchHarness.usualRounds : 1
+        if request.clock == .virtual, request.givenRounds != nil, !timesCodecs {
+            throw InputError(at: "--rounds", "needs measured times, but these virtual times are exact")
+        }
+        let asked = try Self.askedSizes(request, collectives, gradient)
+        let counts = try Self.workerCounts(request, collectives, networks[0])
+        let placed = try request.place(workers: counts?.last)
+        let most = placed.placements[0].workers.count
+        placements = placed.placements
+        workerCounts = counts ?? [most]
+        let contestants = collectives.count * workerCounts.count * placements.count
+        sizes = request.sizesInTime(
+            request.hasLargestSize ? asked : Self.affordable(asked, workers: most, request), contestants: contestants)
+        hasRandomDelays = try Self.straggler(request, workers: most).isDrawn
+        if request.seed != nil, !hasRandomDelays, !collectives.contains(where: \.acceptsSeed) {
+            throw InputError(
+                at: "\(Setting.seed)", "needs \(Setting.straggler) lognormal or exponential, or \(Setting.codec)")
+        }
+
+        // On the virtual clock all workers share one thread, so their placement does not matter.
+        if request.clock == .native || request.clock == .wall { notes = placed.notes }
+        if let note = request.processes?.bindingNote { notes.append(note) }
+        if sizes.count < asked.count { notes.append("with \(most) workers " + BenchmarkRequest.note(onEndOf: sizes)) }
+        notes += request.notesOnTime(bytes: sizes[sizes.count - 1], contestants: contestants)
+        notes += gradient.notes + networks[0].notes(workers: most, servers: 0)
+        if gradient.numbers.isShared, most > 1, collectives.contains(where: \.isCompressedAllReduce) {
+            notes.append("all workers have the same gradient; different ones can have much larger errors")
+        }
+        try addParts()
+        let total = Double(rounds) * modelledSeconds
+        if request.clock == .wall, total > Self.longestWait {
+            throw InputError(
+                at: "--clock wall", found: "a sweep that takes \(Quantity.seconds(total))",
+                expected: "at most \(Quantity.seconds(Self.longestWait)): reduce the iterations (-n), sizes or delays")
+        }
+        if request.timelineEvents > 0, parts.count > 1 {
+            throw InputError(
+                at: "--svg or --trace",
+                "needs one \(Setting.algorithm) at one worker count and placement, not \(parts.count)")
+        }
+    }
+
+    /// The size of a file's gradient, or the sizes of the request.
+    private static func askedSizes(
+        _ request: BenchmarkRequest, _ collectives: [SweptCollective], _ gradient: ExchangedGradient
+    ) throws(InputError) -> [Int] {
+        if let count = gradient.numbers.recordedCount { return [4 * count] }
+        // All graphs, or all bandwidths, at all sizes would take minutes.
+        guard request.asksForChoice || collectives.contains(where: \.standsForAllGraphs) else {
+            return try request.sweptSizes(largest: request.clock == .mpi ? 4 << 20 : 64 << 20)
+        }
+        if request.asksForChoice, let size = request.smallestBytes ?? request.largestBytes {
+            return try request.sweptSizes(smallest: size, largest: size)
+        }
+        return request.hasSizes
+            ? try request.sweptSizes(largest: 64 << 20) : try request.sweptSizes(smallest: 1 << 20, largest: 1 << 20)
+    }
+
+    /// The worker counts in ascending order. By default, there is a worker for each input file if there are several, as
+    /// many workers as fit over MPI, and 8 on the virtual clock. Otherwise the default is nil.
+    private static func workerCounts(
+        _ request: BenchmarkRequest, _ collectives: [SweptCollective], _ network: NetworkCost
+    ) throws(InputError) -> [Int]? {
+        var counts = request.workerCounts.isEmpty ? nil : Set(request.workerCounts).sorted()
+        if case let files = request.inputNames.count, files > 1 {
+            if let other = counts?.first(where: { $0 != files }) {
+                throw InputError(
+                    at: "\(Setting.workers)", found: "\(other)", expected: "\(files), one for each file of --input")
+            }
+            counts = [files]
+        }
+        if counts == nil, request.clock == .virtual {
+            if try request.placementRules()[0].hasOwnCPUs { return nil }
+            return [max(WorkerCount.usual, (network.links?.namedRanks.max() ?? 0) + 1)]
+        }
+        guard let layout = request.processes else { return counts }
+        let servers = collectives.map { $0.ranks(workers: 2) - 2 }.max() ?? 0
+        let found = counts ?? [max(1, layout.capacity - servers)]
+        if let workers = found.last, workers + servers > layout.capacity {
+            throw InputError(
+                at: "\(Setting.workers)", found: "\(workers)" + (servers > 0 ? " and a server" : ""),
+                expected: "at most \(Quantity.plural(layout.capacity, "rank")): start more processes, or raise "
+                    + "--ranks-per-process")
+        }
+        if collectives.contains(.library) && (layout.ranksPerProcess > 1 || found != [layout.capacity]) {
+            throw InputError(at: SweptCollective.library.name, "needs exactly one worker in each process")
+        }
+        return found
+    }
+
+    /// The sizes that fit into the memory budget. The first size is always kept. A rank needs up to four vectors.
+    private static func affordable(_ sizes: [Int], workers: Int, _ request: BenchmarkRequest) -> [Int] {
+        // With several processes, ignore the free memory, because all of them must choose the same sizes.
+        let free = request.processes == nil ? request.freeBytes : request.memoryLimitBytes
+        let budget = min(mostBytes, (free ?? .max) / 5) / min(workers, request.processes?.ranksPerProcess ?? .max)
+        return sizes.filter { $0 == sizes[0] || $0 <= budget }
+    }
+
+    /// The straggler model. Throws if it has no computation to slow down.
+    private static func straggler(_ request: BenchmarkRequest, workers: Int) throws(InputError) -> Straggler {
+        let place = "\(Setting.straggler)"
+        let model = try Straggler(parsing: request.straggler ?? "none", ranks: workers, seed: request.seed ?? 1)
+        if model.isTrace {
+            throw InputError(at: "\(place) \(model.text)", "cannot be used with `relaxed bench collectives`")
+        }
+        if model != .none, request.computeSeconds ?? 0 == 0 { throw InputError(at: place, "needs --compute") }
+        return model
+    }
+
+    // MARK: Rivals without a codec
+
+    /// The AllReduces that a codec must beat: the fastest on each modelled network, or all that may be the fastest.
+    /// There are none if the user only asks for the times of named collectives.
+    private func rivals(workers: Int) throws(InputError) -> [SweptCollective] {
+        guard collectives.contains(where: \.isCompressedAllReduce), request.collectives.isEmpty || request.asksForChoice
+        else { return [] }
+        guard request.clock.isModel else {
+            let usual: [AllReduceAlgorithm] = [.direct, .ring, .halvingDoubling, .recursiveDoubling]
+            return usual.filter { request.clock == .native || $0 != .direct }.map { .allReduce($0) }
+        }
+        let fastest = networks.flatMap { network in
+            sizes.map { PlainExchange.fastest(workers: workers, floats: $0 / 4, over: network).name }
+        }
+        // Slow workers can change the order.
+        let names = PlainExchange.all(workers: workers, over: networks[0]).map(\.name)
+            .filter { request.straggler != nil || fastest.contains($0) }
+        return try SweptCollective.all(named: names, codecs: [], at: "\(Setting.algorithm)")
+    }
+
+    /// For each modelled network, the fastest AllReduce of the largest vector if its floats had 16 bits.
+    func halves() throws(InputError) -> [ExchangeChoices.Rival] {
+        let workers = workerCounts[workerCounts.count - 1]
+        let floats = (sizes[sizes.count - 1] / 4 + 1) / 2
+        return try (request.clock.isModel ? networks : []).map { network throws(InputError) in
+            let name = PlainExchange.fastest(workers: workers, floats: floats, over: network).name
+            let collective = try SweptCollective.all(named: [name], codecs: [], at: name)[0]
+            let seconds = try sweep(of: collective, workers: workers, on: nil, over: network).predictedSeconds(
+                over: network.placingServers(after: workers), bytes: 4 * floats, steps: 0..<20)
+            return .init(name: name, seconds: Samples(seconds).p50Seconds, bitsPerSecond: network.namedBandwidth)
+        }
+    }
+
+    // MARK: Parts
+
+    private mutating func addParts() throws(InputError) {
+        let rules = try request.placementRules()
+        for workers in workerCounts {
+            let own = collectives.flatMap { $0.contestants(workers: workers, seed: request.seed ?? 1) }
+            let all = try (rivals(workers: workers) + own).distinct
+            for collective in all {
+                for rule in rules {
+                    let placement = try place(ranks: collective.ranks(workers: workers), by: rule)
+                    try add(collective, among: all.count, workers: workers, on: placement)
+                    // A parameter server is an extra rank, and may get a CPU of its own only at some distances.
+                    if rules.count > 1 { notes += (placement?.notices ?? []).map { "\(rule): \($0)" } }
+                }
+            }
+        }
+        notes = notes.distinct
+    }
+
+    /// The placement of this process's ranks among `count` ranks; nil if it has none.
+    func place(ranks count: Int, by rule: PlacementRule) throws(InputError) -> Placement? {
+        guard let layout = request.processes else { return try Placement(rule, workers: count, on: .ofThisMachine()) }
+        let own = layout.ranks(among: count).count
+        let earlier = SharedCPUs.earlierProcesses.reduce(0) { $0 + layout.ranks(of: $1, among: count).count }
+        return own == 0 ? nil : try Placement(rule, workers: own, after: earlier, on: .ofThisMachine())
+    }
+
+    /// Adds a part for each network. A default codec that does not fit into memory gets a note instead.
+    private mutating func add(
+        _ collective: SweptCollective, among contestants: Int, workers: Int, on placement: Placement?
+    )
+        throws(InputError)
+    {
+        let mayBePriced = request.clock == .virtual && request.timelineEvents == 0 && ExchangePricing.suits(collective)
+        let shared = ExchangePricing()
+        let place = "\(Setting.algorithm)"
+        for network in networks {
+            var sweep = try sweep(of: collective, workers: workers, on: placement, over: network)
+            // The memory depends on the graph. Codecs are made only after its check.
+            if collective.codec == nil { try sweep.prepare(at: place) }
+            let isTooLarge = sweep.memoryBytes > min(Self.mostBytesToRun, request.freeBytes ?? .max)
+            let pricing = mayBePriced && (isPriced || isTooLarge) ? shared : nil
+            let memory = pricing?.memoryBytes(of: sweep) ?? sweep.memoryBytes
+            if let codec = collective.codec, !request.codecs.contains(where: { $0.description == codec.description }),
+                request.processes == nil, memory > request.freeBytes ?? .max
+            {
+                return notes.append("left out \(codec), which needs about \(Quantity.bytes(memory)) of memory")
+            }
+            let largest = sweep.sizes.max() ?? 0
+            try request.requireMemory(memory, at: largest, for: gradient.paths.first ?? "-e")
+            if collective.codec != nil {
+                try sweep.prepare(at: place)
+                let prepared = pricing == nil ? sweep.memoryBytes : memory
+                try request.requireMemory(prepared, at: largest, for: gradient.paths.first ?? "-e")
+            }
+            if pricing != nil && !isPriced {
+                notes.append("the largest vectors are not sent: the switch model gives their exact times")
+            }
+            if pricing?.timesSample(of: sweep) == true {
+                notes.append("codecs are timed on a sample; errors are those of the whole input and all workers")
+            }
+            var predicted: [Double]?
+            if request.clock.isModel {
+                predicted = try model(&sweep, Self.straggler(request, workers: workers), over: network)
+            } else {
+                planIterations(of: &sweep, among: contestants)
+            }
+            var part = CollectivePart(
+                sweep: sweep, placement: placement, predictedSeconds: collective.isPredictable ? predicted : nil)
+            part.pricing = pricing
+            part.errorLimit = ErrorLimit(request.maxError)
+            part.comparesPlacements = request.comparesPlacements
+            if request.asksForChoice && request.clock.isModel { part.bitsPerSecond = network.namedBandwidth }
+            parts.append(part)
+        }
+    }
+
+    private func sweep(
+        of collective: SweptCollective, workers: Int, on placement: Placement?, over network: NetworkCost
+    )
+        throws(InputError) -> CollectiveSweep
+    {
+        let clock: FabricClock =
+            switch request.clock {
+            case .native, .mpi: .native
+            case .wall: .wall(network.placingServers(after: workers))
+            case .virtual: .virtual(network.placingServers(after: workers))
+            }
+        let warmUps = request.warmUps ?? 5
+        var sweep = CollectiveSweep(
+            collective: collective, workers: workers, clock: clock, computeSeconds: request.computeSeconds ?? 0,
+            straggler: try Self.straggler(request, workers: workers), sizes: collective == .barrier ? [0] : sizes,
+            warmups: clock.isModel ? min(warmUps, 1) : warmUps, keptEvents: request.timelineEvents)
+        sweep.processes = request.processes
+        sweep.seed = request.seed ?? 1
+        sweep.input = gradient.numbers
+        sweep.codecTime = request.codecTime ?? .measured
+        if case .hierarchical(let groups) = collective {
+            sweep.hierarchy = try hierarchy(groups: groups, workers: workers, placement)
+        }
+        return sweep
+    }
+
+    /// Sets the iterations of a sweep on a real clock.
+    private func planIterations(of sweep: inout CollectiveSweep, among contestants: Int) {
+        // Half of a time limit is left for warm-ups and checks.
+        let cases = contestants * workerCounts.count * placements.count * sizes.count * rounds
+        sweep.planIterations(rounds: rounds, seconds: (request.maxSeconds ?? .infinity) / Double(2 * cases))
+        if let count = request.iterations {
+            sweep.iterations = sweep.sizes.map { _ in count }
+            sweep.secondsPerSize = .infinity
+            sweep.warmupSeconds = .infinity
+        }
+        if request.warmUps != nil { sweep.warmupSeconds = .infinity }
+    }
+
+    /// The groups of the hierarchical AllReduce. By default, each MPI process is a group. Within one process, groups
+    /// follow the network file, or on the native clock the machine's topology.
+    private func hierarchy(groups: Int?, workers: Int, _ placement: Placement?) throws(InputError) -> Hierarchy {
+        let place = "\(Setting.algorithm) \(Hierarchy.name)"
+        if groups == nil, let links = networks[0].links, !links.groups.isEmpty {
+            return try Hierarchy(groups: links.groups(workers: workers), at: place)
+        }
+        let perProcess = request.processes?.ranksPerProcess ?? 1
+        let count = groups ?? (perProcess > 1 && workers.isMultiple(of: perProcess) ? workers / perProcess : nil)
+        let real = request.clock == .native ? placement : nil
+        return try Hierarchy(groups: count, following: (real ?? .unpinned(workers: workers)).workers, at: place)
+    }
+
+    /// Sets the iterations of a sweep on a modelled clock, and returns the predicted median time of each size.
+    private mutating func model(_ sweep: inout CollectiveSweep, _ straggler: Straggler, over network: NetworkCost)
+        throws(InputError) -> [Double]
+    {
+        let cost = network.placingServers(after: sweep.workers)
+        try requireEnd(messages: Double(sweep.messageCount * sizes.count))
+        let first = sizes.map { sweep.predictedSeconds(over: cost, bytes: $0, steps: 0..<1)[0] }
+        try requireFinite(first)
+        sweep.iterations = first.map { modelledIterations(sweep, predicted: $0, straggler) }
+        messages += sweep.iterations.reduce(0) { $0 + Double($1 + 2) * Double(sweep.messageCount) }
+        try requireEnd(messages: messages)
+        var predicted: [Double] = []
+        for i in sizes.indices {
+            let timed = sweep.steps(size: i)
+            // Count the verification run as one more iteration. This overestimates its time, because its workers do not
+            // compute.
+            if request.checksResults { modelledSeconds += first[i] }
+            let start = timed.lowerBound - UInt64(sweep.warmups)
+            let seconds = sweep.predictedSeconds(over: cost, bytes: sizes[i], steps: start..<timed.upperBound)
+            modelledSeconds += seconds.reduce(0, +)
+            predicted.append(Samples(Array(seconds.dropFirst(sweep.warmups))).p50Seconds)
+        }
+        try requireFinite([modelledSeconds])
+        return predicted
+    }
+
+    /// The number of timed iterations. `-n` sets it. The default depends on the clock:
+    /// - Wall clock: as many iterations as take about a second, from 5 to 200.
+    /// - Virtual clock: 1, because all iterations take the same time. Random stragglers and codecs make the times vary.
+    ///   The sweep then gets enough iterations for about 300,000 messages: 2 to 20 with stragglers, or 2 to 5 with a
+    ///   codec.
+    private func modelledIterations(_ sweep: CollectiveSweep, predicted: Double, _ straggler: Straggler) -> Int {
+        if let n = request.iterations { return n }
+        if request.clock == .wall { return min(max(Int(1 / max(predicted, 1e-4)), 5), 200) }
+        let most = if straggler.isDrawn { 20 } else if sweep.collective.isPredictable || isPriced { 1 } else { 5 }
+        return min(max(300_000 / max(1, sweep.messageCount), 2), most)
+    }
+
+    private func requireEnd(messages: Double) throws(InputError) {
+        guard messages > Double(Self.mostMessages) else { return }
+        throw InputError(
+            at: "--clock \(request.clock.rawValue)",
+            found: "about \(Quantity.count(messages)) messages",
+            expected: "at most \(Quantity.grouped(Self.mostMessages)): "
+                + "reduce the workers, sizes or iterations")
+    }
+
+    /// Throws if a time exceeds 1e300 seconds. Below this limit, sums of times and times in microseconds stay finite.
+    private func requireFinite(_ seconds: [Double]) throws(InputError) {
+        guard let last = seconds.max(), !(last <= 1e300) else { return }
+        throw InputError(
+            at: "--latency", found: "times beyond 1e300 seconds", expected: "smaller messages or times")
+    }
+}
+
+extension NetworkCost {
+    /// The bandwidth of a port in bits per second.
+    package var bitsPerSecond: Double { 8e6 / secondsPerMegabyte }
+    /// The bandwidth by which an answer names the network; nil if its links differ or take no time.
+    fileprivate var namedBandwidth: Double? { links == nil && bitsPerSecond.isFinite ? bitsPerSecond : nil }
+}

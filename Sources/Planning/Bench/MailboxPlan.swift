@@ -1,0 +1,115 @@
+// Plans and measures the benchmark of mailboxes. Two worker threads exchange the messages.
+
+import Benchmarks
+import Platform
+import Reporting
+import Training
+
+struct MailboxPlan: PlannedBenchmark {
+    private(set) var notes: [String]
+    private let request: BenchmarkRequest
+    private let mailboxes: [MailboxContest]
+    private let sizes: [Int]
+    private let placements: [Placement]
+    private let capacity: Int
+
+    /// The placement, unless several are compared.
+    private var single: Placement? { request.comparesPlacements ? nil : placements[0] }
+
+    init(_ request: BenchmarkRequest) throws(InputError) {
+        self.request = request
+        let asked = try request.sweptSizes(least: 4, largest: 1 << 20)
+        mailboxes = try Self.mailboxes(of: request)
+        let contestants = mailboxes.count * max(1, request.placements.count)
+        sizes = request.sizesInTime(asked, contestants: contestants)
+        capacity = request.mailboxCapacity ?? 1_024
+        let largest = sizes.max() ?? 0
+        let ringBytes = min(capacity.multiplied(by: max(128, largest)), max(MailboxContest.batchBytes, largest))
+        let memory = mailboxes.map { $0.memoryBytes(bytes: largest, ringBytes: ringBytes) }
+        try request.requireMemory(memory.max() ?? 0, at: largest)
+        (placements, notes) = try request.place(workers: 2)
+        if sizes.count < asked.count { notes.append(BenchmarkRequest.note(onEndOf: sizes)) }
+        // A batch has many messages, whatever their size.
+        notes += request.notesOnTime(bytes: max(largest, 1 << 20), contestants: contestants)
+    }
+
+    /// By default, only the mailboxes that training uses are timed.
+    private static func mailboxes(of request: BenchmarkRequest) throws(InputError) -> [MailboxContest] {
+        if request.mailboxes.isEmpty {
+            return request.isExhaustive || request.mailboxCapacity != nil
+                ? MailboxContest.allCases : MailboxContest.usedByRuns
+        }
+        if let twice = request.mailboxes.grouped(by: \.self).first(where: { $0.count > 1 }) {
+            throw InputError(at: "--mailbox", found: "\(twice[0]) twice", expected: "each mailbox once")
+        }
+        return try request.mailboxes.map { name throws(InputError) in
+            if let found = MailboxContest(rawValue: name) { return found }
+            throw InputError(at: "--mailbox", unknown: name, expected: MailboxContest.allCases.map(\.name))
+        }
+    }
+
+    func measure(in harness: inout BenchHarness) throws -> (rows: [any BenchRow], result: BenchmarkResult) {
+        let rows = try rows(in: &harness)
+        var writes: LatestValueWrites?
+        if let single, mailboxes.contains(.latestValue), harness.isComplete, !harness.isOverdue {
+            let seconds = min(0.2, (request.maxSeconds ?? .infinity) / 4)
+            writes = try LatestValueWrites(bytes: sizes[0], seconds: seconds, team: WorkerTeam(placement: single))
+        }
+        let contest = Contest(rows.map(\.contestant))
+        var result = BenchmarkResult()
+        result.answer = contest.lines
+        result.tables = "median time of a message, round trip or update between two workers:\n"
+        result.tables +=
+            single == nil
+            ? DistanceOutline(entries: rows.compactMap(\.entry)).text + DistanceOutline.legend(placements)
+            : MailboxOutline(rows).text
+        if request.isDetailed {
+            var fields = MailboxRow.fields(mailboxes)
+            if single == nil { fields.insert(MailboxRow.distanceField, at: 1) }
+            result.tables += "\n" + RowTable(fields).rendered(rows) + (writes?.text ?? "")
+        } else {
+            result.tables += "--details shows all sizes, percentiles and message rates\n"
+        }
+        result.body = [
+            "placement": single, "capacity": capacity, "latestValueWrites": writes,
+            "cacheLineSeconds": harness.cacheLineSeconds,
+        ]
+        return (contest.judging(rows), result)
+    }
+
+    /// Measures a row for each placement, mailbox and size. By default, all rounds together have 5 warm-up batches and
+    /// 20 timed ones.
+    private func rows(in harness: inout BenchHarness) throws -> [MailboxRow] {
+        let stop = harness.stop
+        let rounds = harness.rounds
+        let all = placements.flatMap { placement in
+            mailboxes.flatMap { mailbox in
+                (mailbox == .oneSlotRoundTrip ? [8] : sizes).map { (placement: placement, mailbox: mailbox, bytes: $0) }
+            }
+        }
+        let secondsEach = (request.maxSeconds ?? .infinity) / Double(2 * rounds * all.count)
+        func round(of index: Int) throws -> MailboxRound {
+            let one = all[index]
+            return try one.mailbox.measure(
+                bytes: one.bytes, capacity: capacity, batches: request.iterations ?? max(4, 20 / rounds),
+                warmUps: request.warmUps ?? max(1, 5 / rounds), team: WorkerTeam(placement: one.placement), stop: stop,
+                deadline: monotonicNanoseconds(in: secondsEach))
+        }
+        var found = try harness.measure(
+            Array(all.indices), on: placements.last, timesCacheLine: single != nil, label: { all[$0].mailbox.name },
+            { index, _ in try round(of: index) })
+        func rows() -> [MailboxRow?] {
+            zip(all, found).map { one, times in
+                if times.isEmpty { return nil }
+                var row = MailboxRow(one.mailbox, bytes: one.bytes, times, isChecked: request.checksResults)
+                row.compared = single == nil ? one.placement : nil
+                return row
+            }
+        }
+        func undecided() -> [Int] { Contest(rows().map { $0?.contestant }).undecided }
+        try harness.measureFurther(undecided) { cases, _ in
+            for index in cases { found[index].append(try round(of: index)) }
+        }
+        return rows().compactMap(\.self)
+    }
+}
