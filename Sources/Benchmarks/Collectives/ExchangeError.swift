@@ -147,7 +147,8 @@ package struct ExchangeError: Sendable {
     }
 
     /// Averages with a linear codec, whose contributions are summed. Equal gradients then count as one.
-    private func sum(by codec: any SummedCodec, into totals: inout Totals, stop: StopRequest) throws {
+    private func sum(by first: any SummedCodec, into totals: inout Totals, stop: StopRequest) throws {
+        var codec = first
         let workers = input.isShared ? 1 : workers
         let gradients = try Gradients(input, count: count, workers: workers, seed: seed)
         let draw = CodecDraw(seed: seed, step: 0)
@@ -160,6 +161,12 @@ package struct ExchangeError: Sendable {
             for rank in 0..<workers {
                 if stop.isRequested { throw CancellationError() }
                 floats = before
+                // Each worker begins with a codec that remembers nothing.
+                if round == 0, rank > 0, codec.hasMemory,
+                    case .sums(let fresh) = try configuration.makeCodec(count: count).aggregation
+                {
+                    codec = fresh
+                }
                 try unsafe gradients.read(rank) { gradient in
                     var span = floats.mutableSpan
                     try unsafe codec.contribute(
