@@ -93,7 +93,7 @@ struct TimeVerdict {
         let speed =
             "\(trials[0].algorithm) has \(Quantity.estimate(gain.value, gain.standardError)) times the rows per second"
         let reason =
-            interval.lowerBound > 1 ? doubt(aboutLosses: trials.flatMap { $0.losses ?? [] }) : "that is no clear gain"
+            interval.lowerBound > 1 ? doubt(aboutLosses: trials.flatMap { $0.losses ?? [] }) : "that is undecided"
         return Trial(
             algorithm: trials[0].algorithm, gain: gain, updatesPerSecond: .mean(of: trials.map(\.updatesPerSecond)),
             failure: reason.map { "No remedy: \(speed), but \($0)." })

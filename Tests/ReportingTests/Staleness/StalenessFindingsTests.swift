@@ -114,8 +114,8 @@ import Testing
             [1.9, 2, 2.1], [1.02, 1.02, 1.02], "X is 2.00 ± 0.06 times as fast, but it ends at loss 1.02 against 1.000."
         ),
         ([1.9, 2, 2.1], [], "X is 2.00 ± 0.06 times as fast, but its trials were too short to compare the loss."),
-        ([0.5, 2, 8], [1, 1, 1], "X is 2 ± 2 times as fast, but that is no clear gain."),
-        ([0.75, 0.76, 0.77], [1, 1, 1], "X is 0.760 ± 0.006 times as fast, but that is no clear gain."),
+        ([0.5, 2, 8], [1, 1, 1], "X is 2 ± 2 times as fast, but that is undecided."),
+        ([0.75, 0.76, 0.77], [1, 1, 1], "X is 0.760 ± 0.006 times as fast, but that is undecided."),
     ]) func `a remedy must be clearly faster than its control, and reach its loss`(
         gains: [Double], losses: [Double], text: String
     ) throws {
