@@ -12,7 +12,7 @@ package import Training
 /// All runs of an experiment, with their data and with the notes on them.
 package struct ExperimentPlan {
     /// The runs of one algorithm at one point of the sweep, one per seed, with their variant.
-    package typealias Series = (loaded: LoadedVariant, runs: [PreparedRun])
+    package typealias Series = (loaded: VariantData, runs: [PreparedRun])
 
     package let machine: Topology
     /// The threads that have read the data.
@@ -24,7 +24,7 @@ package struct ExperimentPlan {
     /// For a study: when its searches and repeats should have ended, and the note that it will exceed its budget.
     var deadline: Deadline?
     package internal(set) var overrun: String?
-    private var variants: [LoadedVariant]
+    private var variants: [VariantData]
 
     /// Reads the data and checks all runs. If `resumed` names a record, the runs get the same defaults as its runs had.
     /// `checked` gets the runs before a study times any of them, and returns the request that ends this timing.
@@ -50,7 +50,7 @@ package struct ExperimentPlan {
         }
         self.machine = machine
         team = try WorkerTeam(placement: Self.readerPlacement(of: first, on: machine))
-        variants = try LoadedVariant.all(of: requests, on: machine, team: team)
+        variants = try VariantData.all(of: requests, on: machine, team: team)
         let finished = stored?.runs.filter { $0.status != .interrupted }.compactMap(\.identity) ?? []
         let matching = try bases.first { basis in
             try plan(for: basis)
@@ -62,7 +62,7 @@ package struct ExperimentPlan {
     }
 
     /// The experiment that makes the runs. `adjusted` may add to what a run records.
-    package func experiment(adjusted: (PreparedRun, LoadedVariant) -> PreparedRun = { run, _ in run }) -> Experiment {
+    package func experiment(adjusted: (PreparedRun, VariantData) -> PreparedRun = { run, _ in run }) -> Experiment {
         let runs = series.map { loaded, runs in runs.map { adjusted($0, loaded) } }
         let experiment = Experiment(runs, on: machine, team: team, deadline: deadline)
         // Runs of a host program's model never overlap, because the model may have state, such as batch normalisation.
@@ -137,12 +137,12 @@ package struct ExperimentPlan {
     }
 
     /// The checked runs of a variant with N `workers`, by algorithm and seed.
-    private func runs(of loaded: LoadedVariant, workers: Int) throws -> [[PreparedRun]] {
+    private func runs(of loaded: VariantData, workers: Int) throws -> [[PreparedRun]] {
         try loaded.series(workers: workers, team: placement(of: workers, for: loaded))
     }
 
     /// Places the threads that evaluate a variant's runs with N `workers`.
-    func placement(of workers: Int, for loaded: LoadedVariant) throws(InputError) -> Placement {
+    func placement(of workers: Int, for loaded: VariantData) throws(InputError) -> Placement {
         let request = loaded.request
         if request.clock.hasWorkersElsewhere {
             let evaluators = request.problem == nil ? machine.threads(evaluating: loaded.rows.problem) : 1
@@ -153,7 +153,7 @@ package struct ExperimentPlan {
     }
 
     /// Adds the runs of `train`, and appends a line that explains N to `lines`. Returns the notes on the runs.
-    private mutating func addTrainingRuns(of loaded: LoadedVariant, _ lines: inout [String]) throws -> [String] {
+    private mutating func addTrainingRuns(of loaded: VariantData, _ lines: inout [String]) throws -> [String] {
         let (workers, runsByAlgorithm) = try loaded.chooseWorkers { try runs(of: loaded, workers: $0) }
         series += runsByAlgorithm.map { (loaded, $0) }
         // If a timing trial chose N, the trial prints its own explanation.
@@ -166,7 +166,7 @@ package struct ExperimentPlan {
     }
 
     /// Adds the runs of `staleness`, by algorithm, number of workers and seed. Returns the notes on them.
-    private mutating func addStalenessRuns(of variant: LoadedVariant) throws -> [String] {
+    private mutating func addStalenessRuns(of variant: VariantData) throws -> [String] {
         var loaded = variant
         var notes = variant.request.algorithms.omissionNotes
         let request = variant.request

@@ -25,7 +25,7 @@ package struct WorkerCount {
     }
 }
 
-extension LoadedVariant {
+extension VariantData {
     /// The number of CPUs that the placement selects, by a list or by a distance; nil if it may use all CPUs.
     private var listedCPUs: Int? {
         request.placement.hasOwnCPUs ? request.placement.defaultWorkerCount(on: machine) : nil

@@ -77,8 +77,8 @@ struct AdvisedRun {
         let plan = try VariantRequest(GivenOptions(texts, for: .train), data: data ?? Self.standIn?.path)
         let machine = try Topology.ofThisMachine()
         let loaded =
-            try rows.map { LoadedVariant(plan, on: machine, rows: $0) }
-            ?? LoadedVariant(plan, on: machine, team: team)
+            try rows.map { VariantData(plan, on: machine, rows: $0) }
+            ?? VariantData(plan, on: machine, team: team)
         guard let prepared = try loaded.series(workers: workers, team: team.placement).first?.first else { return nil }
         let record = try prepared.make(team: team, stop: StopRequest()).record
         let found = header.targetLoss == nil ? record.exchange?.secondsPerIteration : record.secondsToTarget

@@ -102,7 +102,7 @@ final class ExperimentRun {
         show: @escaping (RunRecord) -> Void
     ) throws {
         var shown = 0
-        func loaded(_ index: Int) -> LoadedVariant { series[index / series[0].runs.count].loaded }
+        func loaded(_ index: Int) -> VariantData { series[index / series[0].runs.count].loaded }
         func showNext(skipsMissing: Bool) {
             line.clear()
             while shown < experiment.runs.count, skipsMissing || experiment.records[shown] != nil {

@@ -32,7 +32,7 @@ extension OptionGrid {
     }
 
     /// The options of the request that `loaded` comes from. `--with-train` adds a request with the same options.
-    func given(of loaded: LoadedVariant) -> GivenOptions { variants[min(loaded.number, variants.count - 1)].given }
+    func given(of loaded: VariantData) -> GivenOptions { variants[min(loaded.number, variants.count - 1)].given }
 }
 
 extension VariantRequest {

@@ -8,7 +8,7 @@ internal import Preparation
 internal import Reporting
 internal import Training
 
-extension LoadedVariant {
+extension VariantData {
     /// Whether a host program is told of each evaluation. It may then end or change a run, which repeats could not
     /// follow.
     private var maySteerRuns: Bool { (request.problem as? HostedProblem)?.facts.reportsPoints == true }

@@ -53,7 +53,7 @@ package struct AbandonedRun: Error, CustomStringConvertible {
 
 /// One run of an algorithm on a problem.
 public final class TrainingRun {
-    private let plan: ResolvedPlan
+    private let plan: RunParts
     let runner: any Runner
     private let stop: StopRequest
     private let estimatedMemoryBytes: Int
@@ -74,7 +74,7 @@ public final class TrainingRun {
         problem: any MinibatchProblem, workers: Int, team: WorkerTeam, ranks: WorkerTeam? = nil,
         options: TrainingOptions, stop: StopRequest = StopRequest()
     ) throws(InputError) {
-        plan = try ResolvedPlan.resolve(problem, workers: workers, options, team: team)
+        plan = try RunParts.resolve(problem, workers: workers, options, team: team)
         self.stop = stop
         (runner, estimatedMemoryBytes) = try plan.layOut(team: team, ranks: ranks, stop: stop)
         try runner.fill()
@@ -113,7 +113,7 @@ public final class TrainingRun {
     package static func firstStepSize(
         of problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions
     ) throws(InputError) -> Double? {
-        try ResolvedPlan.resolve(problem, workers: workers, options).step.size.start
+        try RunParts.resolve(problem, workers: workers, options).step.size.start
     }
 
     /// Throws if `l2`, the weight of the penalty norm(w)^2 / 2, is negative or not finite.

@@ -11,7 +11,7 @@ package import Platform
 /// run's own results.
 package final class StalenessStudy {
     /// The plan of the original run.
-    private let plan: ResolvedPlan
+    private let plan: RunParts
     private let problem: any MinibatchProblem
     private let options: TrainingOptions
     private let passes: StudyPasses
@@ -21,7 +21,7 @@ package final class StalenessStudy {
         _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions, team: WorkerTeam, ranks: WorkerTeam?,
         stop: StopRequest
     ) throws(InputError) {
-        plan = try ResolvedPlan.resolve(problem, workers: workers, options)
+        plan = try RunParts.resolve(problem, workers: workers, options)
         self.problem = problem
         self.options = options
         passes = StudyPasses(team: team, ranks: ranks, stop: stop)

@@ -49,7 +49,7 @@ struct StudyPasses {
         evaluates: (SegmentEnd) -> Bool = { _ in false }
     ) throws -> Pass {
         let threads = try threads(for: run)
-        let plan = try ResolvedPlan.resolve(run.problem, workers: run.workers, run.options, team: threads.team)
+        let plan = try RunParts.resolve(run.problem, workers: run.workers, run.options, team: threads.team)
         let runner = try plan.layOut(team: threads.team, ranks: threads.ranks, stop: stop).runner
         try runner.fill()
         plan.announceBeginning()

@@ -68,7 +68,7 @@ import Testing
 
     @Test func `a classifier keeps its step size`() throws {
         let options = TrainingOptions(try Algorithm(parsing: "local-sgd"))
-        let step = try ResolvedPlan.resolve(Self.problem(hidden: [128], loss: .softmax), workers: 16, options).step
+        let step = try RunParts.resolve(Self.problem(hidden: [128], loss: .softmax), workers: 16, options).step
         #expect(step.size.start == 0.1 && step.limit == nil)
     }
 

@@ -28,7 +28,7 @@ import Testing
         _ algorithm: String, workers: Int, _ problem: any MinibatchProblem
     ) throws -> ResolvedStepSize {
         let options = TrainingOptions(try Algorithm(parsing: algorithm))
-        return try ResolvedPlan.resolve(problem, workers: workers, options).step
+        return try RunParts.resolve(problem, workers: workers, options).step
     }
 
     @Test func `the largest eigenvalue is found in centred rows, where the mean row is another eigenvector`() throws {

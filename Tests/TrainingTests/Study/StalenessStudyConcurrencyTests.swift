@@ -79,7 +79,7 @@ import Testing
 
         var controls = try #require(record.controls)
         let plan = RunPlan(problem: problem, workers: 2, options: options)
-        let remedies = try #require(ResolvedPlan.resolve(problem, workers: 2, options).sharingOneModel).remedies(
+        let remedies = try #require(RunParts.resolve(problem, workers: 2, options).sharingOneModel).remedies(
             for: plan)
         try SpeedControls(
             passes: StudyPasses(team: team(2), ranks: nil, stop: StopRequest()), run: plan, stepSize: options.stepSize,

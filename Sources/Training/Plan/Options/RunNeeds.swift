@@ -29,7 +29,7 @@ package struct RunNeeds: Sendable {
     package let mayBeRepeated: Bool
     /// Whether a twin can follow the run's updates.
     package let hasTwin: Bool
-    /// See `ResolvedPlan`.
+    /// See `RunParts`.
     package let isPlainSGDWithDelays: Bool
     package let orderBytesPerUpdate: Int
     package let plannedRows: Double
@@ -39,7 +39,7 @@ package struct RunNeeds: Sendable {
     package init(problem: any MinibatchProblem, workers: Int, evaluators: Int, options: TrainingOptions)
         throws(InputError)
     {
-        let plan = try ResolvedPlan.check(problem, workers: workers, options)
+        let plan = try RunParts.check(problem, workers: workers, options)
         epochs = plan.run.options.epochs
         stepSize = plan.step.size.start ?? 1
         mayBeRepeated = plan.mayBeRepeated

@@ -79,7 +79,7 @@ extension TrainingOptions {
             single.partition = nil
             single.attached.rowGroups = nil
         }
-        if (try? ResolvedPlan.check(problem, workers: 1, single)) == nil {
+        if (try? RunParts.check(problem, workers: 1, single)) == nil {
             single.algorithm = Algorithm(GradientAggregation.self)
             single.exchange = ExchangeOptions()
         }

@@ -116,7 +116,7 @@ package struct WorkerCountTrial {
         options.attached.chosenLayout = candidate.layout.map { ChosenLayout(layout: $0, wasTimed: false) }
         // The run will move its rows to a random order, and then read them in blocks.
         if options.order == .shuffleOnce { options.order = .blocks }
-        let trial = try ResolvedPlan.resolve(original, workers: candidate.workers, options)
+        let trial = try RunParts.resolve(original, workers: candidate.workers, options)
         let team = try WorkerTeam(placement: place(candidate.workers))
         let stop = StopRequest()
         guard let runner = try trial.layOut(team: team, ranks: nil, stop: stop).runner as? InPlaceRunner else {

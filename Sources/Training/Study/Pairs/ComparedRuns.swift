@@ -12,7 +12,7 @@ struct ComparedRuns {
     private(set) var baseline: TrainingOptions
 
     /// `run` repeats `plan`. `searched` has the choices of a search with one worker, if a search has chosen the run's.
-    init(_ run: RunPlan, repeating plan: ResolvedPlan, searched: TrainingOptions?, hasTwins: Bool) throws(InputError) {
+    init(_ run: RunPlan, repeating plan: RunParts, searched: TrainingOptions?, hasTwins: Bool) throws(InputError) {
         self.run = run
         let single = try Self.oneWorker(run.options, on: run.problem, asLongAs: plan)
         withSameSteps = single
@@ -31,7 +31,7 @@ struct ComparedRuns {
         guard hasTwins else { return }
         self.run = run.changing { $0.use(plan.step.size) }
         withSameSteps.use(plan.step.size)
-        baseline.use(try ResolvedPlan.check(run.problem, workers: 1, baseline).step.size)
+        baseline.use(try RunParts.check(run.problem, workers: 1, baseline).step.size)
     }
 
     /// The same runs with the seed of repetition `number`. They share one copy of the rows, in the order of that seed.
@@ -52,11 +52,11 @@ struct ComparedRuns {
     /// The options of one worker that trains on as many rows as `plan`. A length in steps or rounds counts the rows of
     /// each worker, and whole minibatches of N workers may not fill an epoch.
     private static func oneWorker(
-        _ options: TrainingOptions, on problem: any MinibatchProblem, asLongAs plan: ResolvedPlan
+        _ options: TrainingOptions, on problem: any MinibatchProblem, asLongAs plan: RunParts
     ) throws(InputError) -> TrainingOptions {
         var single = options.forOneWorker(on: problem)
         single.stepRule.warmUpSteps = min(1_000_000_000, single.stepRule.warmUpSteps * plan.run.workers)
-        let rows = try ResolvedPlan.check(problem, workers: 1, single).plannedRows
+        let rows = try RunParts.check(problem, workers: 1, single).plannedRows
         guard plan.countsSteps, abs(rows / plan.plannedRows - 1) > 0.01 else { return single }
 
         var inSteps = single
@@ -64,7 +64,7 @@ struct ComparedRuns {
         inSteps.rounds = nil
         inSteps.steps = manySteps
         // An algorithm that trains one worker in place cannot count steps. The pairs compare the rows that it has used.
-        guard let long = try? ResolvedPlan.check(problem, workers: 1, inSteps) else { return single }
+        guard let long = try? RunParts.check(problem, workers: 1, inSteps) else { return single }
         inSteps.steps = Int(min(1e9, max(1, (Double(manySteps) * plan.plannedRows / long.plannedRows).rounded())))
         return inSteps
     }

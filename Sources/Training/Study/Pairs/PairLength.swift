@@ -39,7 +39,7 @@ struct PairLength {
     }
 
     /// The updates of a run of this length, if each takes one minibatch.
-    func updates(of plan: ResolvedPlan) -> Int {
+    func updates(of plan: RunParts) -> Int {
         let rows = Double(plan.run.rowCount) * (epochParts.map { 1 / Double($0) } ?? Double(epochs))
         return Int((min(rows, plan.plannedRows) / Double(plan.run.options.rowsPerUpdate)).rounded())
     }

@@ -11,7 +11,7 @@ final class PairMaker {
 
     private let passes: StudyPasses
     /// The plan and the record of the finished run.
-    private let plan: ResolvedPlan
+    private let plan: RunParts
     private let record: RunRecord
     /// The order of its updates; nil if no twin can follow them.
     private let finishedOrder: AppliedOrder?
@@ -31,7 +31,7 @@ final class PairMaker {
 
     /// `run` is the finished run without its outputs and its rules on the loss.
     init(
-        _ run: RunPlan, repeating plan: ResolvedPlan, _ record: RunRecord, order: AppliedOrder?, _ scope: StudyScope,
+        _ run: RunPlan, repeating plan: RunParts, _ record: RunRecord, order: AppliedOrder?, _ scope: StudyScope,
         passes: StudyPasses
     ) throws {
         let length = try PairLength(of: plan.run, record) {

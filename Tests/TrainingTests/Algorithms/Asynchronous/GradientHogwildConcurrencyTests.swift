@@ -90,7 +90,7 @@ import Testing
     func `the default step grows with the minibatch, up to 64 rows`(name: String, pair: (Int, Double)) throws {
         var options = TrainingOptions(try Algorithm(parsing: name))
         options.batchSize = pair.0
-        let step = try #require(try ResolvedPlan.resolve(network(), workers: 1, options).step.size.start)
+        let step = try #require(try RunParts.resolve(network(), workers: 1, options).step.size.start)
         #expect(abs(step / pair.1 - 1) < 0.05)
     }
 

@@ -10,7 +10,7 @@ internal import Reporting
 internal import SwitchModel
 internal import Training
 
-extension LoadedVariant {
+extension VariantData {
     /// The notes to print before training. `runs` has one run for each algorithm.
     func notes(on runs: [PreparedRun]) -> [String] {
         var notes = processNotes(workers: runs.first?.workers ?? 1)

@@ -11,7 +11,7 @@ internal import Theory
 internal import Training
 
 /// A variant (one point of a sweep) with its loaded data and everything else that its runs share.
-package struct LoadedVariant {
+package struct VariantData {
     package private(set) var request: VariantRequest
     package private(set) var rows: any TrainingRows
     /// The index of this variant in the experiment.
@@ -66,7 +66,7 @@ package struct LoadedVariant {
     }
 
     /// Shares the rows of `other`, whose request reads the data in the same way.
-    init(_ request: VariantRequest, sharing other: LoadedVariant, isSameModel: Bool, team: WorkerTeam) throws {
+    init(_ request: VariantRequest, sharing other: VariantData, isSameModel: Bool, team: WorkerTeam) throws {
         self = other
         self.request = request
         try start?.check(request.data)

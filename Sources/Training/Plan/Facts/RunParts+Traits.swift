@@ -3,7 +3,7 @@
 internal import Measurement
 internal import SwitchModel
 
-extension ResolvedPlan {
+extension RunParts {
     var traits: Set<RunTrait> {
         var traits: Set<RunTrait> = run.options.algorithm.facts.rowUse == .minibatches ? [] : [.usesAllRows]
         switch workers {

@@ -9,7 +9,7 @@ internal import Preparation
 internal import Reporting
 internal import Training
 
-extension LoadedVariant {
+extension VariantData {
     /// Throws on all processes if their data or models do not match. If each process reads its own file, returns the
     /// sizes of all files.
     func checkDataOfProcesses() throws(InputError) -> [ProblemSummary.Rows]? {

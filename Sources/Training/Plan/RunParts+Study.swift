@@ -3,7 +3,7 @@
 internal import Messaging
 internal import Platform
 
-extension ResolvedPlan {
+extension RunParts {
     private var algorithm: any TrainingAlgorithm {
         switch workers {
         case .inPlace(let algorithm, _): algorithm
@@ -87,7 +87,7 @@ extension RunPlan {
         options.staleness = .off
         options.clock.straggler = .none
         options.attached.appliedOrder = nil
-        let plan = try ResolvedPlan.resolve(problem, workers: workers, options, team: team)
+        let plan = try RunParts.resolve(problem, workers: workers, options, team: team)
         let (twin, bytes) = try plan.run.fitting { () throws(InputError) -> any Twin in
             if case .inPlace(let algorithm as any TwinnedInPlace, let problem) = plan.workers {
                 return try algorithm.makeTwin(

@@ -7,7 +7,7 @@ internal import SwitchModel
 
 /// All decisions about a run, made before it allocates memory. The code that executes the run only uses the parts
 /// chosen here, and does not branch on options, clocks or types.
-struct ResolvedPlan {
+struct RunParts {
     /// The run as its algorithm sees it. The rows have already been shuffled, if necessary.
     let run: RunPlan
     let step: ResolvedStepSize
@@ -45,7 +45,7 @@ struct ResolvedPlan {
     /// defaults. Without one, the plan only shows whether the run could start.
     static func resolve(
         _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions, team: WorkerTeam? = nil
-    ) throws(InputError) -> ResolvedPlan {
+    ) throws(InputError) -> RunParts {
         var options = options
         if let places = team?.placement.workers, places.count == workers, !options.clock.sendsMessages {
             options.attached.places = places
@@ -74,7 +74,7 @@ struct ResolvedPlan {
         var step = try asked.resolvedStepSize(of: algorithm)
         if team != nil { (run, step.size) = try run.agreeing(on: step.size) }
         if shuffleSeconds != nil && asked.releasesRows { asked.releaseRows(except: []) }
-        return ResolvedPlan(
+        return RunParts(
             run: run, step: step, workers: try Self.workers(of: run, mode, step.size),
             shuffleSeconds: shuffleSeconds,
             algorithmBytes: bytes)
@@ -82,7 +82,7 @@ struct ResolvedPlan {
 
     /// A plan that is only used to check a run and its memory, not to execute it.
     static func check(_ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions) throws(InputError)
-        -> ResolvedPlan
+        -> RunParts
     {
         var options = options
         options.attached.isCheck = true
