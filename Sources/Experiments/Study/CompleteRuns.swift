@@ -75,14 +75,17 @@ final class CompleteRuns {
 
     /// The step size with the lowest final loss after `rows`, and that loss. The search halves or doubles `start`, so
     /// all step sizes that it tries are powers of 2.
-    func bestStep(rows: Double, from start: Double, by judge: Judge) throws -> (step: Double, end: End) {
-        func ends(_ steps: Double...) throws -> [End] {
+    /// Step sizes above `limit` are not tried.
+    func bestStep(rows: Double, from start: Double, upTo limit: Double = .infinity, by judge: Judge) throws -> (
+        step: Double, end: End
+    ) {
+        func ends(_ steps: [Double]) throws -> [End] {
             try self.ends(of: steps.map { Trial(rows: rows, step: $0, number: 0) }, by: judge)
         }
-        if contestant.hasGivenStep { return (contestant.firstStep, try ends(contestant.firstStep)[0]) }
+        if contestant.hasGivenStep { return (contestant.firstStep, try ends([contestant.firstStep])[0]) }
         var step = exp2(min(90, max(-90, log2(start).rounded())))
         for _ in 0..<Self.mostMoves {
-            let losses = try ends(step / 2, step, 2 * step).map(\.loss)
+            let losses = try ends([step / 2, step] + (2 * step <= limit ? [2 * step] : [])).map(\.loss) + [.infinity]
             if losses[0] < min(losses[1], losses[2]) || losses[1] == .infinity {
                 step /= 2
             } else if losses[2] < losses[1] {
@@ -91,7 +94,7 @@ final class CompleteRuns {
                 break
             }
         }
-        return (step, try ends(step)[0])
+        return (step, try ends([step])[0])
     }
 
     /// The step sizes that were tried with this length, in increasing order.

@@ -57,6 +57,6 @@ struct Race: Sendable {
         return try RowsSearch(
             CompleteRuns(contestant, limits), for: goal, step: single.stepSize * run.shareOfSingleStep,
             mostRows: min(useful, Self.mostLengths * contestant.plannedRows)
-        ).result(near: single.meanRows)
+        ).result(near: single.meanRows, repeats: single.rows.count)
     }
 }

@@ -19,7 +19,8 @@ struct Goal: Sendable {
 /// Makes complete runs of doubling length, each at its best step size, and interpolates between the two that enclose
 /// the goal. Evaluations within one long run would hide most of the harm of delays.
 final class RowsSearch {
-    private static let repeats = 8
+    /// A search makes 8 repeats, or 4 if the runs of one worker have more rows than this.
+    private static let manyRows = 100_000.0
 
     private let runs: CompleteRuns
     private let goal: Goal
@@ -42,15 +43,16 @@ final class RowsSearch {
     }
 
     /// Searches from about `rows` on. The result is a lower bound if the longest runs miss the goal, or if the time
-    /// runs out. Nil if it ran out before anything was known.
-    func result(near rows: Double) throws -> RowsToTarget? {
+    /// runs out. Nil if it ran out before anything was known. By default, the number of `repeats` follows from the work.
+    func result(near rows: Double, repeats: Int? = nil) throws -> RowsToTarget? {
         var found: [(rows: Double, isBound: Bool)] = []
         var step = latestStep
         do {
             if let rung = try firstRungAtGoal(near: rows) {
                 step = steps[rung] ?? step
-                for first in stride(from: 1, through: Self.repeats, by: max(2, runs.width)) {
-                    let numbers = Array(first...min(Self.repeats, first + max(2, runs.width) - 1))
+                let count = repeats ?? (self.rows(at: rung) > Self.manyRows ? 4 : 8)
+                for first in stride(from: 1, through: count, by: max(2, runs.width)) {
+                    let numbers = Array(first...min(count, first + max(2, runs.width) - 1))
                     for known in [rung, rung - 1] where rungs.contains(known) { _ = try ends(at: known, of: numbers) }
                     found += try numbers.map { try self.rows(of: $0, near: rung) }
                 }

@@ -60,8 +60,10 @@ final class SingleWorkers {
             let step = try Self.bestStep(of: single)
             let own = try searched ?? CompleteRuns(Self.contestant(tuning: run, limits), limits)
             searched = own
-            best = try own.bestStep(rows: own.contestant.plannedRows, from: step * run.shareOfSingleStep, by: judge)
-                .step
+            // Delays alone never call for a longer step.
+            let limit = run.mayReplay ? step : .infinity
+            let start = step * run.shareOfSingleStep
+            best = try own.bestStep(rows: own.contestant.plannedRows, from: start, upTo: limit, by: judge).step
         } catch is SearchLimits.OutOfTime {
             // Take the best of those that were tried.
         }

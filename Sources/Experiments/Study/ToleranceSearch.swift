@@ -6,7 +6,6 @@ import Training
 
 /// Makes complete runs of twice the rows that one worker needs, with growing delays, until they miss the goal.
 final class ToleranceSearch {
-    private static let firstDelay: UInt64 = 16
     private static let repeats = 1...4
 
     private let single: Contestant
@@ -31,7 +30,8 @@ final class ToleranceSearch {
         let longest = min(single.longestDelay, UInt64(rows / single.fewestRows / 2))
         guard longest >= 2 else { return nil }
         do {
-            var tau = min(Self.firstDelay, longest / 2)
+            // Long runs tolerate long delays, so they begin higher.
+            var tau = min(longest < 1 << 14 ? 16 : 64, longest / 2)
             while 8 * tau <= longest, try gap(at: 4 * tau, of: 0...0) <= 0 { tau *= 4 }
             while tau > 1, try gap(at: tau, of: Self.repeats) > 0 { tau /= 2 }
             while 2 * tau <= longest, try gap(at: 2 * tau, of: Self.repeats) <= 0 { tau *= 2 }

@@ -64,13 +64,12 @@ struct RaceVerdict {
         guard let tolerated = series.lazy.compactMap(\.race?.toleratedDelay).first else { return nil }
         if tolerated.isLowerBound {
             return
-                "With simulated delays, the rows needed do not double up to tau = \(Quantity.grouped(Int(tolerated.tau))), "
-                + "so at least that many workers could pay if they gain speed."
+                "Simulated delays up to tau = \(Quantity.grouped(Int(tolerated.tau))) do not double the rows needed, "
+                + "so that many workers could pay."
         }
         let unit = pow(10, max(0, floor(log10(tolerated.tau)) - 1))
         let tau = Quantity.grouped(Int((tolerated.tau / unit).rounded() * unit))
-        return "With simulated delays, the rows needed double at tau = \(tau), so more asynchronous workers than that "
-            + "would add little."
+        return "Simulated delays of tau = \(tau) double the rows needed, so workers beyond that number add little."
     }
 }
 

@@ -92,7 +92,7 @@ import Testing
     @Test func `the tolerated tau is where the rows needed double`() throws {
         let first = try study("data --algorithm asgd --workers 1,2 --epochs 4 --pairs 2")
         let tau = try #require(first.rows[0].toleratedTau)
-        #expect(first.text.contains("simulated delays"))
+        #expect(first.text.contains("Simulated delays"))
         let counts = [Int(tau / 3), Int(3 * tau)].map { "\($0 + 1)" }.joined(separator: ",")
         let rows = try study("data --algorithm asgd --workers \(counts) --epochs 4 --pairs 2").rows
         #expect(try #require(rows[0].rowsNeeded) < 2 && #require(rows[1].rowsNeeded ?? rows[1].rowsNeededAtLeast) > 2)
