@@ -57,6 +57,8 @@ import Testing
             let summary = try StalenessSummary(delays: Array(text.utf8), name: "log", notes: &notes)
             #expect(summary.all.histogram == [[12, 9]], "\(text)")
             #expect(notes.count == 1 && notes[0].contains("line 5, \"\(form.line.prefix(length))\", and 1 more"))
+            let allCut = Array((text + form.line.prefix(length)).utf8)
+            #expect(try StalenessSummary(delays: allCut, name: "log", notes: &notes).all.histogram == [[12, 9]])
         }
     }
 

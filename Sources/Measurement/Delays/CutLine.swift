@@ -7,7 +7,13 @@ internal import Platform
 enum CutLine {
     /// Returns `text` without the lines that are cut off, and adds notes on them. It may be several joined logs.
     static func removed(from text: ArraySlice<UInt8>, name: String, notes: inout [String]) -> ArraySlice<UInt8> {
-        withoutLast(withoutThoseBeforeHeaders(text, name: name, notes: &notes), name: name, notes: &notes)
+        let kept = withoutThoseBeforeHeaders(text, name: name, notes: &notes)
+        guard kept.count < text.count, let end = kept.lastIndex(where: { $0 == 10 || $0 == 13 }),
+            end + 1 < kept.endIndex
+        else { return withoutLast(kept, name: name, notes: &notes) }
+        // The other workers were killed, so the last one probably was, too.
+        notes.append("\(name.printable): left out the last line, \(LogLine.shown(kept[(end + 1)...])), too")
+        return kept[...end]
     }
 
     /// `cat` puts the first line of the next log directly behind a line that is cut off. Line numbers do not change.
