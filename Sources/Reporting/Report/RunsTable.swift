@@ -14,7 +14,9 @@ extension ReportFigures {
 
     /// A table with one line per group of runs.
     private func runsCells(_ targetLoss: Double?) -> (head: [String], rows: [[String]], note: String) {
-        let target = targetLoss ?? commonLoss
+        // A study's table has a target of its own, and two would confuse.
+        let hasRace = groups.contains { $0.runs.contains { $0.race?.target != nil } }
+        let target = targetLoss ?? (hasRace ? self.target(of: .loss) : commonLoss)
         let axes = [ProgressAxis.seconds, .virtualSeconds, .bytes].filter { axis in
             target.map { target in groups.contains { $0.untilLoss(target, axis) != nil } } ?? false
         }

@@ -56,7 +56,7 @@ package struct ToleratedDelay: Codable, Sendable, Equatable {
 
 /// What the search of a study has found for one algorithm with one worker count.
 package struct RaceResult: Codable, Sendable, Equatable {
-    package static let noTime = "\(Setting("budget")) left no time to search for it"
+    package static let noTime = "\(Setting("budget")) left no time to search for it; raise it"
     package static let noCompleteRuns = "the step size of this algorithm cannot fall to 0"
 
     package var target: RaceTarget?

@@ -8,10 +8,16 @@ import Platform
 struct RaceVerdict {
     /// Never empty. Each has an arrival.
     let series: [StudiedSeries]
+    /// Whether some parallel series of the same race has no arrival.
+    private let hasUnknown: Bool
 
     static func all(of series: [StudiedSeries]) -> [RaceVerdict] {
         series.filter { $0.arrival?.sooner != nil }
-            .grouped { [$0.arrival?.target, $0.runs[0].identity?.ofRace] as [AnyHashable] }.map(RaceVerdict.init)
+            .grouped { [$0.arrival?.target, $0.runs[0].identity?.ofRace] as [AnyHashable] }.map { own in
+                let others = series.filter { $0.runs[0].identity?.ofRace == own[0].runs[0].identity?.ofRace }
+                return RaceVerdict(
+                    series: own, hasUnknown: others.contains { $0.workers > 1 && $0.arrival?.sooner == nil })
+            }
     }
 
     /// The reasons why series have no "sooner", each with the series that it concerns.
@@ -39,25 +45,35 @@ struct RaceVerdict {
 
     private var onWinner: String {
         let baseline = "one worker of \(series[0].arrival?.baseline ?? "")"
-        guard let best = bestParallel, let sooner = best.arrival?.sooner else {
-            let others = series.filter { $0.workers > 1 }
-            let mayLead = others.contains { $0.arrival?.sooner?.value ?? 0 > 1 }
-            let end =
-                others.isEmpty
-                ? "" : mayLead ? "; more workers were not seen to reach it" : ", so more workers do not pay"
-            return "\(baseline.asTitle) reaches the target first\(end)."
+        let best = bestParallel
+        let workers = best.map { "\($0.workers) workers of \($0.name)" + ($0.lackedCores ? " (short of cores)" : "") }
+        let sooner = best?.arrival?.sooner
+        // A series whose search was cut short may still be the first.
+        let isOpen =
+            hasUnknown
+            || series.contains {
+                $0.workers > 1 && $0.arrival?.own.isLowerBound == true
+                    && $0.arrival?.sooner?.value ?? 0 > max(1, sooner?.value ?? 0)
+            }
+        if let workers, let sooner, sooner.isClear, sooner.value > 1 {
+            let lead = "\(Quantity.short(sooner)) times sooner than \(baseline)"
+            return isOpen
+                ? "\(workers) reach the target \(lead). Other lines may be better still."
+                : "\(workers) reach the target first, \(lead)."
         }
-        let workers = "\(best.workers) workers of \(best.name)" + (best.lackedCores ? " (short of cores)" : "")
+        let undecided = "It is undecided whether more workers pay"
+        if isOpen { return "\(undecided): some searches ended before they reached the target." }
+        let first = "\(baseline.asTitle) reaches the target first"
+        guard let workers, let sooner else {
+            return first + (series.contains { $0.workers > 1 } ? ", so more workers do not pay." : ".")
+        }
         let times = Quantity.short(sooner.value > 1 ? sooner : MeasuredRatio() / sooner)
-        switch (sooner.isClear, sooner.value > 1) {
-        case (true, true): return "\(workers) reach the target first, \(times) times sooner than \(baseline)."
-        case (true, false):
-            return "\(baseline.asTitle) reaches the target first, so more workers do not pay. At best, \(workers) take "
-                + "\(times) times as long."
-        case (false, let isAhead):
-            let outcome = isAhead ? "arrive \(times) times sooner than" : "take \(times) times as long as"
-            return "It is undecided whether more workers pay: at best, \(workers) \(outcome) \(baseline)."
+        if sooner.isClear {
+            return "\(first), so more workers do not pay. At best, \(workers) take \(times) times as long."
         }
+        if sooner.standardError > sooner.value / 2 { return "\(undecided): the runs vary too much." }
+        let outcome = sooner.value > 1 ? "arrive \(times) times sooner than" : "take \(times) times as long as"
+        return "\(undecided): at best, \(workers) \(outcome) \(baseline)."
     }
 
     private var onTolerance: String? {
@@ -69,13 +85,17 @@ struct RaceVerdict {
         }
         let unit = pow(10, max(0, floor(log10(tolerated.tau)) - 1))
         let tau = Quantity.grouped(Int((tolerated.tau / unit).rounded() * unit))
-        return "Simulated delays of tau = \(tau) double the rows needed, so workers beyond that number add little."
+        return "Simulated delays of tau = \(tau) double the rows needed, so no machine gains much beyond N = \(tau)."
     }
 }
 
 extension RaceTarget {
-    /// A phrase such as `test loss 0.3402`.
-    var text: String {
-        "\(isOnTestRows ? "test" : "training") loss \(Quantity.number(loss))" + (isSample ? " on a sample" : "")
+    /// A phrase such as `test loss 0.3402`, in the unit of the tables of `run`.
+    func text(for run: RunRecord) -> String {
+        let first = run.points[0]
+        // The loss of ratings is proportional to the square of their RMSE.
+        let value = first.rmse.map { "RMSE \(Quantity.number($0 * (loss / first.loss).squareRoot()))" }
+        return (isOnTestRows ? "test " : "training ") + (value ?? "loss \(Quantity.number(loss))")
+            + (isSample ? " on a sample" : "")
     }
 }

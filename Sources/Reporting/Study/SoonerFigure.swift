@@ -13,8 +13,9 @@ extension ReportFigures {
         var curves: [Figure.Curve] = []
         var table = "series,workers,speedUp,rowsNeeded,sooner,soonerLow,soonerHigh,soonerAtMost\n"
         for (number, own) in named.enumerated() {
-            let series = all.prefix(lines[number].count).filter { $0.arrival?.sooner != nil }
-            all.removeFirst(lines[number].count)
+            let series = Array(all.prefix(lines[number].count))
+            all.removeFirst(series.count)
+            guard series.contains(where: { $0.arrival?.sooner != nil }) else { continue }
             for row in series.map(StudyRow.init) {
                 let errors = [-1.0, 1].map { sign in row.sooner.map { $0 + sign * (row.soonerStandardError ?? 0) } }
                 let numbers = [row.speedUp, row.rowsNeeded, row.sooner] + errors + [row.soonerAtMost]
@@ -31,19 +32,16 @@ extension ReportFigures {
         let values = curves.flatMap(\.points).map(\.y)
         let factors = values.max() ?? 1 > 100 * (values.min() ?? 1) ? [1] : [1, 2, 5]
         y.tics = (-3...5).flatMap { power in factors.compactMap { Double("\($0)e\(power)") } }
-        let hasMiss = curves.contains { !$0.divergedAt.isEmpty }
         var figure = Figure(
             "sooner", title: "How much sooner N workers reach the target",
             caption: "Sooner: the time of the best single worker to the target, over that of N workers, ± one standard "
-                + "error. Speed-up: rows per second, over one worker of the same algorithm."
-                + (hasMiss ? " A cross at the top marks an N that was not seen to reach the target." : ""),
+                + "error. Speed-up: rows per second, over one worker of the same algorithm.",
             x: x, y: y, .curves(counts.count > 1 ? curves : []))
         figure.table = table
         return figure
     }
 
     private static func curves(of series: [StudiedSeries], name: String, color: Int) -> [Figure.Curve] {
-        if series.isEmpty { return [] }
         let isSimulated = series[0].runs[0].isSimulated
         let remark = series.contains(where: \.lackedCores) ? " (waited for cores)" : isSimulated ? " (simulated)" : ""
         let arrived = series.filter { $0.arrival?.own.isLowerBound == false }.compactMap { one in
@@ -51,8 +49,13 @@ extension ReportFigures {
         }
         var sooner = CurveLook(color: color, dash: 0).curve("\(name): sooner\(remark)", arrived)
         sooner.hasErrorBars = true
-        sooner.divergedAt = series.filter { $0.arrival?.own.isLowerBound == true }.map { Double($0.workers) }
         let speeds = series.compactMap { one in one.speedUp.map { Figure.Point(Double(one.workers), $0.value) } }
-        return [sooner, CurveLook(color: color, dash: 1).curve("\(name): speed-up", speeds)]
+        let bounds = series.filter { $0.arrival?.own.isLowerBound == true }.compactMap { one in
+            one.arrival?.sooner.map { Figure.Point(Double(one.workers), $0.value) }
+        }
+        var atMost = CurveLook(color: color).curve("\(name): at most", bounds, style: .points)
+        atMost.hasMarkers = true
+        return [sooner, CurveLook(color: color, dash: 1).curve("\(name): speed-up", speeds), atMost]
+            .filter { !$0.points.isEmpty }
     }
 }

@@ -60,18 +60,21 @@ struct StudyTable {
         let arrivals = series.compactMap(\.arrival)
         let targets = arrivals.map(\.target).distinct
         let baselines = arrivals.map(\.baseline).distinct
-        let target = targets.count == 1 ? "the target (\(targets[0].text))" : "each problem's target"
-        let single = baselines.count == 1 ? "one worker of \(baselines[0].printable)" : "its best single worker"
+        let target = targets.count == 1 ? "the target (\(targets[0].text(for: series[0].runs[0])))" : "each target"
+        let single = baselines.count == 1 ? "one worker of \(baselines[0].printable)" : "the best single worker"
         let isReplayed = series.contains { $0.workers > 1 && $0.arrival?.own.isReplayed == true }
-        let replay = isReplayed ? ", with the delays replayed on one thread" : ""
+        let hasGivenStep = series.contains { $0.arrival != nil && $0.race?.isTuned == false }
+        let method =
+            (hasGivenStep ? ", in runs whose step size falls linearly to 0" : "")
+            + (isReplayed ? "; one thread replayed the delays" : "")
         return [
             Column(header: "speed-up", meaning: "rows per second over \(baseline)") { one in
                 one.speedUp.map { Quantity.short($0.value, error: $0.standardError ?? 0) }
             },
-            Column(header: "rows needed", meaning: "to reach \(target), over \(single)\(replay)") {
+            Column(header: "rows needed", meaning: "to reach \(target), relative to \(single)\(method)") {
                 cell($0, $0.arrival?.rowsNeeded, bound: "> ")
             },
-            Column(header: "sooner", meaning: "that worker's time over this line's") {
+            Column(header: "sooner", meaning: "that worker's time divided by this line's") {
                 cell($0, $0.arrival?.sooner, bound: "< ")
             },
         ]
@@ -170,7 +173,7 @@ struct StudyTable {
 
     private func legend(of columns: [Column]) -> String {
         let meanings = columns.compactMap { column in column.meaning.map { "\(column.header): \($0)" } }
-        let ofPrice = content == .answer ? [] : [lengthOfRepeats, lengthOfBaseline]
+        let ofPrice = [content == .answer ? nil : lengthOfRepeats, lengthOfBaseline]
         return (meanings + ([errors] + ofPrice).compactMap(\.self)).joined(separator: "; ")
     }
 

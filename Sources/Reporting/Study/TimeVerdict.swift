@@ -71,9 +71,9 @@ struct TimeVerdict {
         let gain = "\(Quantity.shortest(trial.gain.value, digits: 2)) times sooner than \(series.title)"
         let updatesPerRow = series.runs[0].updatesPerSecond / series.runs[0].samplesPerSecond
         let alone = series.rowsPerSecondAlone?.value ?? 1 / (updatesPerRow * mean.aloneSeconds)
-        let speedUp = Quantity.shortest(trial.updatesPerSecond / updatesPerRow / alone, digits: 2)
-        return
-            "Remedy: \(trial.algorithm) reaches the same loss \(gain). Its speed-up is \(speedUp)."
+        let speedUp = trial.updatesPerSecond / updatesPerRow / alone
+        return "Remedy: \(trial.algorithm) reaches the same loss \(gain). Its speed-up is "
+            + Quantity.shortest(speedUp, digits: 2) + (speedUp < 0.95 ? ", so one worker is still faster." : ".")
     }
 
     /// What the trials of a possible remedy have shown.

@@ -49,7 +49,9 @@ package enum StalenessRemarks {
 
     /// The step sizes that tuning or a pilot has found, by algorithm and N.
     package static func tunedStepSizes(of records: [RunRecord]) -> String {
-        let tuned = records.filter { $0.isTuned || $0.pilot != nil && $0.speedUp != nil }
+        let tuned = records.filter {
+            $0.isTuned || $0.pilot != nil && $0.speedUp != nil && $0.defaults?.hasAutomaticAlgorithm != true
+        }
         if tuned.isEmpty { return "" }
         let falling = "*linear"
         let isLinear = tuned.allSatisfy { $0.settings.stepSize.hasSuffix(falling) }
@@ -61,7 +63,8 @@ package enum StalenessRemarks {
                 if steps.last?.step != step { steps.append((step, run.settings.workers)) }
             }
             let later = steps.dropFirst().map { "\($0.step) from N = \($0.workers)" }
-            return "\(runs[0].variantName) " + ([steps[0].step] + later).joined(separator: ", ")
+            let name = runs[0].variantName
+            return name + (name.contains(" ") ? ": " : " ") + ([steps[0].step] + later).joined(separator: ", ")
         }
         return "tuned step size\(isLinear ? ", falling to 0" : ""): \(parts.joined(separator: "; "))\n"
     }

@@ -57,7 +57,7 @@ import Testing
     @Test func `all algorithms of a table have one baseline and one target`() throws {
         let (text, rows) = try study("data --algorithm asgd,gradient-aggregation --workers 8 --epochs 2 --pairs 2")
         #expect(rows.count == 2 && Set(rows.map(\.baseline)).count == 1 && Set(rows.map(\.targetLoss)).count == 1)
-        #expect(text.contains("over one worker of \(try #require(rows[0].baseline))"))
+        #expect(text.contains("relative to one worker of \(try #require(rows[0].baseline))"))
         let ratios = rows.map { ($0.rowsToTarget ?? 0) / ($0.rowsNeeded ?? .nan) }
         #expect(abs(ratios[0] / ratios[1] - 1) < 1e-6)
     }
