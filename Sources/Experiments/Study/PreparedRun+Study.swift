@@ -12,7 +12,7 @@ extension PreparedRun {
     typealias Allowance = (seconds: Double, clock: Deadline.Clock)
 
     /// The share of the time after a run that the search for its rows may take. Twins get what is left.
-    private static let shareOfSearch = 0.7
+    private static let shareOfSearch = 0.85
     /// A stop rule usually ends a run long before its epochs, so searches and budgets assume at most this many.
     private static let epochsBeforeStop = 8.0
 

@@ -65,6 +65,7 @@ struct RacePlanner {
             let step = bests.isEmpty ? runs.contestant.firstStep : bests[index].step
             let search = RowsSearch(runs, for: goal, step: step, mostRows: min(mostRows, 2 * planned))
             guard let rows = try search.result(near: planned / 16) else { throw SearchLimits.OutOfTime() }
+            if rows.isLowerBound && search.ranOutOfTime { throw SearchLimits.OutOfTime() }
             race.singles[run.identity.series] = rows
         }
         guard race.singles.values.contains(where: { !$0.isLowerBound }) else {
@@ -80,8 +81,11 @@ struct RacePlanner {
     /// training loss would be that of a model that has learnt its rows by heart.
     private func best(of runs: CompleteRuns, measuredBy judge: Judge) throws -> (step: Double, loss: Double) {
         let step = try SingleWorkers.bestStep(of: runs)
-        let trial = CompleteRuns.Trial(rows: runs.contestant.plannedRows, step: step, number: 0)
-        return (step, try runs.ends(of: [trial], by: judge)[0].loss)
+        // The run that chose the step size may have been lucky. Runs of a host program are too slow to repeat.
+        let trials = (0...(runs.contestant.callsHost ? 0 : 2)).map {
+            CompleteRuns.Trial(rows: runs.contestant.plannedRows, step: step, number: $0)
+        }
+        return (step, try runs.ends(of: trials, by: judge).map(\.loss).median ?? .infinity)
     }
 
     /// The loss of the best constant prediction, or of the first model if that is lower.
@@ -126,7 +130,9 @@ struct RacePlanner {
             }.min() ?? 0
         let plain = arrived.filter { $0.run.mayReplay && !$0.run.hasGivenStep }
         guard let single = plain.min(by: { $0.rows.meanRows < $1.rows.meanRows }) else { return }
-        race.common.toleratedDelay = try ToleranceSearch(of: single.runs.contestant, single.rows, for: goal, limits)
-            .result()
+        race.common.toleratedDelay = try ToleranceSearch(
+            of: single.runs.contestant, single.rows, for: goal, limits.share(0.5)
+        )
+        .result()
     }
 }

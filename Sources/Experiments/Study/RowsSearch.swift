@@ -31,6 +31,7 @@ final class RowsSearch {
     private var latestStep: Double
     /// The most rows that the tuning runs have found too few.
     private var tooFewRows: Double?
+    private(set) var ranOutOfTime = false
 
     /// The search begins with `step`, and tries at most about `mostRows`.
     init(_ runs: CompleteRuns, for goal: Goal, step: Double, mostRows: Double) {
@@ -59,6 +60,7 @@ final class RowsSearch {
             }
         } catch is SearchLimits.OutOfTime {
             // Keep the repeats that are complete.
+            ranOutOfTime = true
         }
         if found.isEmpty, let tooFewRows { found = [(tooFewRows, true)] }
         if found.isEmpty { return nil }

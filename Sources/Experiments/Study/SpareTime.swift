@@ -5,7 +5,7 @@ import Training
 /// The time that a study has to spare. Whatever one part does not need goes to the later ones.
 struct SpareTime {
     /// The share of the spare time for finding a target, its baseline and the tolerated delay.
-    private static let shareOfRace = 0.4
+    private static let shareOfRace = 0.6
 
     private let deadline: Deadline
     /// The runs that are still to come, and the time that they cannot do without.

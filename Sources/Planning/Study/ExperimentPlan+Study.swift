@@ -93,7 +93,7 @@ extension ExperimentPlan {
         let scope = try run.checkingMemory(of: loaded.studyScope(of: run, counts: counts))
         let mayCompare = loaded.mayCompare(run, counts: counts)
         let isCompared = counts.contains { $0 > 1 } || loaded.algorithms.contains(where: \.facts.isSerial)
-        let entersRace = mayCompare && isCompared && request.pairs != 0
+        let entersRace = mayCompare && isCompared && request.pairs != 0 && !request.data.defaults.isAtMost(.v06)
         var singles: [PreparedRun] = []
         if entersRace || scope.pairCount > 0 || run.awaitsBestStep && mayCompare {
             singles = try loaded.seriesWithOneWorker(like: run, algorithm: number, team: placement(of: 1, for: loaded))

@@ -68,7 +68,8 @@ import Testing
         let best = try #require(trials.compactMap { $0["objective"] as? Double }.min())
         let share = Double(sampleRows(1_024).split(separator: "\n").count { $0.hasPrefix("+") }) / 1_024
         let constant = -share * log(share) - (1 - share) * log(1 - share)
-        #expect(abs(try #require(rows[0].targetLoss) - (constant - 0.95 * (constant - best))) < 1e-3)
+        #expect(
+            abs(try #require(rows[0].targetLoss) - (constant - 0.95 * (constant - best))) < 0.02 * (constant - best))
         #expect(rows[0].targetRows == "training")
     }
 
@@ -133,6 +134,7 @@ import Testing
         let losses = try runs().map { $0.lastPoint["loss"] as? Double }
         _ = try study("\(line) --defaults-of old")
         #expect(try runs().map { $0.lastPoint["loss"] as? Double } == losses)
+        #expect(try runs().allSatisfy { $0.json["race"] == nil })
         _ = try study(line)
         #expect(try runs().map { $0.lastPoint["loss"] as? Double } != losses)
     }
