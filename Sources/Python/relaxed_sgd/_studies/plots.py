@@ -21,13 +21,12 @@ def sooner(records: Sequence[Record], ax: Any) -> Any:
     curves: dict[str, list[Row]] = defaultdict(list)
     for study in prices(records):
         for row in study.rows:
-            if row.get("sooner") or row.get("soonerAtMost"):
-                varied = (f"{k}={v}" for k, v in (row.get("varied") or {}).items())
-                words = filter(None, [row["algorithm"], *varied, study.name])
-                curves[", ".join(words)].append(row)
-    if not curves:
+            varied = (f"{k}={v}" for k, v in (row.get("varied") or {}).items())
+            words = filter(None, [row["algorithm"], *varied, study.name])
+            curves[", ".join(words)].append(row)
+    if not any(row.get("sooner") for rows in curves.values() for row in rows):
         raise ValueError(
-            'x: found no "sooner" in these runs, expected a staleness study that has searched for it'
+            'x: found no "sooner" in these runs, expected a staleness study with pairs, and with enough budget'
         )
     ax = _comparison.axes(ax)
     for name, rows in curves.items():
@@ -92,16 +91,11 @@ def tau(records: Sequence[Record], ax: Any) -> Any:
         )
     ax = _comparison.axes(ax)
     for name, counts in histograms.items():
-        edges = _edges(max(counts))
+        edges = _edges(counts)
         sums = np.histogram(list(counts), edges, weights=list(counts.values()))[0]
-        ax.stairs(sums / sums.sum() / np.diff(edges), edges, label=name)
-    ax.set(xlabel="tau", ylabel="share of the updates", yscale="log")
-    ax.set_xscale("symlog", linthresh=10, linscale=1.5)
-    ax.set_xlim(left=-0.5)
-    most = ax.get_xlim()[1]
-    ticks = [t for t in (0, 2, 4, 6, 8, *(10**k for k in range(1, 9))) if t <= most]
-    ax.set_xticks(ticks if most > 4 else range(int(most) + 1))
-    ax.xaxis.set_major_formatter("{x:g}")
+        ax.stairs(sums / sum(counts.values()) / np.diff(edges), edges, label=name)
+    ax.set(xlabel="tau", ylabel="share of the updates")
+    ax.locator_params(axis="x", integer=True)
     return _comparison.with_legend(ax)
 
 
@@ -116,10 +110,13 @@ def _pooled(records: Sequence[Record]) -> Counter[int]:
     return counts
 
 
-def _edges(most: int) -> Any:
-    """The edges of bins that hold one value each near 0, and grow wider in the tail."""
-    ends = np.geomspace(1, most + 1, _MOST_BINS).round()
-    return np.unique([0, *ends]) - 0.5
+def _edges(counts: Counter[int]) -> Any:
+    """The edges of equal bins that hold all but the stalest thousandth of the updates."""
+    taus = sorted(counts)
+    shares = np.cumsum([counts[tau] for tau in taus]) / sum(counts.values())
+    most = taus[int(np.searchsorted(shares, 0.999))]
+    width = most // _MOST_BINS + 1
+    return np.arange(0, most + width + 1, width) - 0.5
 
 
 FIGURES: dict[str, Callable[[Sequence[Record], Any], Any]] = {
