@@ -3,6 +3,7 @@
 
 import Glibc
 import Losses
+import Measurement
 import Platform
 import Training
 
@@ -28,7 +29,7 @@ final class CompleteRuns {
     struct Trial: Hashable, Sendable {
         let rows: Double
         let step: Double
-        /// Repeat 0 tunes the step size, and the others measure.
+        /// The repeats from 1 to 8 measure, and the others tune the step size.
         let number: Int
     }
 
@@ -37,6 +38,7 @@ final class CompleteRuns {
 
     /// The most times that a search halves or doubles its step size.
     private static let mostMoves = 30
+    private static let fewUpdates = 1_024.0
     /// A run is started only if one of at least this share of its length has shown the speed.
     private static let timedShare = 1.0 / 16
 
@@ -80,7 +82,10 @@ final class CompleteRuns {
         step: Double, end: End
     ) {
         func ends(_ steps: [Double]) throws -> [End] {
-            try self.ends(of: steps.map { Trial(rows: rows, step: $0, number: 0) }, by: judge)
+            let numbers = tuningNumbers(rows: rows)
+            let trials = steps.flatMap { step in numbers.map { Trial(rows: rows, step: step, number: $0) } }
+            _ = try self.ends(of: trials, by: judge)
+            return steps.compactMap { meanEnd(rows: rows, step: $0, by: judge) }
         }
         if contestant.hasGivenStep { return (contestant.firstStep, try ends([contestant.firstStep])[0]) }
         var step = exp2(min(90, max(-90, log2(start).rounded())))
@@ -99,8 +104,24 @@ final class CompleteRuns {
 
     /// The step sizes that were tried with this length, in increasing order.
     func tried(rows: Double, by judge: Judge) -> [(step: Double, loss: Double)] {
-        ends[judge, default: [:]].filter { $0.key.rows == rows && $0.key.number == 0 }
-            .map { (step: $0.key.step, loss: $0.value.loss) }.sorted { $0.step < $1.step }
+        Set(ends[judge, default: [:]].keys.map(\.step)).sorted().compactMap { step in
+            meanEnd(rows: rows, step: step, by: judge).map { (step, $0.loss) }
+        }
+    }
+
+    /// The repeats that tune a step size. In a run of few updates, a far too long step can be lucky. That would spoil
+    /// the study's own runs, so their length gets three repeats.
+    private func tuningNumbers(rows: Double) -> [Int] {
+        let isShort = rows <= Self.fewUpdates * Double(contestant.options.rowsPerUpdate)
+        return rows == contestant.plannedRows && isShort && !contestant.callsHost && !contestant.hasGivenStep
+            ? [0, 100, 101] : [0]
+    }
+
+    /// The mean over the tuning repeats; nil unless all have been made.
+    private func meanEnd(rows: Double, step: Double, by judge: Judge) -> End? {
+        let numbers = tuningNumbers(rows: rows)
+        let found = numbers.compactMap { ends[judge]?[Trial(rows: rows, step: step, number: $0)] }
+        return found.count == numbers.count ? (found[0].rows, Double.mean(of: found.map(\.loss))) : nil
     }
 
     /// Makes a run with the study's own settings, to see its speed and its delays.
