@@ -59,6 +59,17 @@ extension PreparedRun {
         return scope
     }
 
+    /// Evaluates the first model of a host program that is not told when runs begin. Such a program may start the
+    /// threads of its workers only after its first request, so that request must belong to no worker.
+    package func wakeHost(team: WorkerTeam) throws {
+        guard let hosted = problem as? HostedProblem, !hosted.facts.followsRuns, !options.clock.kind.isVirtual,
+            options.clock.processes == nil
+        else { return }
+        var gradient: [Double] = []
+        let start = hosted.facts.start
+        _ = try hosted.makeEvaluator(team: team).evaluate(start.span, Judge(of: problem).figures, gradient: &gradient)
+    }
+
     /// The run's options. They collect the order of the updates if a twin is to follow it.
     func options(for scope: StudyScope?) -> TrainingOptions {
         var options = options

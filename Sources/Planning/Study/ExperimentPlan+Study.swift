@@ -144,6 +144,7 @@ extension ExperimentPlan {
                 at: Setting("budget"),
                 "can shorten nothing here: it needs pairs, or runs of default length on the native clock")
         }
+        try series[0].runs[0].wakeHost(team: team)
         var basis = basis
         if !isResumed {
             budget.timeRuns(on: request.now, stop: stop)
