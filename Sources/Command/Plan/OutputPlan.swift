@@ -43,7 +43,9 @@ struct OutputPlan {
         }
         if let format = given.svg.flatMap(FigureFile.init(converting:))?.format { try SVGConverter.check(format) }
         let labels = DenseReader.labelFiles(named: [given.label, given.testLabel], images: inputs)
-        try OutputTargets.requireDistinct(named, from: inputs + labels + given.inputFiles)
+        // The record of --defaults-of is read before anything is written, so the new record may replace it.
+        let files = given.inputFiles.filter { $0 != given.defaultsOf }
+        try OutputTargets.requireDistinct(named, from: inputs + labels + files)
         if given.out == nil, let figure = given.figure {
             try OutputTargets.requireOwn(figure + ".svg", mark: "Produced by GNUPLOT", option: "\(Options.output.out)")
         }
