@@ -53,7 +53,11 @@ enum RunWarnings {
 
     /// The warnings about the step sizes that tuning has chosen.
     static func onStepSize(of runs: [RunRecord]) -> [String] {
-        runs.flatMap { [$0.tuning?.warning, overfitting($0), $0.pilot?.warning] }.compactMap(\.self).distinct
+        runs.flatMap { run -> [String?] in
+            // A study's own search stops at the best step size of one worker on purpose.
+            let isOfStudy = run.speedUp != nil && run.settings.options?["tune"] == nil
+            return [isOfStudy ? nil : run.tuning?.warning, overfitting(run), run.pilot?.warning]
+        }.compactMap(\.self).distinct
     }
 
     /// Warns if the tuned step size overfits. The test compares it with the best of the smaller step sizes, and warns

@@ -52,13 +52,20 @@ package enum StalenessRemarks {
         let tuned = records.filter {
             $0.isTuned || $0.pilot != nil && $0.speedUp != nil && $0.defaults?.hasAutomaticAlgorithm != true
         }
-        if tuned.isEmpty { return "" }
         let falling = "*linear"
-        let isLinear = tuned.allSatisfy { $0.settings.stepSize.hasSuffix(falling) }
-        let parts = tuned.grouped(by: \.variantName).map { runs in
+        let own = tuned.grouped(by: \.variantName)
+        guard tuned.contains(where: { $0.speedUp != nil }),
+            tuned.allSatisfy({ $0.settings.stepSize.hasSuffix(falling) })
+        else {
+            return own.map { runs in
+                let steps = runs.map { "\($0.settings.stepSize) (N = \($0.settings.workers))" }.distinct
+                return "\(runs[0].variantName): tuned step size \(steps.joined(separator: ", "))\n"
+            }.joined()
+        }
+        let parts = own.map { runs in
             var steps: [(step: String, workers: Int)] = []
             for run in runs.sorted(by: { $0.settings.workers < $1.settings.workers }) {
-                let first = Double(run.settings.stepSize.dropLast(isLinear ? falling.count : 0))
+                let first = Double(run.settings.stepSize.dropLast(falling.count))
                 let step = first.map { Quantity.shortest($0, digits: 2) } ?? run.settings.stepSize
                 if steps.last?.step != step { steps.append((step, run.settings.workers)) }
             }
@@ -66,7 +73,7 @@ package enum StalenessRemarks {
             let name = runs[0].variantName
             return name + (name.contains(" ") ? ": " : " ") + ([steps[0].step] + later).joined(separator: ", ")
         }
-        return "tuned step size\(isLinear ? ", falling to 0" : ""): \(parts.joined(separator: "; "))\n"
+        return "tuned step size, falling to 0: \(parts.joined(separator: "; "))\n"
     }
 
     /// A line for each algorithm whose batch size was not the same for all N.
