@@ -100,13 +100,13 @@ import Testing
         #expect(try gain(run) == gain(workspace.runs(line + " --step-size auto*0.3^epoch")[0]))
     }
 
-    @Test func `staleness keeps auto, and says if that is far too small`() throws {
+    @Test func `staleness outgrows a step size that is far too small, unless it is given`() throws {
         try workspace.write("rare", Self.rareFeatures(0..<1_000))
-        try workspace.write("noise", Self.noise(0..<200, seed: 3))
-        let outcome = try workspace.relaxed("staleness rare --workers 1 --json -")
-        #expect(outcome.errors.contains("--step-size pilot takes"))
-        #expect(try StoredRun.all(in: outcome.output).allSatisfy { $0.text("settings.stepSize").hasPrefix("0.22") })
-        #expect(try !workspace.relaxed("staleness noise --workers 1").errors.contains("pilot"))
+        let line = "staleness rare --algorithm asgd --workers 1"
+        let given = try workspace.runs(line + " --step-size auto")[0]
+        let tuned = try workspace.runs(line)[0]
+        #expect(given.text("settings.stepSize").hasPrefix("0.22") && given.json["tuning"] == nil)
+        #expect(tuned.lastPoint["loss"] as? Double ?? 1 < 0.8 * (given.lastPoint["loss"] as? Double ?? 0))
     }
 
     @Test func `tuning says when it overfits, and held-out rows prevent that`() throws {

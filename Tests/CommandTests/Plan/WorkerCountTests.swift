@@ -60,7 +60,7 @@ import Testing
 
     @Test func `a step that a long row has lowered is not blamed on the delay`() throws {
         try workspace.write("long", regressionRows(100) + "1 1:40\n")
-        let line = "staleness long --objective squared --workers 1 --epochs 1"
+        let line = "staleness long --objective squared --workers 1 --epochs 1 --step-size auto"
         #expect(try workspace.runs(line).allSatisfy { $0["stepLimit.expectedStaleness"] == 0.0 })
         #expect(try !workspace.relaxed(line).output.contains("for the delay"))
     }

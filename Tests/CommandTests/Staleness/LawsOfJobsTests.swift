@@ -17,10 +17,10 @@ import Training
     init() throws { try workspace.write("data", sampleRows(256)) }
 
     /// The study that `virtual` describes.
-    private func request(_ algorithms: String, workers: [Int] = [1, 4]) throws -> StalenessRequest {
+    private func request(_ algorithms: String) throws -> StalenessRequest {
         var request = StalenessRequest(DataPlan(path: workspace.folder.path + "/data"))
         request.algorithms = try Algorithm.list(parsing: algorithms)
-        request.workers = workers
+        request.workers = [1, 4]
         request.epochs = 2
         request.options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 8e-8))
         request.options.clock.computeSeconds = 1e-3
@@ -47,7 +47,8 @@ import Training
         request.pairs = 3
         let study = try request.run()
         let outcome = try workspace.relaxed(
-            "staleness data --algorithm \(algorithms) --workers 1,4 --epochs 2 --pairs 3 --seed \(seed) \(virtual) --json -")
+            "staleness data --algorithm \(algorithms) --workers 1,4 --epochs 2 --pairs 3 --seed \(seed) \(virtual) --json -"
+        )
         struct File: Decodable {
             let runs: [RunRecord]
             let study: [StudyRow]
@@ -60,12 +61,13 @@ import Training
         #expect(Set(file.runs.flatMap(\.notes)) == Set(study.records.flatMap(\.notes)))
     }
 
-    @Test func `a program gets the notes on its data`() throws {
-        try workspace.write("data", sampleRows(256).replacing(":0.", with: ":90"))
-        let notes = try request("asgd").run().notes
-        let errors = try workspace.relaxed("staleness data --algorithm asgd --workers 1,4 --epochs 2 \(virtual)").errors
-        let printed = errors.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        #expect(!notes.isEmpty && notes.allSatisfy { printed.contains($0) }, "\(notes) \(errors)")
+    @Test func `a program gets the notes of the command`() throws {
+        var request = StalenessRequest(DataPlan(path: workspace.folder.path + "/data"))
+        request.workers = [1, 2]
+        request.epochs = 1
+        request.pairs = 0
+        let note = try #require(try request.run().notes.first { $0.contains("barely overlap") })
+        #expect(try workspace.relaxed("staleness data --workers 1,2 --epochs 1 --pairs 0").errors.contains(note))
     }
 
     // MARK: Endings
@@ -86,7 +88,7 @@ import Training
     func `a file that cannot be written loses no other file`(line: String) throws {
         for (full, other) in [("--json", "--csv"), ("--csv", "--json")] {
             #expect(try workspace.relaxed("\(line) --epochs 1 \(full) /dev/full \(other) saved").code != 0)
-            #expect(try workspace.text("saved").contains("loss"))
+            #expect(try workspace.text("saved").contains("algorithm"))
             try workspace.write("saved", "")
         }
     }

@@ -47,11 +47,18 @@ import Testing
     /// Each row pulls one weight towards 1.1 or 0.9. A delay of tau is stable below a step size of about 1.6 / tau.
     @Test func `workers that miss the target get a bound, and are not called sooner`() throws {
         try workspace.write("line", String(repeating: "1.1 1:1\n0.9 1:1\n-1 2:1\n", count: 64))
-        let (text, rows) = try study(
-            "line --objective squared --no-intercept --algorithm asgd --workers 1,64 --epochs 2 --step-size 1.5 --pairs 2"
-        )
+        let options = "--objective squared --no-intercept --algorithm asgd --workers 1,64 --epochs 2 --step-size 0.5"
+        // The exit code says that the 64 workers diverged.
+        let text = try workspace.relaxed("staleness line \(options) --pairs 2 \(virtual) --json record").output
+        let rows = try decode(File.self, workspace.text("record")).study
         #expect(rows[1].rowsNeeded == nil && rows[1].sooner == nil && rows[1].rowsNeededAtLeast ?? 0 > 1)
         #expect(text.contains("> ") && !text.contains("64 workers of asgd reach"), "\(text)")
+    }
+
+    @Test func `a search without time gives no verdict`() throws {
+        let line = "data --algorithm asgd --workers 1,8 --epochs 1"
+        let (text, rows) = try study(line, clock: "--clock virtual --compute 1ms --budget 1ms")
+        #expect(rows[1].sooner == nil && text.contains("--budget left no time") && !text.contains("do not pay"))
     }
 
     @Test func `all algorithms of a table have one baseline and one target`() throws {

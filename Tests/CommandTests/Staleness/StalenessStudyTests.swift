@@ -8,15 +8,12 @@ import Testing
 
     init() throws { try workspace.write("data", sampleRows(200)) }
 
-    @Test func `the table has four worker counts, and the details and the record have all`() throws {
-        let line = "staleness data --algorithm asgd --workers 1,2,3,4,6,8 \(virtual)"
-        func counts(_ options: String) throws -> [Int] {
-            let lines = try workspace.relaxed(line + options).output.components(separatedBy: "\n")
-            return lines.drop { !$0.hasPrefix("asgd, batch size 1") }.dropFirst().prefix { !$0.isEmpty }
-                .compactMap { Int($0.split(separator: " ")[0]) }
-        }
-        #expect(try counts("") == [1, 3, 4, 8] && counts(" --details") == [1, 2, 3, 4, 6, 8])
-        #expect(try workspace.runs(line).count == 6)
+    @Test func `the table has a line for each N that is named`() throws {
+        let line = "staleness data --algorithm asgd --workers 1,2,3,4,6,8 --pairs 0 \(virtual)"
+        let lines = try workspace.relaxed(line).output.components(separatedBy: "\n")
+        let counts = lines.drop { !$0.hasPrefix("asgd, batch size 1") }.dropFirst().prefix { !$0.isEmpty }
+            .compactMap { Int($0.split(separator: " ")[0]) }
+        #expect(counts == [1, 2, 3, 4, 6, 8])
     }
 
     @Test func `only the largest N has a gradient error, and the pass changes no result`() throws {
@@ -29,13 +26,14 @@ import Testing
         #expect(try studied.map { try $0.results() } == plain.prefix(4).map { try $0.results() })
     }
 
-    @Test func `the terminal has the findings of the record`() throws {
+    @Test func `the details have the findings of the record`() throws {
         let outcome = try workspace.relaxed(
-            "staleness data --algorithm asgd,delayed-sgd:law=binomial:3:7 --workers 1,4 \(virtual) --json record")
+            "staleness data --algorithm asgd,delayed-sgd:law=binomial:3:7 --workers 1,4 --pairs 3 \(virtual) "
+                + "--details --json record")
         let record = try JSONSerialization.jsonObject(with: Data(workspace.text("record").utf8)) as? [String: Any]
         let findings = try #require(record?["findings"] as? [String])
-        #expect(findings.count == 3 && findings[2].contains("for asgd") && findings[2].contains("for delayed-sgd"))
-        #expect(outcome.output.replacing("\n  ", with: " ").contains(findings.prefix(2).joined(separator: "\n")))
+        let printed = outcome.output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        #expect(findings.count == 4 && findings.allSatisfy { printed.contains($0) }, "\(findings)")
     }
 
     /// The rows are so easy that every run has its final loss after a few updates.

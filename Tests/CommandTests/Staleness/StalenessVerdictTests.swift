@@ -117,7 +117,7 @@ import Testing
         let text = try study(
             "line --objective squared --no-intercept --algorithm asgd --workers 8 --epochs 1 --pairs 2 --step-size 0.15 --sweep l2=\(penalties)"
         )
-        let named = text.matches(of: /With 8 workers, asgd, l2 (\S+) is/).map { "\($0.1)" }
+        let named = text.matches(of: /The price of asgd, l2 (\S+) at N = 8/).map { "\($0.1)" }
         let rows = try entries("study").sorted { $0["pricePercent"] ?? 0.0 > $1["pricePercent"] ?? 0.0 }
         #expect(rows.count == 13 && text.contains("--details shows all findings"))
         #expect((1...2).contains(named.count) && named == rows.prefix(named.count).map { $0.text("varied.l2") })

@@ -29,7 +29,7 @@ import Testing
         try workspace.write("data", String(repeating: "1 1:3\n2 1:4\n", count: 100))
         let line = "staleness data --objective squared --algorithm asgd --workers 1 --epochs 1 --step-size 100"
         let outcome = try workspace.relaxed(line)
-        #expect(outcome.code == 1 && outcome.output.contains(" diverged "))
+        #expect(outcome.code == 1 && outcome.output.contains(" diverged\n"))
     }
 
     @Test func `the lock of asgd is a choice of the native clock`() throws {

@@ -128,7 +128,7 @@ import Testing
         let text = """
             {"schema": 1, "rows": [
              {"codec": "sign", "bytes": 8, "encodeBytesPerSecond": 2e9, "decodeBytesPerSecond": 3e9, "copyBytesPerSecond": 5e9},
-             {"mailbox": "window", "bytes": 16, "bytesPerSecond": 7e9, "seconds": {"p50Seconds": 11}, "copyBytesPerSecond": 13e9}]}
+             {"mailbox": "window", "bytes": 77e9, "bytesPerSecond": 1e9, "seconds": {"p50Seconds": 11}, "copyBytesPerSecond": 13e9}]}
             """
         #expect(
             try figures(files: [("a", text)]).benches.map(curves) == [

@@ -72,9 +72,8 @@ import Testing
 
     @Test func `each finding has the figures of the record`() throws {
         let findings = try report().findings
-        let speeds = [("asgd", "20.0"), ("hogwild", "0.072 ± 0.007"), ("hogwild:layout=auto", "20.0")]
-        let prices = speeds.map { name, speed in
-            "With 192 workers, \(name) is \(speed) times as fast as one worker, and its training loss differs by less than 0.01%."
+        let prices = ["asgd", "hogwild", "hogwild:layout=auto"].map {
+            "With 192 workers, \($0) ends at a training loss that differs from one worker's by less than 0.01%."
         }
         #expect(
             findings.map(\.text) == [

@@ -108,14 +108,18 @@ import Testing
     @Test(arguments: [
         (
             [1.9, 2, 2.1], [9.9, 10, 10.1],
-            "X is 2.00 ± 0.06 times as fast, but it ends at loss 10.00 ± 0.06 against 1.000."
+            "X has 2.00 ± 0.06 times the rows per second, but it ends at loss 10.00 ± 0.06 against 1.000."
         ),
         (
-            [1.9, 2, 2.1], [1.02, 1.02, 1.02], "X is 2.00 ± 0.06 times as fast, but it ends at loss 1.02 against 1.000."
+            [1.9, 2, 2.1], [1.02, 1.02, 1.02],
+            "X has 2.00 ± 0.06 times the rows per second, but it ends at loss 1.02 against 1.000."
         ),
-        ([1.9, 2, 2.1], [], "X is 2.00 ± 0.06 times as fast, but its trials were too short to compare the loss."),
-        ([0.5, 2, 8], [1, 1, 1], "X is 2 ± 2 times as fast, but that is undecided."),
-        ([0.75, 0.76, 0.77], [1, 1, 1], "X is 0.760 ± 0.006 times as fast, but that is undecided."),
+        (
+            [1.9, 2, 2.1], [],
+            "X has 2.00 ± 0.06 times the rows per second, but its trials were too short to compare the loss."
+        ),
+        ([0.5, 2, 8], [1, 1, 1], "X has 2 ± 2 times the rows per second, but that is undecided."),
+        ([0.75, 0.76, 0.77], [1, 1, 1], "X has 0.760 ± 0.006 times the rows per second, but that is undecided."),
     ]) func `a remedy must be clearly faster than its control, and reach its loss`(
         gains: [Double], losses: [Double], text: String
     ) throws {
@@ -132,8 +136,8 @@ import Testing
         }
         #expect(
             StalenessFindings([run]).answer == [
-                "Remedy: hogwild:layout=frequent reaches the same loss. It is 2.4 times as fast as hogwild at N = 4, "
-                    + "and 1.1 times as fast as one worker."
+                "Remedy: hogwild:layout=frequent reaches the same loss 2.4 times sooner than hogwild at N = 4. "
+                    + "Its speed-up is 1.1."
             ])
     }
 

@@ -10,7 +10,8 @@ import Testing
     private func table(_ speedUps: StalenessSpeedUps) -> [String] {
         let series = StudiedSeries.all(of: speedUps.runs)
         let table = StudyTable(series: series).paperTable(names: series.map(\.name))
-        return table.head[2] == "speed-up" ? table.rows.map { "\($0[1])|\($0[2])" } : []
+        guard let column = table.head.firstIndex(of: "speed-up") else { return [] }
+        return table.rows.map { "\($0[1])|\($0[column])" }
     }
 
     /// A run whose loss falls from 2 through `losses`, with an evaluation every `seconds`.

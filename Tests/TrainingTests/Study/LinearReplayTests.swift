@@ -8,7 +8,7 @@ import Testing
     /// The runs end within the first epoch, or in the third.
     @Test(arguments: [[[0, 1]], [[7, 1]], [[0, 5], [3, 2], [900, 1]]] as [[[UInt64]]], [150, 1_000])
     func `the short loop makes the steps of delayed-sgd`(delays: [[UInt64]], steps: Int) throws {
-        let model = try PlainLinearModel(.logistic, rows: 400)
+        let model = try PlainLinearModel(.logistic, rows: 400, l2: 0)
         var options = TrainingOptions()
         let expected = try model.run("delayed-sgd", workers: 1, batchSize: 1) {
             $0.attached.delays = delays

@@ -19,6 +19,9 @@ Y = X[:, :3].argmax(1)
 OPTIONS = {**SHORT, **VIRTUAL, "algorithm": "asgd", "workers": [1, 4], "pairs": 2}
 PARTS = ["shorterStepsPercent", "rowOrderPercent", "stalenessCostPercent"]
 PRICES = ["pricePercent", *PARTS]
+# Leaves no time to search for the rows needed, but keeps the given pairs.
+HURRY = {"budget": "1ms"}
+pytestmark = pytest.mark.filterwarnings("ignore:the study will take")
 
 
 def study(data=None, **changes):
@@ -50,7 +53,7 @@ def test_the_table_of_a_study_is_a_data_frame_also_after_loading(tmp_path):
     for other in (loaded, pickle.loads(pickle.dumps(runs))):
         pandas.testing.assert_frame_equal(other.to_pandas(study=True), table)
     printed = str(loaded).splitlines()
-    assert "price" in str(loaded) and "mean tau" in str(loaded)
+    assert "sooner" in str(loaded) and "mean tau" in str(loaded)
     assert printed[:8] == str(runs).splitlines()[:8]
 
 
@@ -98,7 +101,7 @@ def test_a_linear_model_gets_the_price_of_the_built_in_one(algorithm, tmp_path):
     model = nn.Linear(6, 1, bias=False)
     nn.init.zeros_(model.weight)
     rows = X, torch.from_numpy(LOGISTIC.y)[:, None]
-    options = {"algorithm": algorithm, "order": "shuffled", "epochs": 2}
+    options = {"algorithm": algorithm, "order": "shuffled", "epochs": 2, **HURRY}
     own = study(rs.TorchProblem(model, nn.SoftMarginLoss(), rows), **options)
     file = LOGISTIC.write_libsvm(tmp_path / "rows.libsvm")
     built_in = study(file, objective="logistic", intercept=False, **options)
@@ -112,7 +115,7 @@ def test_a_linear_model_gets_the_price_of_the_built_in_one(algorithm, tmp_path):
 
 def test_without_a_delay_dropout_is_no_cost_of_staleness():
     problem = network(nn.Dropout(0.5), nn.BatchNorm1d(8))
-    runs = study(problem, algorithm="ringmaster-asgd:bound=1", step_size=0.1)
+    runs = study(problem, algorithm="ringmaster-asgd:bound=1", step_size=0.1, **HURRY)
     row = runs.to_pandas(study=True).iloc[1]
     assert row["meanTau"] == 0 and abs(row["rowOrderPercent"]) > 0.1
     assert row["stalenessCostPercent"] == pytest.approx(0, abs=1e-3)

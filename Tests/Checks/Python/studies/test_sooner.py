@@ -71,7 +71,7 @@ def test_a_run_evaluates_its_model_only_a_few_times(algorithm):
 
 
 def test_a_small_budget_shortens_the_runs_of_an_own_model():
-    options = {"workers": [1, 2], "step_size": 0.1, "budget": "1us"}
+    options = {"workers": [1, 2], "step_size": 0.1, "budget": "1ms"}
     with pytest.warns(UserWarning, match="longer than its budget"):
         runs = rs.staleness(LOGISTIC.problem(), algorithm="asgd", **options)
     assert all(run.record["samples"] <= 256 for run in runs)
@@ -82,7 +82,7 @@ def test_a_small_budget_shortens_the_runs_of_an_own_model():
 def test_a_resumed_study_keeps_its_shortened_length(tmp_path):
     path = tmp_path / "study.json"
     options = {"workers": [1, 2], "step_size": 0.1, "json": path, "resume": True}
-    for budget in ("1us", "1000s"):
+    for budget in ("1ms", "1000s"):
         runs = rs.staleness(
             LOGISTIC.problem(), algorithm="asgd", budget=budget, **options
         )
