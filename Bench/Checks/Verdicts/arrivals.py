@@ -30,7 +30,7 @@ def rows_to(target: float, study: Study, workers: int) -> float:
         has_arrived = np.isnan(found) & (after <= 0)
         with np.errstate(all="ignore"):
             share = 1 if before is None else np.nan_to_num(before / (before - after))
-        found = np.where(has_arrived, rows / 2 * 2.0**share, found)
+            found = np.where(has_arrived, rows / 2 * 2.0**share, found)
         rows, before = 2 * rows, after
     return float(np.exp(np.log(found).mean()))
 

@@ -48,7 +48,9 @@ struct MeasuredRatio {
 struct Arrival {
     /// The error that comes from tuning each step size on a single repeat, and only to a factor of 2. The spread of the
     /// other repeats does not show it. `Bench/Checks/Verdicts` checks the intervals.
-    private static let errorOfTuning = 0.04
+    private static let errorOfTuning = 0.1
+    /// Most of it cancels if a replay has the rows and the step size of the single worker.
+    private static let errorOfSharedTuning = 0.04
 
     let target: RaceTarget
     /// The name of the baseline's algorithm.
@@ -84,7 +86,8 @@ struct Arrival {
         self.baseline = baseline.name
         self.own = own
         let isTunedApart = race.isTuned == true && own.rows != single.rows
-        let rows = MeasuredRatio(paired) * MeasuredRatio(error: isTunedApart ? Self.errorOfTuning : 0)
+        let error = own.isReplayed && own.stepSize == single.stepSize ? Self.errorOfSharedTuning : Self.errorOfTuning
+        let rows = MeasuredRatio(paired) * MeasuredRatio(error: isTunedApart ? error : 0)
         rowsNeeded = rows
         var speed = series.speedUp.map(MeasuredRatio.init)
         if series.name != baseline.name {

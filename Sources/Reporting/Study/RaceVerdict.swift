@@ -85,7 +85,7 @@ struct RaceVerdict {
         }
         let unit = pow(10, max(0, floor(log10(tolerated.tau)) - 1))
         let tau = Quantity.grouped(Int((tolerated.tau / unit).rounded() * unit))
-        return "Simulated delays of tau = \(tau) double the rows needed, so no machine gains much beyond N = \(tau)."
+        return "Simulated delays of tau = \(tau) double the rows needed, so beyond N = \(tau) half the work is wasted."
     }
 }
 
