@@ -62,6 +62,9 @@ import Training
         let shareOfCalls: [String: Double]?
     }
 
+    /// The key of a prediction for a file in which only some rows have labels.
+    private struct PartlyLabelled: Decodable { let labelledRows: Int? }
+
     private struct Surveyed: Decodable {
         /// A row of `bench`, whose keys the schema has there.
         struct Row: Decodable { init(from decoder: any Decoder) {} }
@@ -211,7 +214,7 @@ import Training
             ("data-dense", [], ["data info dense.csv --label class"]),
             ("data-ratings", [], ["data info ratings.csv --format ratings"]),
             (
-                "predict", [],
+                "predict", [PartlyLabelled.self],
                 ["predict model sparse", "predict factors ratings.csv"]
             ),
             ("recommendations", [], ["predict factors ratings.csv --top 1"]),

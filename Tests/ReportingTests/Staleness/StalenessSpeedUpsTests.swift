@@ -49,7 +49,7 @@ import Testing
         #expect(four.inUpdatesPerSecond == 3.5 && abs((four.inTimeToLoss ?? 0) - alone / own) < 1e-9)
         #expect(abs((four.secondsToLoss ?? 0) - own) < 1e-9)
         #expect(four.loss == 1.01 && speedUps.runs[1].speedUp?.inTimeToLoss == 1)
-        #expect(table(speedUps) == ["1|1.00", "4|3.50", "8*|0.400", "16|9.00"])
+        #expect(table(speedUps) == ["1|1.00", "4|3.50", "8*|0.40", "16|9.00"])
     }
 
     @Test(arguments: [(1.0, 1.4, ">"), (1.0, 1.0, ">"), (1.5, 1.0, "<")])
@@ -83,7 +83,7 @@ import Testing
         ]).runs
         let eight = try #require(runs[1].speedUp)
         #expect(abs(eight.inUpdatesPerSecond - 7) < 1e-9 && abs((eight.inTimeToLoss ?? 0) - 4) < 1e-9)
-        #expect(table(StalenessSpeedUps(runs)) == ["1|0.100", "8|7.00"])
+        #expect(table(StalenessSpeedUps(runs)) == ["1|0.10", "8|7.00"])
     }
 
     @Test func `an older first pair takes its speed-up from the run of one worker`() throws {
