@@ -64,9 +64,8 @@ struct StudyTable {
         let single = baselines.count == 1 ? "one worker of \(baselines[0].printable)" : "the best single worker"
         let isReplayed = series.contains { $0.workers > 1 && $0.arrival?.own.isReplayed == true }
         let hasGivenStep = series.contains { $0.arrival != nil && $0.race?.isTuned == false }
-        let method =
-            (hasGivenStep ? ", in runs whose step size falls linearly to 0" : "")
-            + (isReplayed ? "; one thread replayed the delays" : "")
+        let method = hasGivenStep ? ", in runs whose step size falls linearly to 0" : ""
+        let replay = isReplayed ? "; one thread replayed the delays" : ""
         return [
             Column(header: "speed-up", meaning: "rows per second over \(baseline)") { one in
                 one.speedUp.map { Quantity.short($0.value, error: $0.standardError ?? 0) }
@@ -74,7 +73,7 @@ struct StudyTable {
             Column(header: "rows needed", meaning: "to reach \(target), relative to \(single)\(method)") {
                 cell($0, $0.arrival?.rowsNeeded, bound: "> ")
             },
-            Column(header: "sooner", meaning: "that worker's time divided by this line's") {
+            Column(header: "sooner", meaning: "its time divided by this line's\(replay)") {
                 cell($0, $0.arrival?.sooner, bound: "< ")
             },
         ]
