@@ -63,7 +63,7 @@ struct RacePlanner {
         for (index, (run, runs)) in singles.enumerated() {
             let planned = runs.contestant.plannedRows
             let step = bests.isEmpty ? runs.contestant.firstStep : bests[index].step
-            let search = RowsSearch(runs, for: goal, step: step, mostRows: min(mostRows, 2 * planned))
+            let search = RowsSearch(runs, for: goal, step: step, mostRows: min(mostRows, 8 * planned))
             guard let rows = try search.result(near: planned / 16) else { throw SearchLimits.OutOfTime() }
             if rows.isLowerBound && search.ranOutOfTime { throw SearchLimits.OutOfTime() }
             race.singles[run.identity.series] = rows
