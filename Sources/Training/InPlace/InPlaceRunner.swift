@@ -70,12 +70,15 @@ struct Segment {
     let stop: StopRequest
     /// Set when a worker has computed a value that is not finite.
     let halt = StopRequest()
+    /// Set when a worker has found that the deadline has passed.
+    let expiry = StopRequest()
 
     /// Whether to stop before the end of the segment.
     var isOver: Bool {
         if stop.isRequested || halt.isRequested { return true }
-        if let deadline { return monotonicNanoseconds() >= deadline }
-        return false
+        guard let deadline, monotonicNanoseconds() >= deadline else { return false }
+        expiry.request()
+        return true
     }
 }
 
@@ -161,6 +164,9 @@ final class InPlaceRunner: Runner {
             progress(state.progress)
         }
         note(seconds)
+        // The trainer does not count the time in which threads wake up, but the deadline does. A segment that it has cut
+        // short must end the run. Otherwise the next one would begin, and the rest of this one would be skipped.
+        if segment.expiry.isRequested, let limit { state.seconds = max(state.seconds, limit) }
         if !isFinite { return .notFinite }
         return run.stop.isRequested || state.seconds >= limit ?? .infinity ? .over : .goesOn
     }
