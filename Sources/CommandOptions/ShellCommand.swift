@@ -10,9 +10,9 @@ package struct ShellCommand: CustomStringConvertible {
     /// `texts` has the values of the options by their names.
     package init(_ words: [String], _ texts: [String: String]) {
         parts =
-            [words.map(Self.quoted).joined(separator: " ")]
+            [words.map(\.shellWord).joined(separator: " ")]
             + Options.all.map(\.facts).compactMap { option in
-                texts[option.name].map { option.isFlag ? "\(option)" : "\(option) \(Self.quoted($0))" }
+                texts[option.name].map { option.isFlag ? "\(option)" : "\(option) \($0.shellWord)" }
             }
     }
 
@@ -30,10 +30,5 @@ package struct ShellCommand: CustomStringConvertible {
             }
         }
         return lines.joined(separator: " \\\n")
-    }
-
-    private static func quoted(_ word: String) -> String {
-        let plain = word.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "_./:=,+%@-".contains($0)) }
-        return plain && !word.isEmpty ? word : "'" + word.replacing(scalar: "'", with: "'\\''") + "'"
     }
 }

@@ -8,6 +8,12 @@ extension String {
             .joined(separator: replacement)
     }
 
+    /// The text as one word for a shell, in quotes if it needs them.
+    package var shellWord: String {
+        let isPlain = allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "_./:=,+%@-".contains($0)) }
+        return isPlain && !isEmpty ? self : "'" + replacing(scalar: "'", with: "'\\''") + "'"
+    }
+
     /// The text as a field of CSV, in quotes if it needs them.
     public var quotedField: String {
         unicodeScalars.contains { ",\";\t\n\r".unicodeScalars.contains($0) }
