@@ -5,6 +5,7 @@ import ArgumentParser
 import Benchmarks
 import CommandOptions
 @_spi(Bench) import Measurement
+import Planning
 import Platform
 import Reporting
 
@@ -29,7 +30,9 @@ struct MachineCommand: VerbCommand {
         let topology = try machineRoot.map { try Topology(machineRoot: $0) } ?? Topology.ofThisMachine()
         let placement = try Placement(policy, workers: given.workerCount(), on: topology)
         let evidence = machineRoot == nil ? try PlacementEvidence.gather(for: placement) : nil
-        let latency = given.measureLatency == nil ? nil : try latencies(placement)
+        let latency =
+            given.measureLatency == nil
+            ? nil : try CoreLatencies(measuring: placement, mostSeconds: given.maxSeconds ?? .infinity)
 
         let record = MachineRecord(topology: topology, placement: placement, evidence: evidence, latency: latency)
         output.note(record.notices)
@@ -37,22 +40,6 @@ struct MachineCommand: VerbCommand {
             latency.map { $0.text + "\n" + topology.lastCacheLine }
                 ?? topology.text(isDescribed: machineRoot != nil) + "\n" + placement.text(evidence: evidence))
         try output.writeJSON(record)
-    }
-
-    /// Throws unless there are at least two workers, each pinned to a CPU of its own.
-    private func latencies(_ placement: Placement) throws(InputError) -> CoreLatencies {
-        let workers = placement.workers.count
-        let cpus = Set(placement.workers.compactMap(\.cpu)).count
-        guard workers > 1, cpus == workers else {
-            throw InputError(
-                at: "\(Options.tools.measureLatency)",
-                found: Quantity.plural(workers, "worker")
-                    + (cpus == 0 ? " without pinning" : " on \(Quantity.plural(cpus, "CPU"))"),
-                expected: "at least 2 workers, each pinned to a CPU of its own")
-        }
-        return CoreLatencies(
-            seconds: try CacheLineProbe.seconds(among: placement, mostSeconds: given.maxSeconds ?? .infinity),
-            workers: placement.workers)
     }
 }
 

@@ -24,9 +24,8 @@ extension OptionGrid {
         var requests = checked.map(\.request)
         if given.withTrain != nil {
             if !isSingleVariant { throw InputError(at: "\(Options.run.withTrain)", "cannot be combined with a sweep") }
-            requests.append(requests[0])
-            requests[1].algorithms = try given.algorithmChoice(nil, focus: nil, purpose: .training)
-            requests[1].algorithms.keepFastestLayout()
+            requests.append(
+                try requests[0].ofDefaultTraining(given: given.settings, isHosted: console.host?.problem != nil))
         }
         return (requests, checked[0].output)
     }

@@ -3,7 +3,9 @@
 
 import ArgumentParser
 import CommandOptions
+import Planning
 import Platform
+import Preparation
 import Reporting
 import Training
 
@@ -27,18 +29,23 @@ struct SurveyCommand: VerbCommand {
         let output = try OutputPlan(given, inputs: [data, given.test])
         let environment = console.environment(seed: nil)
         let stop = console.stopRequest()
-        var survey = try Survey(given, data: data, stop: stop)
-        let measured = try survey.measure(output) { soFar in
+        var line = ProgressLine(isQuiet: output.isQuiet)
+        let measured = try request().measure(stop: stop) { note in
+            line.clear()
+            output.note([note])
+        } progress: { name, share in
+            line.update(.init(label: name, fraction: share))
+        } save: { soFar in
             guard OutputPlan.isReplaceable(file) else { return }
             // Ignore a failure here. The final write would fail in the same way, and it reports the error.
             try? AtomicFile.write(JSONOutput.text(of: HeadedRecord(environment: environment, body: soFar)), to: file)
         }
+        line.clear()
         if measured.isEmpty && !stop.isRequested {
             for reason in measured.warnings { Relaxed.say("error: \(reason)") }
             throw ExitCode(1)
         }
-        let record = HeadedRecord(environment: environment, body: measured)
-        let text = try JSONOutput.text(of: record)
+        let result = try SurveyResult(measured, environment, name: file)
         // A file that cannot be written must lose neither the other file nor the findings.
         var failures: [any Error] = []
         var saved: [String] = []
@@ -48,19 +55,25 @@ struct SurveyCommand: VerbCommand {
                 saved.insert("the \(name) is \(path)", at: 0)
             } catch { failures.append(error) }
         }
-        write(text, to: file, as: "record", Options.output.json)
+        write(result.record, to: file, as: "record", Options.output.json)
         // After an early Ctrl-C there may be nothing to show.
-        if !record.body.isEmpty {
-            let report = try ReportFigures([StoredRecord(Array(text.utf8), name: file)])
-            let drawn = try report.surveyPage(
-                command: ShellCommand(["relaxed", "report", baseName(file)], [:]).description)
+        if let drawn = try result.page() {
             write(drawn.html, to: page, as: "page", Options.output.out)
-            output.show(report.surveyText + "\n" + saved.joined(separator: ", and ").printable.wrapped() + "\n")
+            output.show("\(result)\n" + saved.joined(separator: ", and ").printable.wrapped() + "\n")
             if let hint = drawn.hint { output.note(hint) }
         }
         for error in failures.dropLast() { Relaxed.say(error) }
         if let last = failures.last { throw last }
         try Interruption.endOfRuns([], stop: stop)
+    }
+
+    private func request() throws(InputError) -> SurveyRequest {
+        var request = SurveyRequest(try DataPlan(given, path: data))
+        request.workers = try given.workerCount()
+        request.budgetSeconds = given.budget ?? request.budgetSeconds
+        let own = [Options.run.workers.facts, Options.tools.budget.facts] + Options.output.options.map(\.facts)
+        request.dataOptions = given.texts(without: own)
+        return request
     }
 
     /// The paths of the page and of the record. Throws unless both can be written.

@@ -3,7 +3,7 @@
 internal import Experiments
 internal import Measurement
 internal import Messaging
-internal import Platform
+package import Platform
 internal import Preparation
 internal import Reporting
 internal import Training
@@ -75,6 +75,16 @@ extension VariantRequest {
 
     /// Whether this is a study that scales its data and tunes its step sizes.
     var isStudyWithGoodRuns: Bool { purpose == .staleness && !hasGivenStep && !data.defaults.isAtMost(.v06) }
+
+    /// The same study of the algorithm that `relaxed train` would choose. `given` has the settings that differ from their
+    /// defaults.
+    package func ofDefaultTraining(given: Set<Setting>, isHosted: Bool) throws(InputError) -> VariantRequest {
+        var request = self
+        request.algorithms = try AlgorithmChoice(
+            nil, focus: nil, given: given, clock: clock, purpose: .training, isHosted: isHosted)
+        request.algorithms.keepFastestLayout()
+        return request
+    }
 
     /// Lets a study scale its data as `relaxed train` does. A penalty refers to the data as they are.
     mutating func scaleDataOfStudy() {

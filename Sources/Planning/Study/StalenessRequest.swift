@@ -24,6 +24,8 @@ public struct StalenessRequest: Sendable {
     /// Your own problem, which replaces `data`.
     public private(set) var problem: (any MinibatchProblem)?
     public var algorithms: [Algorithm]?
+    /// Whether to study the algorithm that `relaxed train` would choose, too, as with `--with-train`.
+    public var includesDefaultTraining = false
     /// The numbers of workers, N.
     public var workers: [Int]?
     public var epochs: Int?
@@ -42,8 +44,13 @@ public struct StalenessRequest: Sendable {
     public var options = TrainingOptions()
     /// Changes the options for each N. Stragglers and faults need this, because they name ranks.
     public var adjust: (@Sendable (_ options: inout TrainingOptions, _ workers: Int) throws(InputError) -> Void)?
+    /// For a study over MPI: the most ranks in each process. Every process must run the same request, and only process 0
+    /// gets records. The launcher places the processes, so `placement` is not used.
+    public var ranksPerProcess: Int?
     /// For a sweep: the values that distinguish this request from the others, by name.
     public var swept: [String: String] = [:]
+    /// The options of the command that makes the same study, for the record.
+    var commandOptions: [String: String]?
     /// See `VariantRequest.now`.
     package var now = Deadline.realClock
     package var freeBytes: @Sendable () -> Int? = { availableMemoryBytes() }
@@ -70,17 +77,45 @@ public struct StalenessRequest: Sendable {
         guard !requests.isEmpty else {
             throw InputError(at: "the study", found: "no requests", expected: "one or more")
         }
-        var variants = try requests.map { try $0.variant() }
-        for index in variants.indices { variants[index].hasOtherVariants = requests.count > 1 }
+        let group = requests[0].ranksPerProcess == nil ? nil : try SharedCPUs.joinedGroup(placedBy: .policy(.none))
+        guard requests.allSatisfy({ $0.ranksPerProcess == requests[0].ranksPerProcess }) else {
+            throw InputError(at: "ranksPerProcess", "must be the same in all requests of a study")
+        }
+        var variants = try requests.flatMap { try $0.variants(in: group) }
+        for index in variants.indices { variants[index].hasOtherVariants = variants.count > 1 }
+        // The other processes follow process 0 until it says that no more runs come, even after an error.
+        defer { if let group, group.isLeader { _ = try? group.broadcast(ControlMessage(PreparedRun.Place?.none)) } }
         let plan = try ExperimentPlan(variants, resuming: nil) { _ in stop }
+        if group?.isLeader == false {
+            try plan.follow(stop: stop)
+            return StalenessResult([], of: [], wasStopped: false)
+        }
         planned(plan.notes.map(\.text))
-        let experiment = plan.experiment()
+        let experiment = plan.experiment { _ in requests[0].commandOptions }
         try experiment.run(stop: stop)
         return StalenessResult(experiment, wasStopped: stop.isRequested)
     }
 
     private var clock: ClockKind {
-        if options.clock.kind.isVirtual { .virtual } else if options.clock.kind.isModel { .wall } else { .native }
+        if ranksPerProcess != nil { return .mpi }
+        return if options.clock.kind.isVirtual { .virtual } else if options.clock.kind.isModel { .wall } else {
+            .native
+        }
+    }
+
+    private func variants(in group: ProcessGroup?) throws(InputError) -> [VariantRequest] {
+        var request = try variant()
+        if let group, let ranksPerProcess {
+            let layout = RankLayout(group, ranksPerProcess: ranksPerProcess)
+            request.processes = layout
+            request.data.processes = group
+            request.placement = .policy(.none)
+            request.placeOwnRanks = { count throws(InputError) in try layout.place(ranks: count, by: .policy(.none)) }
+            request.commonOptions.clock.processes = layout
+        }
+        guard includesDefaultTraining else { return [request] }
+        request.data.scalesAsNeeded = stepSize == nil && data.l2 == nil && options.stepRule.weightDecay == 0
+        return [request, try request.ofDefaultTraining(given: givenSettings, isHosted: false)]
     }
 
     /// The settings in which `options` differ from the defaults, so that the algorithms can be checked against them.
@@ -109,9 +144,12 @@ public struct StalenessRequest: Sendable {
         try require(batchSize ?? 1 > 0, "batchSize", "needs a positive number")
         try require(pairs ?? 0 >= 0, "pairs", "needs a number of at least 0")
         try require(budgetSeconds.map { $0 > 0 && $0 <= 1e9 } ?? true, "budgetSeconds", "needs a positive number")
+        try require(ranksPerProcess ?? 1 > 0, "ranksPerProcess", "needs a positive number")
+        try require(ranksPerProcess == nil || !options.clock.kind.isModel, "ranksPerProcess", "needs the native clock")
         try data.check()
         let choice = try AlgorithmChoice(
-            algorithms, focus: nil, given: givenSettings, clock: clock, purpose: .staleness, isHosted: false)
+            algorithms, focus: nil, given: givenSettings.union(clock == .mpi ? [.clock] : []), clock: clock,
+            purpose: .staleness, isHosted: false)
         var request = VariantRequest(data, choice, seeds: seeds, purpose: .staleness)
         request.workers = workers.map { Set($0).sorted() }
         request.problem = problem

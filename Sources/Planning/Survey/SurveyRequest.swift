@@ -1,0 +1,103 @@
+// Runs the survey of a machine, for a Swift program and for `relaxed survey`. The caller's thread waits for it.
+
+import Benchmarks
+package import Measurement
+import Messaging
+import Platform
+public import Preparation
+package import Reporting
+public import Training
+
+/// A survey of this machine within a budget of time: the staleness study, the latency between cores, collectives and
+/// codecs.
+///
+/// ```swift
+/// var request = SurveyRequest(DataPlan(path: "clicks.libsvm"))
+/// request.budgetSeconds = 60
+/// print(try request.run())
+/// ```
+public struct SurveyRequest: Sendable {
+    /// The file to train on. A nil path stands for the bundled flights.
+    public var data: DataPlan
+    /// The largest number of workers. Default: one for each core.
+    public var workers: Int?
+    public var budgetSeconds = 300.0
+    /// The options of `relaxed staleness` that stand for `data`, by name. The record has a command for each part.
+    package var dataOptions: [String: String] = [:]
+    /// See `VariantRequest.now`.
+    package var now = Deadline.realClock
+
+    /// The share of the budget that is left for the record and the page.
+    private static let reserve = 0.15
+
+    public init(_ data: DataPlan) { self.data = data }
+
+    /// Runs all parts. When `stop` is requested, it returns what it has. A part that fails is named in the warnings.
+    /// Throws `InputError` if the request or the data is unusable.
+    ///
+    /// `noted` gets each note at once, because one may say that a part will take long.
+    public func run(stop: StopRequest = StopRequest(), noted: (String) -> Void = { _ in }) throws -> SurveyResult {
+        let record = try measure(stop: stop, noted: { noted($0.text) }, save: { _ in })
+        return try SurveyResult(record, RunEnvironment(seed: nil), name: "survey.json")
+    }
+
+    /// `save` gets the record so far after each part, and `progress` gets what runs.
+    package func measure(
+        stop: StopRequest, noted: (Note) -> Void, progress: (String, _ share: Double) -> Void = { _, _ in },
+        save: (SurveyRecord) -> Void
+    ) throws -> SurveyRecord {
+        guard budgetSeconds > 0, budgetSeconds <= 1e9 else {
+            throw InputError(at: "budgetSeconds", "needs a positive number")
+        }
+        let machine = try Topology.ofThisMachine()
+        let placement = try Placement(.physicalFirst, workers: workers, on: machine)
+        let team = try WorkerTeam(placement: placement)
+        let parts = SurveyParts(self, workers: placement.workers.count).all
+        var record = SurveyRecord(SurveyFacts(machine, workers: placement.workers.count, budgetSeconds: budgetSeconds))
+        record.warnings = machine.notices + placement.notices
+
+        let start = now()
+        func elapsed() -> Double { now() - start }
+        var shown: Set<Note> = []
+        var probes: [[Double]] = []
+        func completed(warnings: [String] = []) -> SurveyRecord {
+            var whole = record
+            whole.facts.seconds = elapsed()
+            let load = MachineLoad(probes: probes)
+            whole.facts.loadOfOthers = load.mean
+            whole.facts.loadOfBusiestCore = load.worst
+            whole.warnings += warnings
+            return whole
+        }
+        for (index, part) in parts.enumerated() {
+            if stop.isRequested {
+                record.warnings.append("the part \(part.name) is missing: the survey was interrupted")
+                continue
+            }
+            probes.append(team.lostShares(seconds: min(0.2, budgetSeconds / 200)))
+            let later = parts[index...].map(\.share).reduce(0, +)
+            let begin = elapsed()
+            let seconds = max(0, budgetSeconds * (1 - Self.reserve) - begin) * part.share / later
+            for round in 0..<part.rounds {
+                let before = elapsed()
+                progress(part.name, min(1, before / budgetSeconds))
+                do {
+                    let job = try part.job(seconds, round)
+                    let json = try job.run(stop) { if shown.insert($0).inserted { noted($0) } }
+                    let command = (["relaxed"] + job.words.map(\.shellWord)).joined(separator: " ")
+                    try record.add(
+                        Array(json.utf8), of: .init(name: part.name, command: command, seconds: elapsed() - before))
+                    save(completed(warnings: ["the survey got no further than the part \(part.name)"]))
+                } catch let error as InputError where index == 0 && round == 0 {
+                    throw error
+                } catch {
+                    record.warnings.append("the part \(part.name) is missing: \(error)")
+                    break
+                }
+                if stop.isRequested { record.warnings.append("the part \(part.name) was interrupted") }
+                if stop.isRequested || 2 * elapsed() - before > begin + seconds { break }
+            }
+        }
+        return completed()
+    }
+}
