@@ -20,13 +20,13 @@ import Testing
             40
         ),
         ("train data --algorithm gradient-aggregation,asgd --workers 2 --epochs 1 --tune step-size --seeds 2", 40),
-        ("staleness data --workers 1,2 --epochs 1 --batch-size 1,4 --pairs 2", 40),
-        ("staleness data --workers 1,2 --epochs 1 --algorithm asgd,hogwild,ssp,dc-asgd,buckwild --pairs 2", 40),
-        ("staleness data --workers 1,2,4,8 --epochs 2 --pairs 2", 40),
-        ("staleness data --workers 1-9 --epochs 1 --with-train --pairs 2", 40),
+        ("staleness data --workers 1,2 --epochs 1 --batch-size 1,4", 40),
+        ("staleness data --workers 1,2 --epochs 1 --algorithm asgd,hogwild,ssp,dc-asgd,buckwild", 40),
+        ("staleness data --workers 1,2,4,8 --epochs 2", 40),
+        ("staleness data --workers 1-9 --epochs 1 --with-train", 40),
         (
-            "staleness data --workers 1-4 --seeds 2 --clock virtual --compute 1ms --algorithm asgd,gradient-aggregation --pairs 2",
-            36
+            "staleness data --workers 1-4 --seeds 2 --clock virtual --compute 1ms --algorithm asgd,gradient-aggregation",
+            31
         ),
         ("theory data --compute 1ms", 40), ("topology", 40), ("topology ring --workers 300", 40),
         ("topology one-peer-exponential --workers 16", 40), ("topology ring", 40),

@@ -7,7 +7,7 @@ import Reporting
 /// Fits the report of a study on a screen, or shows all of it with `--details`.
 struct StalenessDisplay {
     private static let screenLines = 40
-    /// The lines of a study with at most two worker counts, if its answer allows.
+    /// The lines of a study with at most `mostCounts` worker counts, if its answer allows.
     private static let linesOfSmallStudy = 28
     private static let mostCounts = 4
 
@@ -51,7 +51,7 @@ struct StalenessDisplay {
             let shown = Set(Self.spread(over: counts) + namedCounts + report.bestWorkerCounts)
             running.show(report.table(shown.contains))
             let used = notes + running.lines + 1
-            let wanted = counts.count <= 2 ? Self.linesOfSmallStudy : Self.screenLines
+            let wanted = counts.count <= Self.mostCounts ? Self.linesOfSmallStudy : Self.screenLines
             running.show(report.conclusions(in: Self.screenLines - used, wantedRoom: wanted - used))
             let hidden = !shown.isSuperset(of: counts) ? "all \(counts.count) worker counts" : "all findings"
             let saving = writesRecord ? "" : "; \(Options.output.json) saves all results"
