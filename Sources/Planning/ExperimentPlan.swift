@@ -61,9 +61,11 @@ package struct ExperimentPlan {
         try fitToBudget(from: matching ?? bases[0], isResumed: stored?.runs.isEmpty == false, stop: stop)
     }
 
-    /// The experiment that makes the runs. `adjusted` may add to what a run records.
-    package func experiment(adjusted: (PreparedRun, VariantData) -> PreparedRun = { run, _ in run }) -> Experiment {
-        let runs = series.map { loaded, runs in runs.map { adjusted($0, loaded) } }
+    /// The experiment that makes the runs. `options` returns the command's options for a variant, which its runs record.
+    package func experiment(options: (VariantData) -> [String: String]? = { _ in nil }) -> Experiment {
+        let runs = series.map { loaded, runs in
+            options(loaded).map { texts in runs.map { $0.recording(texts, of: loaded.request) } } ?? runs
+        }
         let experiment = Experiment(runs, on: machine, team: team, deadline: deadline)
         // Runs of a host program's model never overlap, because the model may have state, such as batch normalisation.
         let request = variants[0].request
@@ -241,8 +243,27 @@ package struct ExperimentPlan {
             let run = known[next.number]
             let stepSize = message.take(Double?.self)
             let momentum = message.take(Double?.self)
-            try run.starting(at: stepSize ?? run.options.stepSize.start, momentum: momentum).follow(
+            let share = message.take(Double?.self)
+            try run.starting(at: stepSize ?? run.options.stepSize.start, momentum: momentum, denseShare: share).follow(
                 team: team, stop: stop)
         }
+    }
+}
+
+extension PreparedRun {
+    /// Adds to the run's record the options that would repeat this run alone.
+    fileprivate func recording(_ options: [String: String], of request: VariantRequest) -> PreparedRun {
+        var run = self
+        var texts = options
+        if request.hasOtherVariants {
+            // If the algorithm was chosen automatically, leave it out. Naming it would change the other defaults.
+            texts[Setting.algorithm.name] =
+                run.origin.defaults?.hasAutomaticAlgorithm == true ? nil : run.options.algorithm.description
+            if texts.removeValue(forKey: Setting.seeds.name) != nil { texts[Setting.seed.name] = "\(run.options.seed)" }
+            if request.purpose == .staleness { texts[Setting.workers.name] = "\(run.workers)" }
+            if run.options.exchange.codec == nil { texts[Setting.codec.name] = nil }
+        }
+        run.origin.options = texts.isEmpty ? nil : texts
+        return run
     }
 }

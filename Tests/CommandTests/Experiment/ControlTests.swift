@@ -35,10 +35,9 @@ import Testing
 
     @Test func `a time limit does not make the speed-up 1`() throws {
         let runs = try workspace.runs(
-            "staleness data --algorithm asgd --workers 1,3 --batch-size 4 --step-size 0.05 --max-seconds 0.1 "
-                + "--seeds 3 --pairs 0 \(virtual)")
-        let run = try #require(runs.first { $0["settings.workers"] == 3 })
-        #expect((2.3...3.7).contains(run["speedUp.inTimeToLoss"] ?? 0))
+            "staleness data --algorithm asgd --workers 1,3 --batch-size 4 --step-size 0.05 --max-seconds 0.1 \(virtual)"
+        )
+        #expect((2.3...3.7).contains(runs[1]["speedUp.inTimeToLoss"] ?? 0))
     }
 
     @Test func `defaults descend on heavy tails, and a run that ascends says so`() throws {
