@@ -73,6 +73,11 @@
         unsafe forEachElement(in: x) { element, value in unsafe element.pointee.addProduct(factor, value) }
     }
 
+    /// Copies the elements that these entries belong to from one dense vector to another.
+    package func copyElements(from source: UnsafeMutablePointer<Float>, to target: UnsafeMutablePointer<Float>) {
+        unsafe forEachElement(in: target) { element, _ in unsafe element.pointee = source[element - target] }
+    }
+
     /// Calls `body` for each float, in order, with its element of `x`.
     @inline(__always) func forEachElement(
         in x: UnsafeMutablePointer<Float>, _ body: (_ element: UnsafeMutablePointer<Float>, _ value: Float) -> Void

@@ -1,5 +1,6 @@
 // Undoes steps that were cut short at the end of a run on the wall clock. The rank's thread uses this code.
 
+internal import Kernels
 internal import Messaging
 internal import Platform
 
@@ -10,14 +11,34 @@ struct CompletedSteps {
     /// The number of completed steps, and the number of steps in which a fault stopped the rank. `scale` is the
     /// factor that x lacks.
     private var counts: (ended: UInt64, stopped: UInt64, scale: Float) = (0, 0, 1)
+    /// The entries that sparse steps have added to x since the last copy; nil if the rank's steps are dense.
+    private let touched: SparseVector?
+    /// The rank's count of passes over the model after the last copy; nil before the first.
+    private var passes: Int?
 
-    init(parameters: Int) throws(InputError) { x = try Vector(count: parameters) }
+    init(parameters: Int, _ sparse: SparseDescent?) throws(InputError) {
+        x = try Vector(count: parameters)
+        touched = sparse.map { SparseVector(width: $0.own.width) }
+        sparse?.touched = touched
+    }
 
-    /// Call this at the top of each step. Saves `current`, unless waits have been cut short since the last copy.
-    mutating func save(_ current: Vector, scale: Float, ended: UInt64, stopped: UInt64, _ communicator: Communicator) {
+    /// Call this at the top of each step. Saves the worker's x, unless waits have been cut short since the last copy.
+    ///
+    /// After a sparse step, only its entries are copied. Any other step has counted a pass over the model, and a whole
+    /// copy counts as one more.
+    mutating func save(_ worker: RankWorker, ended: UInt64, _ communicator: Communicator) {
+        defer { touched?.removeAll() }
         if ended > 0 && communicator.hasEndedWallWaits { return }
-        communicator.unpriced { x.copy(from: current) }
-        counts = (ended, stopped, scale)
+        if let touched, passes == worker.passes {
+            communicator.unpriced {
+                unsafe touched.entries.copyElements(from: worker.x.floats.baseAddress!, to: x.floats.baseAddress!)
+            }
+        } else {
+            communicator.unpriced { x.copy(from: worker.x) }
+            if passes != nil && x.count > 0 { worker.countPass() }
+        }
+        passes = worker.passes
+        counts = (ended, worker.stoppedSteps, worker.pauses.scale)
     }
 
     /// Copies the saved x to `current`, and returns the counts that belong to it.

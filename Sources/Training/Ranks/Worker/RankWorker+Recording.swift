@@ -43,6 +43,9 @@ extension RankWorker {
     /// Counts an exchange that passes over all parameters: see `ModelPasses`.
     func countPass() { minibatches.passes &+= 1 }
 
+    /// The passes over all parameters so far.
+    var passes: Int { minibatches.passes + (sparse?.rescalings ?? 0) }
+
     /// Records which versions of the windows one read of the model has seen.
     func recordRead(_ versions: [UInt64]) { recorder.record(read: versions) }
 

@@ -72,7 +72,7 @@ public final class RankWorker: @unchecked Sendable {
     private var stepSize: Float = 0
     /// The step size to record for the next update, if it is not the one scheduled for t.
     var countedStepSize: Float?
-    private var completed: CompletedSteps?
+    private(set) var completed: CompletedSteps?
     /// The injected faults; nil if there are none.
     private let faults: Faults?
     /// Whether a fault stops this rank in this step: it computes nothing, and x stays the same.
@@ -128,7 +128,7 @@ public final class RankWorker: @unchecked Sendable {
         optimizer =
             d == 0 || sparse != nil || plan.gradientServer != nil || plan.federation != nil
             ? nil : try options.stepRule.makeOptimizer(for: 0..<d, keepsRoundingErrors: plan.run.keepsRoundingErrors)
-        completed = plan.recording.discardsSteps && !isServer ? try CompletedSteps(parameters: d) : nil
+        completed = plan.recording.discardsSteps && !isServer ? try CompletedSteps(parameters: d, sparse) : nil
         recorder = try UpdateRecorder(rank: rank, isServer: isServer, windows: chunks.count, plan.recording)
         pauses = EvaluationPauses(rank: rank, isServer: isServer, x: x)
         faults = options.faults.isNone ? nil : options.faults
@@ -181,7 +181,7 @@ public final class RankWorker: @unchecked Sendable {
         enter(.computing)
         let run = run!
         ended = begun
-        completed?.save(x, scale: pauses.scale, ended: begun, stopped: stoppedSteps, run.communicator)
+        completed?.save(self, ended: begun, run.communicator)
         let t = progress ?? (run.countsUpdates ? run.newestVersion : begun)
         if rank == 0 { run.show(done: t) }
         let end = run.endsBefore

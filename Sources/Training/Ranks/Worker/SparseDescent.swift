@@ -31,6 +31,8 @@ final class SparseDescent {
     var gradient: SparseVector
     /// The journal of the changes to x since they were last undone; nil unless an algorithm asks for it.
     var changes: SparseVector?
+    /// Receives all entries that are added to x; nil unless `CompletedSteps` keeps a copy of x.
+    var touched: SparseVector?
     /// The part of x that this rank changes, if all ranks share x.
     var share: (owners: LineOwners, rank: Int)?
     /// Allocates the lists of a reducer, given `usualEntries`.
@@ -107,6 +109,7 @@ final class SparseDescent {
         if abs(scale) < Self.leastScale { rescale(x) }
         let floats = unsafe x.floats.baseAddress!
         let factor = Float(-Double(stepSize) * Double(share) / scale)
+        unsafe touched?.append(gradient.entries)
         guard let changes else { return unsafe gradient.entries.add(to: floats, scaledBy: factor) }
         unsafe changes.record(adding: gradient.entries, to: floats, scaledBy: factor)
     }
