@@ -90,6 +90,9 @@ private struct Outputs {
     let places: (Int, Int, Int, Int)
     let end: Int
 
+    /// Whether the first two vectors cover the group.
+    var isHalf: Bool { places.1 == places.3 }
+
     @inline(__always) init(from first: Int, of classes: Int) {
         let left = classes &- first
         let end = left <= 32 ? classes : first &+ (left < 40 ? 24 : 32)
@@ -121,20 +124,24 @@ private struct Outputs {
         var sumB = unsafe eight(sums, b)
         var sumC = unsafe eight(sums, c)
         var sumD = unsafe eight(sums, d)
-        for i in 0..<count {
-            if first == 0 { prefetch(i) }
-            let weights = unsafe model + Int(indices[i]) &* classes
-            let value = unsafe SIMD8<Float>(repeating: values[i])
-            unsafe sumA.addProduct(Access.loadEight(weights + a), value)
-            unsafe sumB.addProduct(Access.loadEight(weights + b), value)
-            unsafe sumC.addProduct(Access.loadEight(weights + c), value)
-            unsafe sumD.addProduct(Access.loadEight(weights + d), value)
+        @inline(__always) func add(isHalf: Bool) {
+            for i in 0..<count {
+                if first == 0 { prefetch(i) }
+                let weights = unsafe model + Int(indices[i]) &* classes
+                let value = unsafe SIMD8<Float>(repeating: values[i])
+                unsafe sumA.addProduct(Access.loadEight(weights + a), value)
+                unsafe sumB.addProduct(Access.loadEight(weights + b), value)
+                if isHalf { continue }
+                unsafe sumC.addProduct(Access.loadEight(weights + c), value)
+                unsafe sumD.addProduct(Access.loadEight(weights + d), value)
+            }
+            unsafe PlainAccess.storeEight(sumA, atomics(sums + a))
+            unsafe PlainAccess.storeEight(sumB, atomics(sums + b))
+            if isHalf { return }
+            unsafe PlainAccess.storeEight(sumC, atomics(sums + c))
+            unsafe PlainAccess.storeEight(sumD, atomics(sums + d))
         }
-        let target = UnsafeMutableRawPointer(sums)
-        unsafe target.storeBytes(of: sumA, toByteOffset: 4 &* a, as: SIMD8<Float>.self)
-        unsafe target.storeBytes(of: sumB, toByteOffset: 4 &* b, as: SIMD8<Float>.self)
-        unsafe target.storeBytes(of: sumC, toByteOffset: 4 &* c, as: SIMD8<Float>.self)
-        unsafe target.storeBytes(of: sumD, toByteOffset: 4 &* d, as: SIMD8<Float>.self)
+        if outputs.isHalf { add(isHalf: true) } else { add(isHalf: false) }
         first = outputs.end
     }
 }
@@ -161,20 +168,25 @@ private struct Outputs {
         let stepB = unsafe eight(derivatives, b)
         let stepC = unsafe eight(derivatives, c)
         let stepD = unsafe eight(derivatives, d)
-        for i in 0..<count {
-            let weights = unsafe model + Int(indices[i]) &* classes
-            let share = unsafe SIMD8<Float>(repeating: scale * values[i])
-            // All vectors are read before any is written: overlapping ones (see `Outputs`) would otherwise add the step
-            // twice.
-            let movedA = unsafe Access.loadEight(weights + a).addingProduct(share, stepA)
-            let movedB = unsafe Access.loadEight(weights + b).addingProduct(share, stepB)
-            let movedC = unsafe Access.loadEight(weights + c).addingProduct(share, stepC)
-            let movedD = unsafe Access.loadEight(weights + d).addingProduct(share, stepD)
-            unsafe Access.storeEight(movedA, weights + a)
-            unsafe Access.storeEight(movedB, weights + b)
-            unsafe Access.storeEight(movedC, weights + c)
-            unsafe Access.storeEight(movedD, weights + d)
+        @inline(__always) func add(isHalf: Bool) {
+            for i in 0..<count {
+                let weights = unsafe model + Int(indices[i]) &* classes
+                let share = unsafe SIMD8<Float>(repeating: scale * values[i])
+                // All vectors are read before any is written: overlapping ones (see `Outputs`) would otherwise add the
+                // step twice.
+                let movedA = unsafe Access.loadEight(weights + a).addingProduct(share, stepA)
+                let movedB = unsafe Access.loadEight(weights + b).addingProduct(share, stepB)
+                if !isHalf {
+                    let movedC = unsafe Access.loadEight(weights + c).addingProduct(share, stepC)
+                    let movedD = unsafe Access.loadEight(weights + d).addingProduct(share, stepD)
+                    unsafe Access.storeEight(movedC, weights + c)
+                    unsafe Access.storeEight(movedD, weights + d)
+                }
+                unsafe Access.storeEight(movedA, weights + a)
+                unsafe Access.storeEight(movedB, weights + b)
+            }
         }
+        if outputs.isHalf { add(isHalf: true) } else { add(isHalf: false) }
         first = outputs.end
     }
 }
