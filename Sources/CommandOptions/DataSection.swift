@@ -74,7 +74,11 @@ public final class DataSection: OptionSection {
         """, .reading, OptionTraits(rare: true, soughtAs: ["categorical"]), example: "2")
 
     public let sparse = flag(
-        .sparse, "Read a CSV file as sparse rows. Default: only if a column has more than 1,000 categories.",
+        .sparse,
+        """
+        Read a CSV file as sparse rows, or keep the rows of a network sparse. Default: only if a column has more than \
+        1,000 categories, or if a dense copy would be large.
+        """,
         .reading.subtracting([.predict]),
         OptionTraits(rare: true, soughtAs: ["one-hot"]))
 

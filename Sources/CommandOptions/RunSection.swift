@@ -249,6 +249,14 @@ public final class RunSection: OptionSection {
         OptionTraits(rare: true, soughtAs: ["clip-norm", "max-norm", "clip"]), expected: "a number above 0"
     ) { $0 > 0 }
 
+    public let denseShare = number(
+        .denseShare, "factor",
+        """
+        For a network on sparse rows: multiply the gradient of its dense part by this factor, so that this part takes \
+        smaller steps than the first layer. Default: chosen with the step size; otherwise 1.
+        """, .training, OptionTraits(rare: true), expected: "a number from 1e-06 to 1000"
+    ) { (1e-6...1e3).contains($0) }
+
     public let warmUp = number(
         .warmUp, "epochs", "Increase the step size linearly from 0 during this many epochs.", .training,
         OptionTraits(rare: true, otherNames: ["warmup"]), expected: "a number of at least 0"

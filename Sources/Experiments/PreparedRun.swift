@@ -91,6 +91,7 @@ public struct PreparedRun: Sendable {
     /// Whether a pilot has yet to find the step size.
     private(set) var awaitsPilot = false
     let pilotsMomentum: Bool
+    let pilotsDenseShare: Bool
     private var pilot: PilotResult?
     /// The initial step size to use if no pilot chooses one. Nil means `auto`.
     private let safeStepSize: Double?
@@ -184,6 +185,7 @@ public struct PreparedRun: Sendable {
         hasHostedParts = request.hasHostedParts
         safeStepSize = options.stepSize.start
         pilotsMomentum = request.pilotsMomentum
+        pilotsDenseShare = request.pilotsDenseShare
         pilotStepFactor = request.pilotStepFactor
         label = request.label ?? options.algorithm.description
         swept = request.swept
@@ -249,9 +251,10 @@ public struct PreparedRun: Sendable {
     }
 
     /// A copy of this run with the given initial step size; nil means `auto`. `momentum` is ignored unless the pilot
-    /// may choose it.
-    package func starting(at stepSize: Double?, momentum: Double? = nil) -> PreparedRun {
+    /// may choose it. Without a `denseShare`, the run keeps its own.
+    package func starting(at stepSize: Double?, momentum: Double? = nil, denseShare: Double? = nil) -> PreparedRun {
         var run = self
+        if let denseShare { run.options.stepRule.denseShare = denseShare }
         run.options.stepSize.start = stepSize
         if pilotsMomentum {
             run.options.stepRule.momentum = momentum ?? 0
@@ -277,7 +280,8 @@ public struct PreparedRun: Sendable {
     }
 
     mutating func use(_ result: PilotResult) {
-        self = starting(at: firstStepSize(piloted: result.stepSize), momentum: result.momentum)
+        self = starting(
+            at: firstStepSize(piloted: result.stepSize), momentum: result.momentum, denseShare: result.denseShare)
         pilot = result
         awaitsPilot = false
         pilot?.wasDiscarded = nil
@@ -338,6 +342,7 @@ public struct PreparedRun: Sendable {
         var message = ControlMessage(place)
         message.add(pilot == nil ? nil : options.stepSize.start)
         message.add(pilot?.momentum)
+        message.add(pilot?.denseShare)
         try options.clock.processes?.group.broadcast(message)
         var scope = study
         scope?.deadline = allowance.map { Deadline(in: $0.seconds, on: $0.clock) }
@@ -378,6 +383,9 @@ public struct PreparedRun: Sendable {
             "\($0.0) \($0.1)"
         }
         if let momentum = pilot?.momentum { repeating.append("\(Setting.momentum) \(momentum) \(Setting.nesterov)") }
+        if let share = options.stepRule.denseShare, pilotsDenseShare {
+            repeating.append("\(Setting.denseShare) \(share)")
+        }
         // With a given step size, the run would lack its anchor.
         if options.attached.anchor != nil { repeating = [] }
         let figures = [

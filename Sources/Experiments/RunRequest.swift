@@ -68,6 +68,8 @@ public struct RunRequest {
     package var hasHostedParts = false
     /// Whether the pilot also tries Nesterov momentum. The options must have plain SGD.
     package var pilotsMomentum = false
+    /// Whether the pilot may change the dense share of a network on sparse rows.
+    package var pilotsDenseShare = false
     /// Set if the run continues a saved model. The pilot finds a step size for a new model, and the run multiplies that
     /// step size by this factor.
     package var pilotStepFactor: Double?
@@ -128,6 +130,7 @@ public struct RunRequest {
         if hasPilot, let pilotStepFactor { identity[.stepSize]? += " x \(StepSize.rounded(pilotStepFactor))" }
         if findsBestStep { identity[.stepSize] = options.stepSize.description(calling: "best") }
         if pilotsMomentum { identity[.optimizer] = "pilot" }
+        if pilotsDenseShare { identity[.denseShare] = "pilot" }
         if survey != nil { identity[.stepSize] = "theory" }
         return identity
     }

@@ -120,6 +120,9 @@ internal import Synchronization
         }
     }
 
+    /// Returns the model's memory to the kernel. Its coordinates are arbitrary afterwards.
+    package func releasePages() { buffer?.release(0..<count) }
+
     /// Passes the coordinates to `body` as plain floats.
     public func withSpan<Result, Failure: Error>(
         _ body: (Span<Float>) throws(Failure) -> Result

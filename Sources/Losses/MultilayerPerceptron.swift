@@ -77,6 +77,12 @@ public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
         parameterCount = count
     }
 
+    /// The loss, with the widths and the activation if there are hidden layers, as in `softmax 784-256-10 relu`.
+    package var name: String {
+        let widths = ([inputs] + hidden + [outputs]).map { "\($0)" }.joined(separator: "-")
+        return loss.rawValue + (hidden.isEmpty ? "" : " \(widths) \(activation.rawValue)")
+    }
+
     /// The position of one layer in the flat parameter vector.
     package struct Layer {
         package let inputs: Int
@@ -106,12 +112,26 @@ public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
         var parameters = [Float](repeating: 0, count: parameterCount)
         guard !hidden.isEmpty else { return parameters }
         for (k, layer) in layers.enumerated() {
-            let isGlorot = k == hidden.count || activation == .tanh
-            let limit = (6 / Float(layer.inputs + (isGlorot ? layer.outputs : 0))).squareRoot()
-            var stream = RandomStream(seed: seed, for: .modelStart, rank: UInt32(truncatingIfNeeded: k))
-            for j in layer.weights..<layer.biases { parameters[j] = limit * (2 * stream.nextUnitFloat() - 1) }
+            var weights = initialWeights(ofLayer: k, seed: seed)
+            for j in layer.weights..<layer.biases { parameters[j] = weights.next() }
         }
         return parameters
+    }
+
+    /// The initial weights of a layer, output after output.
+    struct InitialWeights {
+        let limit: Float
+        var stream: RandomStream
+
+        @inline(__always) mutating func next() -> Float { limit * (2 * stream.nextUnitFloat() - 1) }
+    }
+
+    func initialWeights(ofLayer k: Int, seed: UInt64) -> InitialWeights {
+        let layer = layers[k]
+        let isGlorot = k == hidden.count || activation == .tanh
+        return InitialWeights(
+            limit: (6 / Float(layer.inputs + (isGlorot ? layer.outputs : 0))).squareRoot(),
+            stream: RandomStream(seed: seed, for: .modelStart, rank: UInt32(truncatingIfNeeded: k)))
     }
 
     public func check(_ rows: LabelledRows, name: String) throws(InputError) {

@@ -20,6 +20,8 @@ public struct DenseModel: Sendable, Equatable {
     public var labelName: String?
     /// Additional metadata of the file. Keys of the format itself are left out.
     public var notes: [String: String]
+    /// How sparse training rows were prepared; nil if the rows were dense.
+    package var trailer: ModelTrailer?
 
     /// `classNames` are 0, 1, … by default.
     public init(
@@ -63,6 +65,7 @@ extension DenseModel {
         case classes
         case columns
         case label
+        case sparseRows = "sparse-rows"
     }
 
     private enum Name {
@@ -78,7 +81,8 @@ extension DenseModel {
     /// - Standardisation: the 64-bit vectors `standardisation.offset`, `.scale`, `.fill` and `.logarithm`. The last has
     ///   a 1 for each column whose logarithm is taken. The targets of a regression use the prefix `targets.` instead.
     /// - Metadata: the format and its version, the kind of model, the activation, the loss and the label column. The
-    ///   names of the classes and of the columns are JSON arrays.
+    ///   names of the classes and of the columns are JSON arrays. A network on sparse rows also has the lines of its
+    ///   `ModelTrailer`.
     ///
     /// The penalty is not saved, because predictions do not depend on it.
     public func safeTensors() throws -> SafeTensors {
@@ -108,6 +112,7 @@ extension DenseModel {
         if !classNames.isEmpty { set(.classes, try Self.json(classNames)) }
         if let columns { set(.columns, try Self.json(columns)) }
         if let labelName { set(.label, labelName) }
+        if let trailer { set(.sparseRows, try trailer.text()) }
         return file
     }
 
@@ -167,8 +172,10 @@ extension DenseModel {
             if widths.isEmpty { widths.append(weight.shape[1]) }
             widths.append(weight.shape[0])
             let bias = try Self.vector(Name.bias(k), count: weight.shape[0], from: &rest, name)
-            try Self.checkFinite(weight.values, "\(name), tensor \(Name.weight(k))")
-            parameters += (weight.values + bias).map { Float($0) }
+            let weights = weight.floats
+            try Self.checkFinite(weights, "\(name), tensor \(Name.weight(k))")
+            parameters += weights
+            parameters += bias.map { Float($0) }
         }
         guard widths.count >= 2 else {
             throw InputError(at: name, found: "no tensor \(Name.weight(0))", expected: "the layers of a perceptron")
@@ -203,6 +210,11 @@ extension DenseModel {
             network: network, parameters: parameters, standardisation: inputs, targetStandardisation: targets,
             classNames: names, columns: columns, labelName: file.metadata[Key.label.rawValue],
             notes: file.metadata.filter { Key(rawValue: $0.key) == nil })
+        guard let lines = file.metadata[Key.sparseRows.rawValue] else { return }
+        trailer = try ModelTrailer(lines, features: network.inputs, at: name)
+        guard !network.hidden.isEmpty, network.loss == .softmax || network.outputs == 1,
+            names.allSatisfy({ Label(parsing: $0) != nil })
+        else { throw InputError(at: name, found: "a damaged network on sparse rows", expected: "one that train wrote") }
     }
 
     private static func standardisation(
@@ -233,11 +245,12 @@ extension DenseModel {
             throw InputError(
                 at: "\(name), tensor \(key)", found: "the shape \(tensor.shape)", expected: "[\(count)]")
         }
-        try checkFinite(tensor.values, "\(name), tensor \(key)")
-        return tensor.values
+        let values = tensor.values
+        try checkFinite(values[...], "\(name), tensor \(key)")
+        return values
     }
 
-    private static func checkFinite(_ values: [Double], _ place: String) throws(InputError) {
+    private static func checkFinite(_ values: ArraySlice<some FloatingPoint>, _ place: String) throws(InputError) {
         if let index = values.firstIndex(where: { !$0.isFinite }) {
             throw InputError(at: place, found: "\(values[index]) at \(index)", expected: "finite numbers")
         }
@@ -314,7 +327,12 @@ extension DenseModel {
             }
         }
         withExtendedLifetime(rows) {}
-        let scores = predictions
+        return inUnitOfTargets(predictions)
+    }
+
+    /// Converts the outputs of a regression to the unit of its targets. Other scores stay as they are.
+    package func inUnitOfTargets(_ scores: [Float]) -> [Double] {
+        let outputs = network.outputs
         return unsafe Blocks.array(of: scores.count) { block, values in
             for i in block { unsafe values[i] = Double(scores[i]) }
             guard let targets = targetStandardisation else { return }

@@ -54,6 +54,21 @@ package struct ModelTrailer: Sendable, Equatable {
         return text
     }
 
+    /// Parses the result of `text`, for a model with this many `features` and with intercepts.
+    init(_ text: String, features: Int, at place: String) throws(InputError) {
+        for line in text.split(separator: "\n") {
+            if line.hasPrefix(Self.tablePrefix) {
+                table = try TableEncoding(json: Array(line.utf8).dropFirst(Self.tablePrefix.utf8.count), at: place)
+            } else if try !read(String(line), at: place) {
+                throw InputError(at: place, found: "a damaged preparation", expected: "the one that train wrote")
+            }
+        }
+        guard table?.featureCount ?? features == features,
+            details.scales?.fit(featureCount: features, hasIntercept: true) != false,
+            details.constants?.features.allSatisfy({ $0 < features }) != false
+        else { throw InputError(at: place, found: "a preparation for other inputs", expected: "one for \(features)") }
+    }
+
     /// Parses one line of a trailer. Returns false if the line does not belong to a trailer.
     mutating func read(_ line: String, at place: String) throws(InputError) -> Bool {
         if line == Self.zeroBasedLine {

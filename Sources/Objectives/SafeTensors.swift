@@ -17,13 +17,42 @@ public struct SafeTensors: Sendable, Equatable {
     /// tensor's type.
     public struct Tensor: Sendable, Equatable {
         public var shape: [Int]
-        public var values: [Double]
         public var type: ElementType
+        private var storage: Storage
+
+        /// Floats stay floats, because a large model would take twice the memory as doubles.
+        private enum Storage {
+            case floats(ArraySlice<Float>)
+            case doubles([Double])
+        }
+
+        /// For a tensor of floats, each access makes a copy.
+        public var values: [Double] {
+            get {
+                switch storage {
+                case .doubles(let values): values
+                case .floats(let floats): Blocks.elements(of: floats.count) { Double(floats[floats.startIndex + $0]) }
+                }
+            }
+            set { storage = .doubles(newValue) }
+        }
+
+        /// The values, rounded to floats.
+        var floats: ArraySlice<Float> {
+            switch storage {
+            case .doubles(let values): Blocks.elements(of: values.count) { Float(values[$0]) }[...]
+            case .floats(let floats): floats
+            }
+        }
+
+        public static func == (a: Tensor, b: Tensor) -> Bool {
+            a.shape == b.shape && a.type == b.type && a.values == b.values
+        }
 
         public init(shape: [Int], values: [Double], type: ElementType = .float) {
             precondition(shape.reduce(1, *) == values.count, "\(values.count) values of shape \(shape)")
             self.shape = shape
-            self.values = values
+            storage = .doubles(values)
             self.type = type
         }
 
@@ -32,34 +61,21 @@ public struct SafeTensors: Sendable, Equatable {
             self.init(shape: [values.count], values: values, type: type)
         }
 
-        fileprivate var byteCount: Int { type.byteCount * values.count }
+        fileprivate var byteCount: Int { type.byteCount * shape.reduce(1, *) }
 
         /// Makes a tensor of some floats.
         init(shape: [Int], floats: ArraySlice<Float>) {
-            let values: [Double] = unsafe Blocks.array(of: floats.count) { block, values in
-                for k in block { unsafe values[k] = Double(floats[floats.startIndex + k]) }
-            }
-            self.init(shape: shape, values: values)
+            precondition(shape.reduce(1, *) == floats.count, "\(floats.count) values of shape \(shape)")
+            self.shape = shape
+            storage = .floats(floats)
+            type = .float
         }
 
-        /// The values as bytes, in the format of the file.
-        fileprivate var bytes: [UInt8] {
-            let size = type.byteCount
-            return unsafe Blocks.array(of: byteCount, length: size * Blocks.usualLength) { block, start in
-                let bytes = UnsafeMutableRawPointer(start)
-                let own = block.lowerBound / size..<block.upperBound / size
-                switch type {
-                case .float:
-                    for k in own {
-                        unsafe bytes.storeBytes(
-                            of: Float(values[k]).bitPattern.littleEndian, toByteOffset: 4 * k, as: UInt32.self)
-                    }
-                case .double:
-                    for k in own {
-                        unsafe bytes.storeBytes(
-                            of: values[k].bitPattern.littleEndian, toByteOffset: 8 * k, as: UInt64.self)
-                    }
-                }
+        /// Passes the values to `body` as the bytes of the file. Both the file and the processor are little-endian.
+        fileprivate func withBytes(_ body: (RawSpan) throws -> Void) rethrows {
+            switch type {
+            case .float: try unsafe floats.withUnsafeBytes { try unsafe body($0.bytes) }
+            case .double: try unsafe values.withUnsafeBytes { try unsafe body($0.bytes) }
             }
         }
     }
@@ -75,7 +91,9 @@ public struct SafeTensors: Sendable, Equatable {
     /// Returns the bytes of the file. The same content gives the same bytes.
     public func bytes() throws -> [UInt8] {
         let (header, tensors) = try parts()
-        return tensors.reduce(into: header) { $0 += $1.bytes }
+        var all = header
+        for tensor in tensors { tensor.withBytes { unsafe $0.withUnsafeBytes { unsafe all += $0 } } }
+        return all
     }
 
     /// The bytes of the header, and the tensors in the order of the file.
@@ -93,10 +111,7 @@ public struct SafeTensors: Sendable, Equatable {
         let (header, tensors) = try parts()
         var file = try AtomicFile(replacing: path, option: option)
         try unsafe file.write(header.span.bytes)
-        for tensor in tensors {
-            let bytes = tensor.bytes
-            try unsafe file.write(bytes.span.bytes)
-        }
+        for tensor in tensors { try tensor.withBytes { try file.write($0) } }
         try file.commit()
     }
 
@@ -139,23 +154,18 @@ public struct SafeTensors: Sendable, Equatable {
                 throw InputError(
                     at: "\(name), tensor \(tensor.name)", found: "the type \(tensor.type)", expected: "F32 or F64")
             }
-            let values: [Double] = unsafe data.withUnsafeBytes { raw in
-                unsafe Blocks.array(of: tensor.count) { block, values in
-                    switch type {
-                    case .float:
-                        for k in block {
-                            let bits = unsafe raw.loadUnaligned(fromByteOffset: position + 4 * k, as: UInt32.self)
-                            unsafe values[k] = Double(Float(bitPattern: UInt32(littleEndian: bits)))
-                        }
-                    case .double:
-                        for k in block {
-                            let bits = unsafe raw.loadUnaligned(fromByteOffset: position + 8 * k, as: UInt64.self)
-                            unsafe values[k] = Double(bitPattern: UInt64(littleEndian: bits))
-                        }
+            func elements<Element: BitwiseCopyable>() -> [Element] {
+                unsafe data.withUnsafeBytes { raw in
+                    Blocks.elements(of: tensor.count) {
+                        unsafe raw.loadUnaligned(fromByteOffset: position + type.byteCount * $0, as: Element.self)
                     }
                 }
             }
-            tensors[tensor.name] = Tensor(shape: tensor.shape, values: values, type: type)
+            tensors[tensor.name] =
+                switch type {
+                case .float: Tensor(shape: tensor.shape, floats: elements()[...])
+                case .double: Tensor(shape: tensor.shape, values: elements(), type: type)
+                }
         }
     }
 }

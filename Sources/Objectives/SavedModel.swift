@@ -41,12 +41,13 @@ public enum SavedModel: Sendable {
         }
     }
 
-    /// The lines after the weights; nil unless the model is for sparse rows.
+    /// How the training rows were prepared; nil unless the model is for sparse rows.
     package var trailer: ModelTrailer? {
         switch self {
         case .linear(let model): model.trailer
         case .softmax(let model): model.trailer
-        case .dense, .ratings: nil
+        case .dense(let model): model.trailer
+        case .ratings: nil
         }
     }
 
@@ -56,7 +57,8 @@ public enum SavedModel: Sendable {
         case .linear, .softmax: trailer?.details.reading ?? ReadingRules()
         case .ratings(let model): model.reading ?? ReadingRules(format: .ratings)
         case .dense(let model):
-            model.notes[ReadingRules.key].flatMap { try? ReadingRules(json: $0, at: "") } ?? ReadingRules()
+            model.notes[ReadingRules.key].flatMap { try? ReadingRules(json: $0, at: "") }
+                ?? trailer?.details.reading ?? ReadingRules()
         }
     }
 

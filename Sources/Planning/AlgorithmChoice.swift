@@ -82,7 +82,7 @@ package struct AlgorithmChoice {
     mutating func restoreHogwild() { defaultAlgorithms.insert(Algorithm(Hogwild.self), at: 0) }
 
     /// Sets `layout=auto` for `hogwild` explicitly. Otherwise a staleness study would force it to use one shared model.
-    package mutating func keepFastestLayout() {
+    mutating func keepFastestLayout() {
         for index in defaultAlgorithms.indices where defaultAlgorithms[index].facts.hasSetting("layout") {
             defaultAlgorithms[index].tree["layout"] = SettingValue(parsing: "auto")
         }

@@ -1,5 +1,7 @@
 // Finds the processes that would pin their ranks to the same CPUs. The main thread uses this code.
 
+import Glibc
+import MPILink
 package import Messaging
 package import Platform
 
@@ -17,6 +19,15 @@ package enum SharedCPUs {
         cpusOfProcesses.withLock { $0 }.compactMap { $0.crowdingNote(ranksPerProcess: ranksPerProcess) }.first
     }
 
+    /// The processes of a program's launcher. The first call starts MPI, which then runs until the program ends.
+    static func joinedGroup(placedBy rule: PlacementRule) throws(InputError) -> ProcessGroup {
+        if let group = MPIWorld.group { return group }
+        let group = try MPIWorld.start(isShared: true)
+        atexit { MPIWorld.end() }
+        try find(in: group, rule)
+        return group
+    }
+
     /// All processes of the group must call this.
     package static func find(in group: ProcessGroup, _ rule: PlacementRule) throws(InputError) {
         let machine = try Topology.ofThisMachine()
@@ -32,5 +43,14 @@ package enum SharedCPUs {
         let own = ProcessCPUs(on: machine, among: neighbours.map(\.cpus))
         let found = try group.share(ControlMessage(own)).map { $0.first(ProcessCPUs.self) }
         cpusOfProcesses.withLock { $0 = found }
+    }
+}
+
+extension RankLayout {
+    /// The placement of this process's ranks in a run of `count` ranks; nil if it has none.
+    package func place(ranks count: Int, by rule: PlacementRule) throws(InputError) -> Placement? {
+        let own = ranks(among: count).count
+        let earlier = SharedCPUs.earlierProcesses.reduce(0) { $0 + ranks(of: $1, among: count).count }
+        return own == 0 ? nil : try Placement(rule, workers: own, after: earlier, on: .ofThisMachine())
     }
 }

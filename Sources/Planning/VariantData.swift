@@ -144,7 +144,14 @@ package struct VariantData {
     /// Regression is excluded, because with the squared loss momentum brings the step size `auto` close to divergence.
     private var pilotsMomentum: Bool {
         let isNetworkForClasses = rows.networkRecord?.hidden.isEmpty == false && rows.mayPredictClasses
-        return isNetworkForClasses && automatic != nil && hasPilot && !request.hasGivenOptimizer
+        return isNetworkForClasses && kind == .dense && automatic != nil && hasPilot && !request.hasGivenOptimizer
+    }
+
+    /// The dense share of a network on sparse rows, if the user gives none, and a search finds the step size. A pilot
+    /// may still change it.
+    private var usualDenseShare: Double? {
+        guard request.commonOptions.stepRule.denseShare == nil, hasPilot || findsBestSteps else { return nil }
+        return (rows.problem as? SparseNetworkProblem)?.usualDenseShare
     }
 
     /// The options of each algorithm with N `workers`, for the first seed.
@@ -169,6 +176,12 @@ package struct VariantData {
                 algorithm.facts.batchSize > 1
             {
                 options.stepSize.annealing = .linear()
+            }
+            if let usualDenseShare { options.stepRule.denseShare = usualDenseShare }
+            // A network still learns when a step size that falls in each epoch has become tiny.
+            if rows.problem is SparseNetworkProblem, hasPilot, request.schedule == nil, automatic != nil {
+                options.stepSize = StepSize(options.stepSize.start, annealing: .linear())
+                options.derived.epochsOfStepSize = nil
             }
             options.replay = replay
             if request.order == nil, let order = replay?.rowOrder { options.order = order }
@@ -235,9 +248,10 @@ package struct VariantData {
         run.options.attached.rowGroups = groups
         run.options.attached.maxComparedWorkers = largestWorkerCount ?? 1
         if request.purpose == .staleness, request.workers?.contains(1) ?? true {
-            // The time to a loss within one run varies so much that only several seeds are worth extra evaluations.
-            run.options.attached.probing =
-                request.seeds.count >= StudyReport.seedsForTimeToLoss ? .forSpeedUp : .besideSpeedUp
+            // The time to a loss within one run varies much, and an own model may be slow to evaluate. So it gets the
+            // extra evaluations only with several seeds.
+            let isWorthwhile = request.problem == nil || request.seeds.count >= StudyReport.seedsForTimeToLoss
+            run.options.attached.probing = isWorthwhile ? .forSpeedUp : .besideSpeedUp
         }
         run.options.attached.isOnlyRun =
             algorithms.count == 1 && request.seeds.count == 1 && request.purpose == .training
@@ -257,6 +271,7 @@ package struct VariantData {
         run.hasGivenStep = request.hasGivenStep
         run.hasHostedParts = !request.parts.isEmpty
         run.pilotsMomentum = pilotsMomentum
+        run.pilotsDenseShare = hasPilot && usualDenseShare != nil
         run.survey = request.usesTheoreticalStepSize ? survey : nil
         run.pilotStepFactor = pilotedContinuation?.stepShare
         run.options.attached.anchor = anchor
@@ -284,6 +299,7 @@ package struct VariantData {
         }
         // A saved model brings its own scales.
         if rows.format == .libsvm, kind == .sparse, request.data.scaling == nil, start == nil,
+            request.data.hidden == nil,
             let scaling = (rows as? PreparedData)?.preparation.scaling, scaling != .unscaled
         {
             run.origin.pilotOnlyDefaults.append((.standardise, scaling.rawValue))

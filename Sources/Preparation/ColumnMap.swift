@@ -15,6 +15,13 @@ package enum ColumnMap: Codable, Sendable {
 
     package var encoding: TableEncoding? { if case .sparseTable(let encoding) = self { encoding } else { nil } }
 
+    var isSparse: Bool {
+        switch self {
+        case .features, .sparseTable, .sparseArray: true
+        case .denseFeatures, .dense: false
+        }
+    }
+
     /// The name of a table's column of labels.
     var label: String? { if case .dense(_, _, let label) = self { label } else { encoding?.label } }
 

@@ -144,7 +144,7 @@ public struct DataPlan: Sendable {
         try limit(.columns, ratingColumns != nil, to: [.ratings])
         try limit(.testLabel, testLabel != nil, to: dense)
         try limit(.testArray, testArray != nil, to: dense)
-        try limit(.sparse, isSparse, to: [.csv])
+        try limit(.sparse, isSparse, to: hidden == nil ? [.csv] : [.csv, .libsvm])
         try limit(.hash, hashedFeatures != nil, to: [.csv])
         try limit(.standardise, scaling != nil, to: rows)
         try limit(.positive, positive != nil, to: rows)

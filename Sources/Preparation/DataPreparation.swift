@@ -19,6 +19,9 @@ public struct DataPreparation: Sendable {
     public var loss: ModelLoss { labels.loss }
     public var scaling: ColumnScaling { scales.scaling }
 
+    /// Like `scaling`, but includes what the encoding of a sparse table does, and what a saved model remembers.
+    var scalingOfColumns: ColumnScaling { columns.isSparse ? reading.scaling ?? .unscaled : scaling }
+
     /// Reads the labelled rows at `plan.path`, and prepares them like the training rows.
     public func rows(of plan: DataPlan, team: WorkerTeam) throws -> (rows: StoredRows, notes: [String]) {
         let reader = DataReader(plan, team: team, after: reading)
@@ -81,6 +84,14 @@ extension DataPreparation {
         case .softmax(let model):
             self.init(
                 model.trailer, features: model.features, LabelMap(loss: .softmax, classes: model.labels.map(\.text)))
+        case .dense(let model) where model.trailer != nil:
+            let trailer = model.trailer ?? ModelTrailer()
+            let classes = model.classNames
+            let labels = LabelMap(
+                loss: classes.isEmpty ? .squared : classes.count == 2 ? .logistic : .softmax, classes: classes,
+                positive: trailer.details.positive, joinsLabels: trailer.details.positive != nil)
+            self.init(trailer, features: model.network.inputs, labels)
+            scales.targets = model.targetStandardisation
         case .dense(let model):
             let notes = model.notes
             let network = model.network
@@ -127,6 +138,11 @@ extension DataPreparation {
             network: network, parameters: parameters, standardisation: scales.inputs,
             targetStandardisation: scales.targets, classNames: labels.classes,
             notes: ["data": data, Key.scaling: scales.scaling.rawValue])
+        // The trailer has the rest for sparse rows.
+        if columns.isSparse {
+            model.notes[Key.scaling] = nil
+            return model
+        }
         // Save the column names, so that the model can read tables whose columns are in another order.
         if case .dense(let columns, .some, let label) = columns {
             model.columns = columns

@@ -133,7 +133,7 @@ package final class DataReader {
                     + "with \(Setting.zeroBased), and if only this file does, add that option here")
         }
         var columns = ColumnMap.features(fromZero: rows.countsFromZero)
-        switch known ?? (plan.hidden == nil ? columns : .denseFeatures(fromZero: rows.countsFromZero, count: nil)) {
+        switch known ?? (becomeDense(rows) ? .denseFeatures(fromZero: rows.countsFromZero, count: nil) : columns) {
         case .denseFeatures(let fromZero, let count):
             if rows.countsFromZero && !fromZero && !plan.countsFromZero {
                 throw InputError(
@@ -158,6 +158,17 @@ package final class DataReader {
         case .features, .dense, .sparseArray: break
         }
         return File(rows: .sparse(rows), columns: columns, hasLabels: hasLabels)
+    }
+
+    /// Whether a new network gets a dense copy of these rows, whose columns can then be centred. That is so if the copy is
+    /// small, or if the user asks for a scaling. Adds a note if only their size keeps the rows sparse.
+    private func becomeDense(_ rows: SparseDataset) -> Bool {
+        guard plan.hidden != nil, !plan.isSparse, !plan.hasOwnFile else { return false }
+        let isAsked = plan.scaling != nil && plan.scaling != .unscaled || plan.defaults.isAtMost(.v06)
+        if rows.canBeDense && (isAsked || rows.hasSmallDenseCopy) { return true }
+        let remedy = rows.canBeDense ? "; \(Setting.standardise) by-kind makes them dense" : ""
+        add(["the rows stay sparse, so the network's rare inputs are not centred" + remedy], on: rows.name)
+        return false
     }
 
     /// Reads a sparse test file before the training rows become dense, so that the memory for both is checked together.

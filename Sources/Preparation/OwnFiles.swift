@@ -56,7 +56,7 @@ struct OwnFiles {
                 reader.plan.open(after: reader.earlier), like: .features(fromZero: true), for: .training)
         }
         guard let rows = file.rows.sparse else {
-            throw InputError(at: .hidden, "cannot be combined with %d in the name of sparse data")
+            throw InputError(at: .modelIn, "has a network for dense rows, so the name of sparse data cannot have %d")
         }
         let counts = try group.share(ControlMessage(rows.featureCount)).map { $0.first(Int.self) }
         file.rows = .sparse(rows.widened(to: counts.max() ?? 0))

@@ -11,11 +11,12 @@ extension PreparedData: TrainingRows {
     package var lossName: String? { preparation.loss.rawValue }
 
     package var networkRecord: RunRecord.Network? {
-        guard let network = (problem as? DenseProblem)?.network else { return nil }
+        let ofSparseRows = (problem as? SparseNetworkProblem)?.network.perceptron
+        guard let network = (problem as? DenseProblem)?.network ?? ofSparseRows else { return nil }
         return RunRecord.Network(
             inputs: network.inputs, hidden: network.hidden, outputs: network.outputs,
             activation: network.hidden.isEmpty ? nil : network.activation.rawValue, loss: network.loss.rawValue,
-            parameters: network.parameterCount, standardise: preparation.scales.scaling.rawValue,
+            parameters: network.parameterCount, standardise: preparation.scalingOfColumns.rawValue,
             label: train.dense?.labelName)
     }
 

@@ -145,26 +145,24 @@ public struct PreparedData {
         let l2 = plan.l2 ?? 0
         let layers = try plan.layers(like: start?.network)
         let labels = preparation.labels
-        switch train {
-        case .dense(let train):
+        func perceptron(inputs: Int) throws(InputError) -> MultilayerPerceptron {
             if let intercept = plan.intercept {
                 throw InputError(
                     at: intercept ? Setting.intercept : .noIntercept,
                     layers.hidden.isEmpty
                         ? "is for libsvm, and for tables with \(Setting.sparse)" : "cannot be combined with a network")
             }
-            let network = try MultilayerPerceptron(
-                inputs: train.columnCount, hidden: layers.hidden, outputs: max(1, labels.classes.count),
+            return try MultilayerPerceptron(
+                inputs: inputs, hidden: layers.hidden, outputs: max(1, labels.classes.count),
                 activation: layers.activation, loss: labels.loss == .squared ? .squared : .softmax, l2: l2)
-            return try DenseProblem(network: network, train: train, test: test?.dense)
+        }
+        switch train {
+        case .dense(let train):
+            return try DenseProblem(network: perceptron(inputs: train.columnCount), train: train, test: test?.dense)
+        case .sparse(let train) where !layers.hidden.isEmpty:
+            let network = try SparseNetwork(perceptron(inputs: train.featureCount))
+            return try SparseNetworkProblem(network, train: train, test: test?.sparse)
         case .sparse(let train):
-            guard layers.hidden.isEmpty else {
-                let wide = preparation.columns.encoding?.wideColumns.joined(separator: ", ") ?? ""
-                let cause =
-                    "has a column with more than 1,000 categories: \(wide); \(Setting.ignore) leaves columns out"
-                throw InputError(
-                    at: .hidden, "is for dense rows; \(train.name) \(wide.isEmpty ? "is read as sparse rows" : cause)")
-            }
             let intercept = plan.intercept ?? start?.hasIntercept ?? true
             if !intercept, preparation.scales.features?.hasOffsets == true {
                 throw InputError(at: .noIntercept, "cannot share centred rows; add \(Setting.standardise) none")
@@ -198,7 +196,7 @@ public struct PreparedData {
         var parameters = parameters
         var trailer = preparation.trailer
         func removeConstants(outputs: Int) {
-            constants?.moveIntoIntercepts(of: &parameters, outputs: outputs)
+            constants?.moveIntoIntercepts(of: &parameters, features: problem.summary.train.features, outputs: outputs)
             trailer.details.constants = constants
         }
         let file: ModelFile
@@ -219,6 +217,13 @@ public struct PreparedData {
                     to: &model, trainedOn: problem, allRows: preparation.history?.rows,
                     weight: continuation?.weight ?? 1)
             }
+            return try model.write(to: path, option: option)
+        case let problem as SparseNetworkProblem:
+            let network = problem.network
+            removeConstants(outputs: network.width)
+            var model = preparation.model(
+                network.perceptron, network.denseParameters(from: parameters), data: baseName(train.name))
+            model.trailer = trailer
             return try model.write(to: path, option: option)
         default: preconditionFailure("\(problem) has no model")
         }

@@ -6,15 +6,17 @@ internal import Platform
 
 struct Scales: Codable, Sendable {
     var scaling = ColumnScaling.byKind
-    /// The standardisation of dense rows and of their targets. Standardised targets make the squared loss and its step
-    /// size independent of the targets' unit.
+    /// The standardisation of dense rows, and of the targets of dense rows or of a network. Standardised targets make the
+    /// squared loss and its step size independent of the targets' unit.
     var inputs, targets: Standardisation?
     /// The scales of sparse rows. Rows from a table have already been scaled by its `TableEncoding`.
     var features: FeatureScales?
 
     func applied(to rows: StoredRows) throws -> StoredRows {
         switch rows {
-        case .sparse(let rows): return .sparse(try features?.applied(to: rows) ?? rows)
+        case .sparse(let rows):
+            let rows = try features?.applied(to: rows) ?? rows
+            return .sparse(try targets?.applied(toLabelsOf: rows) ?? rows)
         case .dense(let rows):
             let rows = try (inputs ?? Standardisation(fitting: rows, method: .none)).applied(to: rows)
             return .dense(try targets?.applied(toLabelsOf: rows) ?? rows)
@@ -41,10 +43,12 @@ extension Scales {
             } else if plan.scaling == nil, columns.countsFromZero != nil {
                 scaling = try Self.usualScaling(of: rows, reader)
             }
+            if loss == .squared, plan.hidden != nil { targets = Standardisation(fitting: rows.labels) }
             features = try FeatureScales(
                 fitting: rows, scaling, except: columns.encoding?.scaledFeatures ?? [],
                 hasIntercept: plan.intercept ?? true,
-                centresTargets: loss == .squared && plan.scaling != .unscaled && !plan.defaults.isAtMost(.v03))
+                centresTargets: loss == .squared && targets == nil && plan.scaling != .unscaled
+                    && !plan.defaults.isAtMost(.v03))
             if let mean = features?.targetOffset, mean != 0 {
                 let note =
                     "training starts from the mean target, \(Float(mean)); \(Setting.standardise) none starts from 0"
@@ -76,16 +80,16 @@ extension Scales {
     /// features already.
     private static func usualScaling(of rows: SparseDataset, _ reader: DataReader) throws -> ColumnScaling {
         let warning = try rows.scaleWarning()
-        guard reader.plan.scalesAsNeeded, !reader.plan.defaults.isAtMost(.v03),
+        guard reader.plan.scalesAsNeeded || reader.plan.hidden != nil, !reader.plan.defaults.isAtMost(.v03),
             try warning != nil || rows.hasMixedUnits()
         else {
             if let warning { reader.notes.append(warning) }
             return .unscaled
         }
         let note =
-            "the features have very different scales, so they are standardised; with an algorithm, a fixed step size or a "
-            + "penalty, that needs \(Setting.standardise) by-kind"
-        reader.add([note], on: rows.name)
+            "the features have very different scales, so they are standardised"
+        let limit = "; with an algorithm, a fixed step size or a penalty, that needs \(Setting.standardise) by-kind"
+        reader.add([reader.plan.hidden == nil ? note + limit : note], on: rows.name)
         return .byKind
     }
 }

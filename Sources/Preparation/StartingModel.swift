@@ -19,6 +19,13 @@ package struct StartingModel {
     /// How the model's training rows were prepared; nil for ratings.
     let preparation: DataPreparation?
 
+    /// Nil unless the model is for sparse rows.
+    private let sparseWeights: SparseWeights?
+
+    /// The parameters of a model for sparse rows: `outputs` weights for each feature, and then the intercepts or the
+    /// dense part.
+    private typealias SparseWeights = (parameters: [Float], features: Int, outputs: Int)
+
     /// How the model's training data were read.
     package var reading: ReadingRules { model.reading }
 
@@ -26,12 +33,22 @@ package struct StartingModel {
         self.path = path
         model = try SavedModel(contentsOf: path)
         preparation = DataPreparation(of: model)
+        switch model {
+        case .linear(let model):
+            sparseWeights = (model.weights + (model.intercept.map { [$0] } ?? []), model.weights.count, 1)
+        case .softmax(let model): sparseWeights = (model.parameters, model.features, model.labels.count)
+        case .dense(let model) where model.trailer != nil:
+            let network = try SparseNetwork(model.network)
+            sparseWeights = (network.parameters(fromDense: model.parameters), network.features, network.width)
+        case .dense, .ratings: sparseWeights = nil
+        }
     }
 
     /// Throws if the model is for another kind of data than `input`.
     package func check(_ input: DataInput) throws(InputError) {
         guard preparation?.columns.accepts(input.format) ?? (input.format == .ratings) else {
-            let own = if ratings != nil { "ratings" } else if network != nil { "dense rows" } else { "sparse rows" }
+            let own =
+                if ratings != nil { "ratings" } else if sparseWeights == nil { "dense rows" } else { "sparse rows" }
             let wanted =
                 if input.format == .ratings {
                     "ratings"
@@ -49,7 +66,9 @@ package struct StartingModel {
     private var place: String { "\(Setting.modelIn) \(path)" }
 
     var network: MultilayerPerceptron? { if case .dense(let model) = model { model.network } else { nil } }
-    var unusedInputs: Set<Int> { if case .dense(let model) = model { model.unusedInputs } else { [] } }
+    var unusedInputs: Set<Int> {
+        if case .dense(let model) = model, sparseWeights == nil { model.unusedInputs } else { [] }
+    }
     var constants: ConstantFeatures? { model.trailer?.details.constants }
     var ratings: RatingsModel? { if case .ratings(let model) = model { model } else { nil } }
 
@@ -76,15 +95,17 @@ package struct StartingModel {
     /// that the model does not have.
     package func parameters(for rows: any TrainingRows, seed: UInt64) -> [Float] {
         let changes = (rows as? PreparedData)?.scaleChanges ?? []
-        if case .dense(let model) = model { return model.parameters(after: changes) }
+        if case .dense(let model) = model, sparseWeights == nil { return model.parameters(after: changes) }
         if let ratings { return (rows as? RatingsTrainingData)?.start(from: ratings, seed: seed) ?? [] }
-        guard let (saved, _, outputs) = sparseWeights else { return [] }
+        guard let (saved, features, outputs) = sparseWeights else { return [] }
         // New features get weights of 0, which are inserted before the intercepts.
         let added = max(0, rows.problem.parameterCount - saved.count)
-        let plain = saved.inserting(zeros: added, beforeLast: hasIntercept ? outputs : 0)
+        let plain = saved.inserting(zeros: added, beforeLast: saved.count - features * outputs)
         let remainders = model.trailer?.details.interceptRemainders
-        var scaled = preparation?.scales.features?.unfolded(plain, outputs: outputs, remainders: remainders) ?? plain
-        let intercepts = scaled.count - outputs
+        // Only linear models are saved with their scales folded in.
+        let folded = network == nil ? preparation?.scales.features : nil
+        var scaled = folded?.unfolded(plain, outputs: outputs, remainders: remainders) ?? plain
+        let intercepts = hasIntercept ? features * outputs + added : scaled.count - outputs
         for change in changes {
             for output in 0..<outputs {
                 change.compensate(in: &scaled, weight: change.feature * outputs + output, bias: intercepts + output)
@@ -104,7 +125,7 @@ package struct StartingModel {
 
     /// The scaling that the model was first trained with; nil if its file does not say, as in earlier versions.
     private var scaling: ColumnScaling? {
-        guard let preparation, network == nil else { return preparation?.scaling }
+        guard let preparation, sparseWeights != nil else { return preparation?.scaling }
         let hasScales = preparation.columns.encoding != nil || preparation.scales.features?.features.isEmpty == false
         return reading.scaling ?? (hasScales ? nil : .unscaled)
     }
@@ -114,7 +135,8 @@ package struct StartingModel {
         func require(_ condition: Bool, _ found: String, _ expected: String) throws(InputError) {
             if !condition { throw InputError(at: place, found: found, expected: expected) }
         }
-        if let own = preparation?.loss, let loss = network == nil ? data.loss : data.loss?.onDenseRows {
+        func kind(_ loss: ModelLoss?) -> ModelLoss? { network == nil ? loss : loss?.onDenseRows }
+        if let own = kind(preparation?.loss), let loss = kind(data.loss) {
             try require(own == loss, "a model with \(own) loss", "\(loss), as \(Setting.objective) says")
         }
         if let asked = data.scaling, let scaling, asked != scaling {
@@ -123,7 +145,10 @@ package struct StartingModel {
                 "cannot be combined with \(Setting.modelIn) unless it is \(scaling.rawValue), as in the model")
         }
         let table = preparation?.columns.encoding
-        try require(!data.isSparse || table != nil, "a model for dense rows", "sparse rows, as \(Setting.sparse) says")
+        let isSparseNetwork = network != nil && sparseWeights != nil
+        try require(
+            !data.isSparse || table != nil || isSparseNetwork, "a model for dense rows",
+            "sparse rows, as \(Setting.sparse) says")
         if let asked = data.hashedFeatures {
             try require(
                 table?.hashedFeatures == asked,
@@ -132,6 +157,7 @@ package struct StartingModel {
         }
         switch model {
         case .linear, .softmax:
+            try require(data.hidden == nil, "a model without hidden layers", "a network, as \(Setting.hidden) says")
             if let intercept = data.intercept {
                 try require(
                     hasIntercept == intercept,
@@ -161,7 +187,7 @@ package struct StartingModel {
     /// Throws if dense rows do not have as many inputs or outputs as the network. Their classes were already checked
     /// when the data were read.
     package func check(_ rows: any TrainingRows) throws(InputError) {
-        guard let network else { return }
+        guard let network, sparseWeights == nil else { return }
         let inputs = rows.problem.summary.train.features
         let outputs = rows.networkRecord?.outputs ?? 0
         if inputs == network.inputs && outputs == network.outputs { return }
@@ -171,16 +197,6 @@ package struct StartingModel {
     }
 
     // MARK: Features of sparse rows
-
-    /// The parameters of a model for sparse rows: `outputs` weights for each feature, and then the intercepts. Nil for
-    /// other models.
-    private var sparseWeights: (parameters: [Float], features: Int, outputs: Int)? {
-        switch model {
-        case .linear(let model): (model.weights + (model.intercept.map { [$0] } ?? []), model.weights.count, 1)
-        case .softmax(let model): (model.parameters, model.features, model.labels.count)
-        case .dense, .ratings: nil
-        }
-    }
 
     /// The share of the nonzeros that belong to features which the model lacks or has never trained, such as the hashes
     /// of new ids.

@@ -37,6 +37,7 @@ import Testing
         "attack": { $0.exchange.attack = try ByzantineAttack(parsing: "1:zero") },
         "momentum": { $0.stepRule.momentum = 0.5 }, "isNesterov": { $0.stepRule.isNesterov = true },
         "weightDecay": { $0.stepRule.weightDecay = 0.5 }, "clipNorm": { $0.stepRule.clipNorm = 1 },
+        "denseShare": { $0.stepRule.denseShare = 0.5 },
         "warmUpEpochs": { $0.stepRule.warmUpEpochs = 1 }, "warmUpSteps": { $0.stepRule.warmUpSteps = 1 },
         "optimizer": { $0.stepRule.optimizer = try OptimizerConfiguration(parsing: "adamw") },
         "steps": { $0.steps = 5 }, "stepsPerEvaluation": { $0.stepsPerEvaluation = 5 },

@@ -53,7 +53,8 @@ final class ExperimentRun {
         let given = grid.given
         let series = planned.series
         let seeds = series[0].runs.count
-        let experiment = planned.experiment { run, loaded in run.recording(grid.given(of: loaded), of: loaded.request) }
+        let unrecorded = [Options.run.jobs.facts, Options.output.resume.facts, Options.tools.defaultsOf.facts]
+        let experiment = planned.experiment { grid.given(of: $0).texts(without: unrecorded) }
         let runs = experiment.runs
         try OptionGrid.check(runs: Double(runs.count))
         if given.jobs ?? 1 > 1 && !runs.contains(where: \.options.clock.kind.isVirtual) {
@@ -216,25 +217,5 @@ extension OutputPlan {
             throw InputError(at: "\(Options.output.resume)", "needs \(Options.output.json) with an ordinary file")
         }
         return unsafe access(path, F_OK) == 0 ? path : nil
-    }
-}
-
-extension PreparedRun {
-    /// Adds to the run's record the options that would repeat this run alone.
-    fileprivate func recording(_ given: GivenOptions, of request: VariantRequest) -> PreparedRun {
-        var run = self
-        var texts = given.texts(without: [
-            Options.run.jobs.facts, Options.output.resume.facts, Options.tools.defaultsOf.facts,
-        ])
-        if request.hasOtherVariants {
-            // If the algorithm was chosen automatically, leave it out. Naming it would change the other defaults.
-            texts[Setting.algorithm.name] =
-                run.origin.defaults?.hasAutomaticAlgorithm == true ? nil : run.options.algorithm.description
-            if texts.removeValue(forKey: Setting.seeds.name) != nil { texts[Setting.seed.name] = "\(run.options.seed)" }
-            if request.purpose == .staleness { texts[Setting.workers.name] = "\(run.workers)" }
-            if run.options.exchange.codec == nil { texts[Setting.codec.name] = nil }
-        }
-        run.origin.options = texts.isEmpty ? nil : texts
-        return run
     }
 }

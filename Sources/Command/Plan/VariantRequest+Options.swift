@@ -42,6 +42,8 @@ extension VariantRequest {
         var rows = texts.filter { Self.dataOptions.contains($0.key) }
         // The reader groups the rows by this column.
         rows[Setting.partition.name] = data.partition?.groupColumn
+        // A network may get dense rows, and has standardised targets.
+        rows[Setting.hidden.name] = data.hidden == nil ? nil : ""
         rows["scales"] = data.scalesAsNeeded ? "as needed" : nil
         keys = (
             AnyHashable(rows), AnyHashable(rows.merging(texts.filter { Self.modelOptions.contains($0.key) }) { $1 })
@@ -64,7 +66,9 @@ extension VariantRequest {
         placement = try given.placementPolicy()
         clock = given.clockKind
         processes = given.processes
-        if processes != nil { placeOwnRanks = given.place(ranks:) }
+        if let processes {
+            placeOwnRanks = { [placement] count throws(InputError) in try processes.place(ranks: count, by: placement) }
+        }
         ranksOfNetwork = try given.ranksOfNetwork()
         addClock = { (options, workers, parameters) throws(InputError) in
             let seed = options.seed
@@ -137,6 +141,7 @@ extension VariantRequest {
         options.stepRule.isNesterov = given.nesterov != nil
         options.stepRule.weightDecay = given.weightDecay ?? 0
         options.stepRule.clipNorm = given.clipGradient
+        options.stepRule.denseShare = given.denseShare
         options.stepRule.warmUpEpochs = given.warmUp ?? 0
         options.stepRule.warmUpSteps = given.warmUpSteps ?? 0
         options.exchange = try given.exchangeOptions()

@@ -44,6 +44,7 @@ extension PredictCommand {
         case (.linear(let model), .sparse(let rows)): return try score(rows, hasTargets, by: model, team)
         case (.softmax(let model), .sparse(let rows)): return try score(rows, hasTargets, by: model, team)
         case (.dense(let model), .dense(let rows)): return try score(rows, hasTargets, by: model, team)
+        case (.dense(let model), .sparse(let rows)): return try score(rows, hasTargets, by: model, team)
         default: preconditionFailure("the rows do not have the storage of the model")
         }
     }
@@ -120,19 +121,44 @@ extension PredictCommand {
     private func score(_ raw: DenseDataset, _ hasTargets: Bool, by model: DenseModel, _ team: WorkerTeam) throws
         -> Prediction
     {
-        let isSoftmax = model.network.loss == .softmax
-        let outputs = model.network.outputs
         let rows = try model.standardised(raw)
-        let evaluation = hasTargets ? try model.evaluate(rows, team: team) : nil
+        return prediction(
+            rows: rows.rowCount, by: model, classes: model.classNames,
+            hasTargets ? try model.evaluate(rows, team: team) : nil,
+            scores: given.out == nil ? [] : try model.predictions(for: rows, team: team))
+    }
+
+    private func score(_ raw: SparseDataset, _ hasTargets: Bool, by model: DenseModel, _ team: WorkerTeam) throws
+        -> Prediction
+    {
+        var rows = try model.trailer?.details.scales?.applied(to: raw) ?? raw
+        if hasTargets, let targets = model.targetStandardisation { rows = try targets.applied(toLabelsOf: rows) }
+        let network = try SparseNetwork(model.network)
+        let parameters = network.parameters(fromDense: model.parameters)
+        let evaluator = try SparseNetworkEvaluator(network, on: rows, team: team)
+        // The classes of a table are saved as their numbers.
+        let ofTable = model.trailer?.table?.classNames ?? []
+        let classes = model.classNames.map { name in
+            Int(name).flatMap { ofTable.indices.contains($0) ? ofTable[$0] : nil } ?? name
+        }
+        return prediction(
+            rows: rows.rowCount, by: model, classes: classes,
+            hasTargets ? evaluator.evaluate(parameters.span, figures: .auc) : nil,
+            scores: given.out == nil ? [] : model.inUnitOfTargets(evaluator.scores(parameters.span)))
+    }
+
+    private func prediction(
+        rows: Int, by model: DenseModel, classes: [String], _ evaluation: Evaluation?, scores: [Double]
+    ) -> Prediction {
+        let isSoftmax = model.network.loss == .softmax
         // The loss is half the squared error of the standardised targets.
         let scale = model.targetStandardisation?.scales[0] ?? 1
-        let scores = given.out == nil ? [] : try model.predictions(for: rows, team: team)
         return Prediction(
-            rows: rows.rowCount, lossName: isSoftmax ? "log-loss" : "squared loss, standardised",
+            rows: rows, lossName: isSoftmax ? "log-loss" : "squared loss, standardised",
             evaluation: evaluation, meanSquaredError: isSoftmax ? nil : evaluation.map { 2 * $0.loss * scale * scale },
-            classes: isSoftmax ? model.classNames : nil,
+            classes: isSoftmax ? classes : nil,
             lines: form.lines(
-                scores, outputs: outputs, names: isSoftmax ? model.classNames.map { field($0.printable) } : nil,
+                scores, outputs: model.network.outputs, names: isSoftmax ? classes.map { field($0.printable) } : nil,
                 separator: isSoftmax ? separator : " "))
     }
 }

@@ -66,18 +66,4 @@ extension GivenOptions {
         guard clockKind == .mpi else { return nil }
         return Processes.group.map { RankLayout($0, ranksPerProcess: self.ranksPerProcess ?? 1) }
     }
-
-    /// The placement of this process's ranks in a run of `count` ranks; nil if it has no ranks.
-    func place(ranks count: Int) throws(InputError) -> Placement? {
-        guard let layout = processes else { return try place(workers: count).placement }
-        let own = layout.ranks(among: count).count
-        if own == 0 { return nil }
-        let earlier = SharedCPUs.earlierProcesses.reduce(0) { $0 + layout.ranks(of: $1, among: count).count }
-        return try Placement(placementPolicy(), workers: own, after: earlier, on: Topology.ofThisMachine())
-    }
-
-    /// Threads for this process's ranks in a run of `count` ranks. Nil if it has none.
-    func team(ranks count: Int) throws(InputError) -> WorkerTeam? {
-        try place(ranks: count).map { placement throws(InputError) in try WorkerTeam(placement: placement) }
-    }
 }

@@ -4,6 +4,13 @@ package import Platform
 
 extension SparseDataset {
     private static let mostColumns = 10_000
+    private static let smallCopyBytes = 64 << 20
+
+    /// Whether `asDense` accepts this many features.
+    package var canBeDense: Bool { featureCount <= Self.mostColumns }
+
+    /// Whether a dense copy is small, or takes at most four times the memory of these rows.
+    package var hasSmallDenseCopy: Bool { 4 * rowCount * featureCount <= max(Self.smallCopyBytes, 4 * byteCount) }
 
     /// Converts to dense rows, leaving out features beyond `columns`. A feature that is always 0 or 1 becomes an
     /// indicator, which is not standardised.

@@ -88,9 +88,9 @@ package struct ConstantFeatures: Codable, Sendable, Equatable {
     }
 
     /// Sets the weights of these features to 0. The intercepts take over what they added, so no prediction for the
-    /// training rows changes. Each feature has `outputs` consecutive weights, and the intercepts come last.
-    package func moveIntoIntercepts(of parameters: inout [Float], outputs: Int) {
-        let intercepts = parameters.count - outputs
+    /// training rows changes. Each feature has `outputs` consecutive weights, and the intercepts follow those of all `features`.
+    package func moveIntoIntercepts(of parameters: inout [Float], features: Int, outputs: Int) {
+        let intercepts = features * outputs
         for entry in entries {
             for output in 0..<outputs {
                 let weight = Int(entry.feature) * outputs + output

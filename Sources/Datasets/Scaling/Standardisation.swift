@@ -93,8 +93,10 @@ public struct Standardisation: Codable, Sendable, Equatable {
 
     /// Creates the standardisation that fits the labels of `dataset`, which must be numbers. They get mean 0 and
     /// standard deviation 1, so that step sizes do not depend on their unit.
-    public init(fittingLabelsOf dataset: DenseDataset) {
-        let statistics = dataset.labels.statistics
+    public init(fittingLabelsOf dataset: DenseDataset) { self.init(fitting: dataset.labels) }
+
+    package init(fitting labels: LabelPages) {
+        let statistics = labels.statistics
         self.init(offsets: [statistics.mean], scales: [statistics.scale])
     }
 
@@ -156,14 +158,24 @@ public struct Standardisation: Codable, Sendable, Equatable {
     /// - Precondition: this has one column, and the labels are numbers.
     public func applied(toLabelsOf dataset: DenseDataset) throws(InputError) -> DenseDataset {
         precondition(scales.count == 1 && dataset.classNames == nil, "\(scales.count) columns for labels")
-        let scaled = try PageBuffer<Float>(count: dataset.rowCount)
-        if let doubles = unsafe dataset.labels.doubles {
-            unsafe scale(doubles, rowCount: dataset.rowCount, into: scaled.pointer)
+        return dataset.with(labels: try applied(to: dataset.labels), classNames: nil)
+    }
+
+    package func applied(toLabelsOf dataset: SparseDataset) throws(InputError) -> SparseDataset {
+        SparseDataset(
+            name: dataset.name, featureCount: dataset.featureCount, countsFromZero: dataset.countsFromZero,
+            nonzeros: dataset.nonzeros, labels: try applied(to: dataset.labels))
+    }
+
+    private func applied(to labels: LabelPages) throws(InputError) -> LabelPages {
+        let scaled = try PageBuffer<Float>(count: labels.buffer.count)
+        if let doubles = unsafe labels.doubles {
+            unsafe scale(doubles, rowCount: scaled.count, into: scaled.pointer)
         } else {
-            unsafe scale(dataset.labels.buffer.pointer, rowCount: dataset.rowCount, into: scaled.pointer)
+            unsafe scale(labels.buffer.pointer, rowCount: scaled.count, into: scaled.pointer)
         }
-        withExtendedLifetime(dataset) {}
-        return dataset.with(labels: LabelPages(scaled), classNames: nil)
+        withExtendedLifetime(labels) {}
+        return LabelPages(scaled)
     }
 
     /// The scale that all columns share, if it is an integer up to 255 and all offsets are 0; nil otherwise. Dividing a

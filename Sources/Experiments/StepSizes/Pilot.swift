@@ -52,6 +52,7 @@ package struct Pilot {
             options: try options.forPilot(mostEpochs: mostEpochs, sendsMessages: !isAlone))
         if dividesRows { request.options.batchSize = min(Int(Int32.max), options.batchSize * run.workers) }
         request.pilotsMomentum = run.pilotsMomentum
+        request.pilotsDenseShare = run.pilotsDenseShare
         if isAlone { request.options.partition = nil }
         request.placement = .none
         request.team = .unpinned(workers: 1)
@@ -65,6 +66,9 @@ package struct Pilot {
         // The other rules renumber the parameters, so they cannot start from a saved model.
         guard run.needs.isInPlace, options.startParameters == nil, cautious.steps == nil else { return cautious }
         if let ratings = problem as? RatingsProblem { return RatingsRule(problem: ratings) }
+        if let network = problem as? SparseNetworkProblem {
+            return NetworkRule(problem: network, choosesShare: run.pilotsDenseShare)
+        }
         guard let sparse = problem as? any SparseRowsProblem, options.stepSize.decay < 1,
             problem.rowCount >= SparseRule.fewestRows
         else { return cautious }

@@ -79,12 +79,17 @@ final class StepLadder {
         return losses[rung] ?? nil
     }
 
-    /// Walks from rung 0 along `rungs` until the loss is clearly above the lowest, and returns the best rung.
-    func best(along rungs: some Sequence<Int>) throws -> Int {
+    /// Walks from rung 0 along `rungs` until the loss is clearly above the lowest, and returns the best rung. With
+    /// `whileImproving`, it stops at the first rung that is no better, unless all trials so far have diverged.
+    func best(along rungs: some Sequence<Int>, whileImproving: Bool = false) throws -> Int {
         var best = 0
         var least = try loss(at: 0) ?? .greatestFiniteMagnitude
         for rung in rungs {
-            guard let loss = try loss(at: rung), loss <= least + Self.clearLoss * constantLoss else { break }
+            guard let loss = try loss(at: rung) else {
+                if whileImproving && rung < 0 && least == .greatestFiniteMagnitude { continue }
+                break
+            }
+            guard loss <= least + (whileImproving ? 0 : Self.clearLoss * constantLoss) else { break }
             if loss < least - Self.leastGain * constantLoss {
                 best = rung
                 least = loss

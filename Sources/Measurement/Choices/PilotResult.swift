@@ -8,6 +8,8 @@ package struct PilotResult: Codable, Sendable, Equatable {
         package let stepSize: Double
         /// Nil if the trial has diverged.
         package let heldOutLoss: Double?
+        /// Nil unless the pilot chooses it.
+        package var denseShare: Double?
 
         package init(stepSize: Double, heldOutLoss: Double?) {
             self.stepSize = stepSize
@@ -26,6 +28,8 @@ package struct PilotResult: Codable, Sendable, Equatable {
     package var stepSize: Double?
     /// The Nesterov momentum of `trials`, if the pilot has added it; otherwise nil.
     package var momentum: Double?
+    /// The step size of a network's dense part over that of its table; nil unless the pilot has chosen it.
+    package var denseShare: Double?
     /// The duration of the pilot. No other time in the record includes it.
     package var seconds = 0.0
     /// True if the run failed with the pilot's choice, and was repeated with `auto`; otherwise nil.
@@ -62,6 +66,7 @@ package struct PilotResult: Codable, Sendable, Equatable {
             let size = factor < 1 ? "auto / \(Int((1 / factor).rounded()))" : "\(Int(factor.rounded())) x auto"
             text = stepSize == nil ? "a pilot kept the step size auto" : "a pilot chose the step size \(size)"
             if momentum != nil { text += " and added momentum" }
+            if let denseShare { text += ", and \(.number(denseShare, digits: 3)) of that for the dense part," }
             text += " in \(.seconds(seconds))"
             if share != 1 { text += " for a new model; the saved model continues with \(times) times that step size" }
             if !options.isEmpty { text += "; to repeat: \(options)" }

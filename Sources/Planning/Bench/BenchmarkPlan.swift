@@ -1,8 +1,6 @@
 // Checks a benchmark's request and runs it, for every front end. The caller's thread waits for it.
 
 public import Benchmarks
-import Glibc
-import MPILink
 import Measurement
 import Messaging
 import Platform
@@ -13,11 +11,7 @@ extension BenchmarkRequest {
     /// Measures all contestants. When `stop` is requested, it returns what it has. Throws `InputError` if the request
     /// is unusable or does not fit into memory.
     public func run(stop: StopRequest = StopRequest()) throws -> BenchmarkResult {
-        if clock == .mpi && MPIWorld.group == nil {
-            let group = try MPIWorld.start(isShared: true)
-            atexit { MPIWorld.end() }
-            try SharedCPUs.find(in: group, placementRules()[0])
-        }
+        if clock == .mpi { _ = try SharedCPUs.joinedGroup(placedBy: placementRules()[0]) }
         return try BenchmarkPlan(self).run(stop: stop)
     }
 }

@@ -230,9 +230,7 @@ struct CollectivePlan {
     /// The placement of this process's ranks among `count` ranks; nil if it has none.
     func place(ranks count: Int, by rule: PlacementRule) throws(InputError) -> Placement? {
         guard let layout = request.processes else { return try Placement(rule, workers: count, on: .ofThisMachine()) }
-        let own = layout.ranks(among: count).count
-        let earlier = SharedCPUs.earlierProcesses.reduce(0) { $0 + layout.ranks(of: $1, among: count).count }
-        return own == 0 ? nil : try Placement(rule, workers: own, after: earlier, on: .ofThisMachine())
+        return try layout.place(ranks: count, by: rule)
     }
 
     /// Adds a part for each network. A default codec that does not fit into memory gets a note instead.

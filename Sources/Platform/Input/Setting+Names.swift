@@ -54,6 +54,7 @@ extension Setting {
     public static var momentum: Setting { "momentum" }
     public static var nesterov: Setting { "nesterov" }
     public static var weightDecay: Setting { "weight-decay" }
+    package static var denseShare: Setting { "dense-share" }
     public static var clipGradient: Setting { "clip-gradient" }
     public static var warmUp: Setting { "warm-up" }
     public static var lineSearch: Setting { "line-search" }

@@ -132,6 +132,7 @@ struct RunSettings {
         guard let network = record.network else { return }
         set(.hidden, network.hidden.isEmpty ? nil : network.hidden.map { "\($0)" }.joined(separator: ","))
         set(.activation, network.activation)
+        set(.denseShare, (record.figures["denseShare"] as Double?).map { "\($0)" })
         set(.standardise, network.standardise)
         set(.label, network.label)
     }

@@ -63,9 +63,11 @@ struct RunOutline {
     /// The optimizer and its warm-up, unless the run takes plain steps.
     private var optimizer: [String] {
         let name: String? = record.figures["optimizer"]
+        let denseShare: Double? = record.figures["denseShare"]
         let warmUpSteps: Int? = record.figures["warmUpSteps"]
         return [
             name.flatMap { $0 == record.settings.algorithmName ? nil : "optimizer \($0)" },
+            denseShare.map { "dense share \(Quantity.number($0, digits: 3))" },
             warmUpSteps.map { "warm-up \(Quantity.plural($0, "step"))" },
         ].compactMap(\.self)
     }

@@ -24,6 +24,8 @@ protocol InPlaceProblem: MinibatchProblem {
     /// An estimate of L, the largest eigenvalue of the objective's second derivative; nil if there is none.
     func largestCurvature() throws(InputError) -> Double?
 
+    /// Whether workers can train on replicas of the whole model. Default: true.
+    var hasReplicas: Bool { get }
     /// How often replicas must be merged. `rows` is the smallest number of rows that a replica has per epoch.
     func mergePeriod(replicas: Int, rows: Int) throws(InputError) -> MergePeriod
 
@@ -39,6 +41,7 @@ extension InPlaceProblem {
     var canStepInPlace: Bool { true }
     var automaticInPlaceStepSize: Double { automaticRowStepSize }
     var hasSparseSteps: Bool { true }
+    var hasReplicas: Bool { true }
     var sparseFeatures: (any SparseFeatures)? { nil }
     func largestCurvature() throws(InputError) -> Double? { try capabilities.linearRows?.largestCurvature() }
 

@@ -83,15 +83,18 @@ struct Segment {
 }
 
 /// A run whose workers share one vector.
+///
+/// It holds at most two large models at a time: the initial one is gone before one is kept, and the workers' before the
+/// result is made.
 final class InPlaceRunner: Runner {
     let run: InPlaceSetup
     let trainer: any SharedTrainer
+    /// The checksum of the initial model; nil if that is all zeros.
+    private var startChecksum: UInt64?
 
     init(_ algorithm: any SharedAlgorithm, _ run: InPlaceSetup) throws(InputError) {
         self.run = run
         trainer = try algorithm.makeTrainer(for: run)
-        // Count the memory for the parameters that the run returns.
-        try MemoryCount.add(MemoryLayout<Float>.stride, times: run.model.count)
         try MemoryCount.add(WorkerTeam.threadBytes, times: run.team.count)
     }
 
@@ -99,9 +102,9 @@ final class InPlaceRunner: Runner {
         // Allocate the pages before the first evaluation reads the model. Some Linux kernels give no huge pages to
         // memory that is read before it is written.
         if usesMostPages { run.model.allocatePages(team: run.team) }
+        try loadStart()
         // A trial only measures speed, and keeps no model.
         if usesMostPages && !run.plan.options.attached.isTrial { run.kept.allocatePages(team: run.team) }
-        run.model.load(try InPlaceSetup.start(run.plan))
         switch run.plan.options.attached.controlModels {
         case .shared:
             keep()
@@ -113,6 +116,14 @@ final class InPlaceRunner: Runner {
         }
         try trainer.fill()
     }
+
+    private func loadStart() throws(InputError) {
+        let start = try InPlaceSetup.start(run.plan)
+        run.model.load(start)
+        startChecksum = start.isEmpty ? nil : checksum
+    }
+
+    private var checksum: UInt64 { run.model.withSpan { unsafe $0.withUnsafeBytes { unsafe Checksum.of($0) } } }
 
     /// Whether the model is large, and an epoch changes more parameters than the model has pages.
     private var usesMostPages: Bool {
@@ -175,12 +186,7 @@ final class InPlaceRunner: Runner {
 
     var isFinite: Bool { run.model.isFinite(team: run.team) }
 
-    var hasChanged: Bool {
-        guard let start = try? InPlaceSetup.start(run.plan), !start.isEmpty else {
-            return !run.model.isZero
-        }
-        return !Blocks.allSatisfy(of: start.count) { block in block.allSatisfy { run.model[$0] == start[$0] } }
-    }
+    var hasChanged: Bool { startChecksum.map { $0 != checksum } ?? !run.model.isZero }
 
     func figures(_ wanted: EvaluationFigures, ofKept: Bool) throws(InputError) -> ModelFigures {
         try run.evaluator.figures(wanted, at: ofKept ? run.kept : run.model)
@@ -197,6 +203,7 @@ final class InPlaceRunner: Runner {
         result.places = team.placement.workers
         result.step = trainer.stepSizeOverride
         try trainer.complete(&result, seconds: state.seconds, status: status)
+        if run.model.count > SharedParameters.blockLength { run.model.releasePages() }
         result.parameters = run.kept.values
         return result
     }

@@ -7,11 +7,18 @@ internal import Platform
 
 /// All copies of a run. The coordinator uses them between segments.
 protocol ModelCopies: Sendable {
+    /// Whether workers see their own changes of the frequent features at once, and merges are damped. Only the rare
+    /// features are then stale. Default: false.
+    var removesStaleness: Bool { get }
     /// Fills the copies from the model, and sets `copy` and `step` of each worker. `usual` creates the ordinary step,
     /// for copies of the whole model. Returns the seconds that count as training time.
     func join(_ workers: [SharedWorker], team: WorkerTeam, usual: StepMaker) -> Double
     /// Adds all changes that were not merged yet to the model. Returns the seconds that this took.
     func settle(team: WorkerTeam) -> Double
+}
+
+extension ModelCopies {
+    var removesStaleness: Bool { false }
 }
 
 /// One worker's copy. The worker's thread uses it, and the coordinator reads it between segments.

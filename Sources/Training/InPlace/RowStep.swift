@@ -59,6 +59,7 @@ extension RowStep {
     case linear(LinearStep)
     case softmax(SoftmaxStep)
     case dense(DenseStep)
+    case network(NetworkStep)
     case rating(RatingRowStep)
     case weighted(WeightedStep)
 
@@ -68,6 +69,7 @@ extension RowStep {
         case .linear(let step): return unsafe step as any RowStep
         case .softmax(let step): return step
         case .dense(let step): return step
+        case .network(let step): return step
         case .rating(let step): return step
         case .weighted(let step): return step
         }

@@ -102,6 +102,7 @@ extension InPlaceAlgorithm {
         case .linear(let step): unsafe run(worker, blocks: blocks, stepSize: stepSize, with: step)
         case .softmax(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
         case .dense(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
+        case .network(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
         case .rating(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
         case .weighted(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
         }

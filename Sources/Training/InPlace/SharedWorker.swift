@@ -95,9 +95,10 @@ internal import SwitchModel
     /// measures the gradient error.
     var defersSteps: Bool { batchSize > 1 || makeLossStep != nil }
 
-    /// Chooses how this worker's steps prefetch weights, for a model with `outputs` floats for each of `features`.
-    func weightPrefetch(_ rows: CSRRows, features: Int) -> WeightPrefetch {
-        guard CoreCache.isExceeded(byParameters: features * outputs) else { return WeightPrefetch() }
+    /// Chooses how this worker's steps prefetch weights, for a model with `width` floats for each of `features`.
+    /// By default, that is `outputs`.
+    func weightPrefetch(_ rows: CSRRows, features: Int, width: Int? = nil) -> WeightPrefetch {
+        guard CoreCache.isExceeded(byParameters: features * (width ?? outputs)) else { return WeightPrefetch() }
         guard schedule.blockLength > 1 || schedule.order == .sequential else { return .byRow }
         let nonzeros = unsafe rows.rowOffsets[rows.rowCount]
         if outputs > 1 { return .inStorageOrder(nonzeros: nonzeros, distance: 16) }
@@ -111,6 +112,17 @@ internal import SwitchModel
     /// The step size per row of this worker's next update.
     func stepSizePerRow(_ stepSize: EpochStepSize) -> Double {
         Double(stepSize.value(updates &* UInt64(workers))) / Double(fullBatch)
+    }
+
+    /// The share by which an L2 penalty shrinks dense weights now; nil for none. `decay` is the step size times the
+    /// penalty. A tiny shrinkage would be lost to rounding, so it is accumulated until a float can represent it to within
+    /// 1 percent.
+    @inline(__always) func dueShrinkage(adding decay: Double) -> Float? {
+        guard decay > 0 else { return nil }
+        pendingShrinkage += decay
+        guard pendingShrinkage >= 0x1p-17 else { return nil }
+        defer { pendingShrinkage = 0 }
+        return Float(pendingShrinkage / (1 + pendingShrinkage))
     }
 
     var isCountingWrites: Bool { unsafe ones != nil }

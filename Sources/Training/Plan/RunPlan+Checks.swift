@@ -18,6 +18,13 @@ extension RunPlan {
         var options = options
         options.epochs = try RunPlan(problem: problem, workers: workers, options: options).epochsOfRounds()
         RunDefaults.complete(&options, for: problem)
+        var problem = problem
+        if let share = options.stepRule.denseShare {
+            guard let vary = problem.capabilities.withDenseShare else {
+                throw InputError(at: .denseShare, "is for a network on sparse rows: \(Setting.hidden)")
+            }
+            problem = vary(share)
+        }
         return try RunPlan(
             problem: problem, workers: options.algorithm.facts.isSerial ? 1 : workers, options: options
         ).varyingOrder()

@@ -92,10 +92,8 @@ public final class DenseProblem: MinibatchProblem {
                 name: data.name, rows: data.rowCount, features: data.columnCount,
                 nonzeros: data.rowCount * data.columnCount)
         }
-        let widths = ([network.inputs] + network.hidden + [network.outputs]).map { "\($0)" }.joined(separator: "-")
-        let name = network.loss.rawValue + (network.hidden.isEmpty ? "" : " \(widths) \(network.activation.rawValue)")
         return ProblemSummary(
-            objective: name, l2: network.l2, intercept: true, train: size(train), test: test.map(size))
+            objective: network.name, l2: network.l2, intercept: true, train: size(train), test: test.map(size))
     }
 
     static func rows(of data: DenseDataset) -> LabelledRows { unsafe LabelledRows(packed: data) }
@@ -212,7 +210,7 @@ extension DenseProblem: InPlaceProblem {
     }
 
     func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
-        if let share = dueShrinkage(stepSize) { shrink(by: share) }
+        if let share = worker.dueShrinkage(adding: Double(stepSize) * ownL2) { shrink(by: share) }
         unsafe add(derivatives, scale: -stepSize, features(row, derivatives))
     }
 
@@ -222,18 +220,8 @@ extension DenseProblem: InPlaceProblem {
         for k in 0..<outputs { unsafe addProduct(scale, derivatives[k], to: biases + k) }
     }
 
-    /// The share by which the L2 penalty shrinks all weights now; nil for none. A tiny shrinkage would be lost to
-    /// rounding, so it is accumulated until a float can represent it to within 1 percent.
-    @inline(__always) private func dueShrinkage(_ stepSize: Float) -> Float? {
-        guard ownL2 > 0 else { return nil }
-        worker.pendingShrinkage += Double(stepSize) * ownL2
-        guard worker.pendingShrinkage >= 0x1p-17 else { return nil }
-        defer { worker.pendingShrinkage = 0 }
-        return Float(worker.pendingShrinkage / (1 + worker.pendingShrinkage))
-    }
-
     func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
-        if let share = dueShrinkage(stepSize) {
+        if let share = worker.dueShrinkage(adding: Double(stepSize) * ownL2) {
             for j in 0..<inputs &* outputs { unsafe changeAtomically(model + j) { $0.addingProduct(-share, $0) } }
         }
         let x = unsafe features(row, derivatives)

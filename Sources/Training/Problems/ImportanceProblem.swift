@@ -142,6 +142,7 @@ private final class WeightedGradients: MinibatchGradients {
         case .linear(let step): unsafe self.step = step
         case .softmax(let step): self.step = step
         case .dense(let step): self.step = step
+        case .network(let step): self.step = step
         case .rating(let step): self.step = step
         case .weighted(let step): self.step = step
         }

@@ -6,7 +6,7 @@ internal import Losses
 internal import Platform
 
 /// The features of a model whose K predictions are linear in sparse rows. The intercept is the last feature.
-@safe struct LinearFeatures: SparseFeatures {
+@safe struct LinearFeatures: CopiedFeatures {
     /// Creates a worker's step on `model`. The intercept has the index `features`. `penalty` points to the weights of
     /// `SparsePenalty`.
     typealias Step =
@@ -28,19 +28,13 @@ internal import Platform
     var tables: FeatureTables { FeatureTables(features: data.featureCount + (hasIntercept ? 1 : 0), widths: [outputs]) }
 
     func append(row: Int, to entries: inout [FeatureEntry]) {
-        let rows = unsafe data.rows
-        for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
-            unsafe entries.append(FeatureEntry(feature: rows.indices[k], value: rows.values[k]))
-        }
+        data.append(row: row, to: &entries)
         if hasIntercept { entries.append(FeatureEntry(feature: UInt32(data.featureCount), value: 1)) }
     }
 
     var intercept: UInt32? { hasIntercept ? UInt32(data.featureCount) : nil }
 
-    func name(of features: ClosedRange<UInt32>) -> String {
-        let first = Int(features.lowerBound) + (data.countsFromZero ? 0 : 1)
-        return features.count == 1 ? "feature \(first)" : "features \(first)-\(first + features.count - 1)"
-    }
+    func name(of features: ClosedRange<UInt32>) -> String { data.name(of: features) }
 
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows { try Renamed(self, wide) }
 
@@ -87,5 +81,20 @@ internal import Platform
                 worker, renamed, source.hasIntercept ? Int(names[UInt32(features)]) : features, model.pointer,
                 penalty == nil ? nil : weights.pointer)
         }
+    }
+}
+
+extension SparseDataset {
+    func append(row: Int, to entries: inout [FeatureEntry]) {
+        let rows = unsafe rows
+        for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
+            unsafe entries.append(FeatureEntry(feature: rows.indices[k], value: rows.values[k]))
+        }
+    }
+
+    /// A name for some features, with the numbers that they have in the file.
+    func name(of features: ClosedRange<UInt32>) -> String {
+        let first = Int(features.lowerBound) + (countsFromZero ? 0 : 1)
+        return features.count == 1 ? "feature \(first)" : "features \(first)-\(first + features.count - 1)"
     }
 }

@@ -26,7 +26,7 @@ struct LinearRows: Sendable {
     /// The rows of `problem`, which are either `sparse` or `dense`.
     init(
         _ problem: any MinibatchProblem, sparse: SparseDataset? = nil, dense: DenseDataset? = nil, outputs: Int,
-        loss: LossKind?
+        loss: LossKind?, hasIntercept: Bool = true
     ) {
         self.sparse = sparse
         self.dense = dense
@@ -35,7 +35,7 @@ struct LinearRows: Sendable {
         let summary = problem.summary
         count = problem.rowCount
         features = summary.train.features
-        hasIntercept = summary.intercept
+        self.hasIntercept = hasIntercept && summary.intercept
         l2 = summary.l2
         isDense = dense != nil
     }

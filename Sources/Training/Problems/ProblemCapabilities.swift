@@ -18,7 +18,7 @@ internal import SwitchModel
     var listedRows: (any ListsGradients)?
     /// The rows, if the model's scores are linear in its parameters.
     var linearRows: LinearRows?
-    /// The layers of a model on dense rows.
+    /// The layers of a model on dense rows, or of a network.
     var layers: LayerSizes?
     /// Estimates the curvature, if the model has hidden layers and the squared loss.
     var networkCurvature: (@Sendable () throws(InputError) -> NetworkCurvature)?
@@ -28,6 +28,10 @@ internal import SwitchModel
     var flippingLabels: (@Sendable () throws(InputError) -> any MinibatchProblem)?
     /// Makes the same problem without its intercept, whose parameters come last. Nil if it cannot do without one.
     var withoutIntercept: (@Sendable () throws(InputError) -> any MinibatchProblem)?
+    /// Makes the same problem with another `StepRule.denseShare`. Nil unless it is a network on sparse rows.
+    var withDenseShare: (@Sendable (Double) -> any MinibatchProblem)?
+    /// Replaces the usual count of `MinibatchProblem.operationsPerRow`.
+    var operationsPerRow: Double?
     /// Frees the memory of training rows, which must never be read again.
     var releaseRows: (@Sendable (Range<Int>) -> Void)?
     /// Computes the loss of the best constant prediction, on the training rows or on those that evaluations report.
@@ -137,7 +141,7 @@ extension MinibatchProblem {
     /// the prediction, and one for the gradient. On dense rows that is 4 d operations. Losses, activations and
     /// penalties are not counted.
     package var operationsPerRow: Double {
-        if let layers = capabilities.layers { return layers.operationsPerRow }
+        if let known = capabilities.operationsPerRow ?? capabilities.layers?.operationsPerRow { return known }
         let rows = summary.train
         let intercept = summary.intercept ? 1.0 : 0
         let outputs = (Double(parameterCount) / max(1, Double(rows.features) + intercept)).rounded(.up)

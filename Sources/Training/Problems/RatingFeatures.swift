@@ -8,7 +8,7 @@ internal import Platform
 
 /// The features of a matrix factorisation: first all users, then all items. Each has K factors in one table, and a bias
 /// in the other.
-struct RatingFeatures: SparseFeatures {
+struct RatingFeatures: CopiedFeatures {
     let shape: MatrixFactorisation
     let data: RatingsDataset
 

@@ -51,7 +51,8 @@ public final class SoftmaxProblem: MinibatchProblem {
     }
 
     public func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
-        SoftmaxGradients(problem: self, scores: try PageBuffer(count: objective.classes))
+        let (l2, weights) = (Float(objective.l2), train.featureCount * objective.classes)
+        return try unsafe RowGradients(of: self) { unsafe addScaled(into: $1, $0, scale: l2, count: weights) }
     }
 
     public func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
@@ -293,40 +294,5 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
         let count = min(length, 32)
         unsafe Kernels.prefetchWeights(model, rows.indices + start, count, classes: classes)
         if let penalty = unsafe penalty { unsafe Kernels.prefetchWeights(penalty, rows.indices + start, count) }
-    }
-}
-
-private final class SoftmaxGradients: MinibatchGradients {
-    private let problem: SoftmaxProblem
-    /// Copied from the data, so that gradients do not touch the data's reference count, for which all workers would
-    /// contend.
-    private let features: Int
-    /// The scores of one row.
-    private let scores: PageBuffer<Float>
-
-    init(problem: SoftmaxProblem, scores: consuming PageBuffer<Float>) {
-        self.problem = problem
-        features = problem.train.featureCount
-        self.scores = scores
-    }
-
-    func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool {
-        let objective = problem.objective
-        return unsafe parameters.withUnsafeBufferPointer { parameters in
-            unsafe gradient.withUnsafeMutableBufferPointer { gradient in
-                unsafe gradient.update(repeating: 0)
-                let isFinite = unsafe chosen.withUnsafeBufferPointer {
-                    unsafe problem.addGradient(
-                        of: $0, at: parameters.baseAddress!, to: gradient.baseAddress!, scores.pointer)
-                }
-                if objective.l2 > 0 {
-                    unsafe addScaled(
-                        into: gradient.baseAddress!, parameters.baseAddress!, scale: Float(objective.l2),
-                        count: features * objective.classes)
-                }
-                withExtendedLifetime(self) {}
-                return isFinite
-            }
-        }
     }
 }

@@ -131,7 +131,7 @@ internal import Platform
         let first = slot &* most.parameters
         let gradient = unsafe values.pointer + first
         let runs = unsafe runs(of: slot)
-        let count = unsafe runs.count &* (runs.first?.count ?? 0)
+        let count = unsafe runs.isEmpty ? 0 : (runs.count &- 1) &* runs[0].count &+ runs[runs.count &- 1].count
         unsafe gradient.update(repeating: 0, count: count)
         let isFinite = unsafe gathering.problem.addGradient(
             of: chosen.pointer[slot], gathered: gathered.pointer + first, to: gradient, gathering.row,

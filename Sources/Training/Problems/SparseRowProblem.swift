@@ -18,7 +18,7 @@ protocol SparseRowProblem: InPlaceProblem, AnyObject {
     /// Writes the parameters of a row to `runs`, and returns the number of runs.
     func findParameters(of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>) -> Int
     /// Adds the mean gradient of some rows at `x` to `gradient`. Returns false if it is not finite. `outputs` has room
-    /// for the K scores of a softmax; other problems do not need it.
+    /// for `outputCount` floats; linear models and ratings do not need it.
     func addGradient(
         of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         _ outputs: UnsafeMutablePointer<Float>?
@@ -32,7 +32,7 @@ extension SparseRowProblem {
 }
 
 /// A problem that can compute a row's gradient in short vectors, which stay in the first-level cache. All runs of a row
-/// have the same length.
+/// but the last have the same length.
 protocol GatheringProblem: AnyObject {
     /// Like `SparseRowProblem.addGradient` for one row, with the same bits. `x` and `gradient` have only the row's
     /// parameters, in the order of `findParameters`.
@@ -54,7 +54,7 @@ protocol GatheringProblem: AnyObject {
     }
 
     /// Does the work of `GatheringProblem.addGradient`. `step` makes a step on the renumbered row and its features.
-    @inline(__always) fileprivate func addGradient<Step: RowStep>(
+    @inline(__always) func addGradient<Step: RowStep>(
         of row: Int, in all: CSRRows, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         _ outputs: UnsafeMutablePointer<Float>, step: (CSRRows, _ features: Int, ParameterPointer) -> Step
     ) -> Bool {
@@ -76,7 +76,7 @@ extension SparseDataset {
     }
 
     /// Writes a row's parameter ranges to `runs`. The intercept's parameters, if any, follow the last feature's.
-    fileprivate func findParameters(
+    func findParameters(
         of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>, width: Int, intercept: Bool
     ) -> Int {
         let rows = unsafe rows
@@ -156,7 +156,7 @@ extension SoftmaxProblem: SparseRowProblem {
 
 /// Computes the mean gradient of the `chosen` rows at the parameters of `model`, without a penalty, and adds it to the
 /// parameters of `sums`.
-private func addGradients<Step: RowStep>(
+func addGradients<Step: RowStep>(
     _ chosen: UnsafeBufferPointer<Int>, _ model: Step, to sums: Step, _ outputs: UnsafeMutablePointer<Float>
 ) -> Bool {
     let share = 1 / Float(max(1, chosen.count))

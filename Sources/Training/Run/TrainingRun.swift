@@ -268,7 +268,8 @@ public final class TrainingRun {
         record.evaluationSeconds += result.evaluationSeconds
         record.staleness.note(result.places, cpuCount: Affinity.processCPUCount)
         let limit = step.limit?.figure(isAssumed: plan.run.capabilities.isHosted)
-        for figure in result.figures + [limit].compactMap(\.self) { record.add(figure) }
+        let passes = plan.run.capabilities.host?.figureOfPasses
+        for figure in result.figures + [limit, passes].compactMap(\.self) { record.add(figure) }
         for figure in plan.run.capabilities.figures { record.add(figure) }
         if let shares = result.timeline?.activities?.shares {
             record.add(AlgorithmFigure(TimeShares.key, Array(shares.prefix(result.workers))))

@@ -26,7 +26,8 @@ import Testing
     }.map { $0.facts.name }
 
     private func run(
-        _ algorithm: String, clock: String, l2: Double = 0, change: (inout TrainingOptions) -> Void = { _ in }
+        _ algorithm: String, clock: String, l2: Double = 0, on given: (any MinibatchProblem)? = nil,
+        change: (inout TrainingOptions) -> Void = { _ in }
     )
         throws -> (passes: ModelPasses, record: RunRecord, plan: RankPlan)?
     {
@@ -37,19 +38,43 @@ import Testing
         options.evaluationsPerEpoch = 0
         options.clock = clockOptions(clock)
         change(&options)
-        let problem = LinearProblem(objective: LinearObjective(l2: l2), train: Self.rows)
+        let problem = given ?? LinearProblem(objective: LinearObjective(l2: l2), train: Self.rows)
         let run = try trainingRun(problem, workers: options.algorithm.facts.isSerial ? 1 : 4, options)
         let record = try run.run().record
         guard let plan = (run.runner as? RankRunner)?.group.local.plan else { return nil }
         return (ModelPasses(plan, run.ranks), record, plan)
     }
 
-    @Test(arguments: ofRanks, ["native", "virtual"])
+    @Test(arguments: ofRanks, ["native", "virtual", "wall"])
     func `a run makes no pass, or says that it does`(algorithm: String, clock: String) throws {
         guard let found = try run(algorithm, clock: clock) else { return }
         let ratio: Double? = found.record.exchange?.figures["passOverRows"]
         #expect((found.passes.passes == 0) == Self.sparse.contains(algorithm))
         #expect((ratio == nil) == (found.passes.passes == 0))
+    }
+
+    @Test(arguments: sparse, ["native", "wall"])
+    func `a network makes no pass where a linear model makes none`(algorithm: String, clock: String) throws {
+        let network = try sparseNetwork(rows: 16, features: 1 << 15, hidden: [8])
+        #expect(try run(algorithm, clock: clock, on: network)?.passes.passes ?? 0 == 0)
+    }
+
+    /// On the wall clock, a rank keeps a copy of x, in case a step is cut short.
+    @Test(arguments: ["gradient-aggregation", "model-aggregation", "local-sgd:period=2", "dsgd:period=3"], [0, 0.1])
+    func `the copy of the last completed step follows sparse steps`(algorithm: String, l2: Double) throws {
+        var options = TrainingOptions(try Algorithm.list(parsing: algorithm)[0])
+        options.batchSize = 1
+        options.stepSize = StepSize(0.1)
+        options.epochs = 2
+        options.clock = clockOptions("wall")
+        let run = try trainingRun(
+            LinearProblem(objective: LinearObjective(l2: l2), train: Self.rows), workers: 4, options)
+        _ = try run.run()
+        for rank in run.ranks {
+            let copy = try Vector(count: rank.x.count)
+            _ = try #require(rank.completed).restore(copy)
+            #expect(copy.values == rank.x.values && copy.sumOfSquares > 0)
+        }
     }
 
     @Test(arguments: ["gradient-aggregation", "local-sgd", "delayed-sgd", "dc-asgd"], ["native", "virtual", "wall"])

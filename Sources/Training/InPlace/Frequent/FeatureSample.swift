@@ -9,22 +9,12 @@ struct FrequentFeatures {
     /// The frequent features, in ascending order.
     let features: [UInt32]
     /// For each frequent feature: the curvature of the mean loss along it, assuming that a row's loss has curvature 1.
+    /// Together these values bound the curvature in any direction within the frequent features.
     let weights: [Float]
     /// The direction of the mean row, restricted to these features and scaled to length 1, and the curvature along it
     /// in the units of `weights`.
     let meanRow: (direction: [Float], weight: Float)
     var discount: DampingDiscount
-
-    /// For each frequent feature: the curvature of the mean loss along its parameters in `table`. Together these values
-    /// bound the curvature in any direction within the frequent features.
-    func curvatures(in table: Int) -> [Float] { weights.map(curvature(in: table)) }
-
-    /// Returns a function that converts an element of `weights` to the curvature along a parameter in `table`.
-    func curvature(in table: Int) -> (_ weight: Float) -> Float {
-        let scale = source.curvatures[table]
-        let penalty = source.penaltyCurvature
-        return { scale * $0 + penalty }
-    }
 }
 
 /// A sample of rows, spread evenly over the data, that counts how often each feature occurs. Its cost does not grow

@@ -34,9 +34,9 @@ internal import Platform
         }
     }
 
-    let period: FrequentPeriod
+    let source: any CopiedFeatures
     let workers: Int
-    let recordsDelay: Bool
+    private let schedule: MergeSchedule.Shared
     /// The tables of the wide model, and those of one copy.
     let wideTables: FeatureTables
     let copyTables: FeatureTables
@@ -54,8 +54,6 @@ internal import Platform
     let bases: PageBuffer<Float>
     /// For each worker, the damped changes that it had not merged at the end of the segment.
     let remainders: PageBuffer<Float>
-    /// The number of updates that all workers have merged. Relaxed: it publishes no other data.
-    let merged = PaddedCounter()
     let frequent: FrequentFeatures
     private let model: SharedParameters
     private let tables: FeatureTables
@@ -63,17 +61,14 @@ internal import Platform
     private let places: PageBuffer<UInt32>
     private let rows: any RenamedRows
 
-    /// Lays out the copies of `model` for N `workers`, still empty: `join` fills them.
-    init(
-        _ frequent: FrequentFeatures, of model: SharedParameters, workers: Int, period: FrequentPeriod,
-        takesTurns: Bool, recordsDelay: Bool
-    ) throws(InputError) {
-        self.frequent = frequent
-        self.model = model
-        self.workers = workers
-        self.period = period
-        self.recordsDelay = recordsDelay
-        tables = frequent.source.tables
+    /// Lays out the copies, still empty: `join` fills them.
+    init(of source: any CopiedFeatures, _ setup: FrequentSetup) throws(InputError) {
+        self.source = source
+        frequent = setup.frequent
+        model = setup.model
+        workers = setup.workers
+        schedule = MergeSchedule.Shared(setup)
+        tables = source.tables
         copyTables = FeatureTables(features: Self.aligned(frequent.features.count), widths: tables.widths)
         wideTables = FeatureTables(
             features: Self.aligned(tables.features) + workers * copyTables.features, widths: tables.widths)
@@ -94,11 +89,11 @@ internal import Platform
         curvatures = try PageBuffer(count: floats)
         direction = try PageBuffer(count: floats)
         scratch = try PageBuffer(count: workers * Self.aligned(RacingMerge.scratchCount(width: tables.width)))
-        turns = try PageBuffer(count: takesTurns ? MergeTurns.wordCount(floats: floats) : 0)
+        turns = try PageBuffer(count: setup.takesTurns ? MergeTurns.wordCount(floats: floats) : 0)
         bases = try PageBuffer(count: workers * floats)
         remainders = try PageBuffer(count: workers * floats)
         places = try PageBuffer(count: tables.features, touching: min(tables.features, 1_024 * copyTables.features))
-        rows = try frequent.source.renamedRows(for: wideTables)
+        rows = try source.renamedRows(for: wideTables)
     }
 
     private static func aligned(_ features: Int) -> Int { (features + alignment - 1) / alignment * alignment }
@@ -110,20 +105,24 @@ internal import Platform
         unsafe FeatureNames(frequent: frequent.features, places: places.pointer, first: UInt32(firstFeature(of: rank)))
     }
 
+    var removesStaleness: Bool { true }
+
     /// The workers must have prepared an epoch that visits each of their own rows once.
     func join(_ workers: [SharedWorker], team: WorkerTeam, usual: StepMaker) -> Double {
         place(on: team.placement)
         for (place, feature) in frequent.features.enumerated() {
             unsafe places.pointer[Int(feature)] = UInt32(place + 1)
         }
-        let byTable = tables.widths.indices.map(frequent.curvatures(in:))
+        let byTable = tables.widths.indices.map { table in
+            frequent.weights.map { source.curvature(in: table, weight: $0) }
+        }
         forEachFrequentParameter { table, place, inCopy, inModel in
             common[inCopy] = model[inModel]
             unsafe direction.pointer[inCopy] = frequent.meanRow.direction[place]
             unsafe curvatures.pointer[inCopy] = MergeShares.stored(curvature: byTable[table][place])
         }
         for worker in workers {
-            worker.copy = FrequentWorker(self, worker)
+            worker.copy = MergeSchedule(FrequentWorker(self, worker), of: worker, schedule)
             worker.step = unsafe rows.step(of: worker, on: wide, with: names(of: worker.rank))
         }
         return team.run { rank in

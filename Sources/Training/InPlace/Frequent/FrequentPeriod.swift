@@ -19,7 +19,8 @@ struct FrequentPeriod: Equatable {
     let firstRows: Int
     /// The merge period that is assumed when deciding which features count as frequent.
     let typicalRows: Int
-    private let isFixed: Bool
+    /// Whether the user has given the period.
+    let isFixed: Bool
     private let startsShort: Bool
 
     /// Chooses the period for N `workers` and M `rows` in all, unless the user has `given` one.

@@ -7,10 +7,6 @@ internal import Platform
 /// the users and the items.
 protocol SparseFeatures: Sendable {
     var tables: FeatureTables { get }
-    /// For each table, the second derivative of a row's loss along one parameter, for features of size 1.
-    var curvatures: [Float] { get }
-    /// The curvature that the penalty adds along each parameter.
-    var penaltyCurvature: Float { get }
 
     /// Appends the features of a row.
     func append(row: Int, to entries: inout [FeatureEntry])
@@ -19,9 +15,39 @@ protocol SparseFeatures: Sendable {
     /// A name for a range of features in messages, such as `features 1-16` or `item 7`. The range must not include the
     /// intercept.
     func name(of features: ClosedRange<UInt32>) -> String
+    /// Lays out what the workers keep for themselves in hogwild's layout `frequent`.
+    func makeCopies(_ setup: FrequentSetup) throws(InputError) -> any ModelCopies
+}
+
+/// The features of a model whose workers can train on their own copies of the frequent ones. Merges are damped.
+protocol CopiedFeatures: SparseFeatures {
+    /// For each table, the second derivative of a row's loss along one parameter, for features of size 1.
+    var curvatures: [Float] { get }
+    /// The curvature that the penalty adds along each parameter.
+    var penaltyCurvature: Float { get }
     /// Allocates a copy of the rows for the wide model, whose tables `wide` include the workers' copies of the frequent
     /// features.
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows
+}
+
+extension CopiedFeatures {
+    func makeCopies(_ setup: FrequentSetup) throws(InputError) -> any ModelCopies {
+        try FrequentCopies(of: self, setup)
+    }
+
+    /// The curvature of the mean loss along a parameter in `table`, for one of `FrequentFeatures.weights`.
+    func curvature(in table: Int, weight: Float) -> Float { curvatures[table] * weight + penaltyCurvature }
+}
+
+/// What the layout `frequent` of one run needs.
+struct FrequentSetup {
+    let frequent: FrequentFeatures
+    let model: SharedParameters
+    let workers: Int
+    let period: FrequentPeriod
+    /// Whether workers merge one at a time.
+    let takesTurns: Bool
+    let recordsDelay: Bool
 }
 
 /// A feature of a row, and the value that the row has for it.

@@ -64,7 +64,8 @@ extension RowStepTrainer {
             index: 0, count: min(mostSegments, max(1, Int(rowCount / rows))), stepSize: run.stepSize.during(epoch: 0),
             deadline: deadline, stop: run.stop)
 
-        let widest = run.problem.capabilities.sparseRows?.largestRow.parameters ?? run.model.count
+        let ofRow = run.problem.capabilities.sparseRows?.largestRow.parameters ?? run.model.count
+        let widest = max(ofRow, run.problem.outputCount)
         let ones = try PageBuffer<Float>(count: widest)
         unsafe ones.pointer.update(repeating: 1, count: widest)
         run.model.copyChanges(from: try SharedParameters(count: run.model.count), team: run.team)

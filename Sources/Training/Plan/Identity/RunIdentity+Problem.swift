@@ -22,10 +22,11 @@ extension RunIdentity {
         case let problem as SoftmaxProblem: testChecksum = { problem.test?.checksum }
         case let problem as DenseProblem:
             testChecksum = { problem.test?.checksum }
-            let hidden = problem.network.hidden
-            self[.hidden] = hidden.isEmpty ? nil : hidden.map { "\($0)" }.joined(separator: ",")
-            self[.activation] = hidden.isEmpty ? nil : problem.network.activation.rawValue
-            self[.objective] = problem.network.loss.rawValue
+            add(problem.network)
+        case let problem as SparseNetworkProblem:
+            testChecksum = { problem.test?.checksum }
+            add(problem.network.perceptron)
+            self[.sparse] = ""
         case let problem as RatingsProblem:
             testChecksum = { problem.test?.checksum }
             self[.factors] = "\(problem.shape.factors)"
@@ -36,5 +37,12 @@ extension RunIdentity {
         }
         guard needsDataChecksum else { return }
         self[Self.data] = String(problem.dataChecksum &* 3 &+ (testChecksum() ?? 0) &+ groups, radix: 16)
+    }
+
+    private mutating func add(_ network: MultilayerPerceptron) {
+        let hidden = network.hidden
+        self[.hidden] = hidden.isEmpty ? nil : hidden.map { "\($0)" }.joined(separator: ",")
+        self[.activation] = hidden.isEmpty ? nil : network.activation.rawValue
+        self[.objective] = network.loss.rawValue
     }
 }

@@ -15,6 +15,9 @@ public struct StepRule: Sendable {
     public var weightDecay = 0.0
     /// The largest norm of a worker's minibatch gradient; longer gradients are scaled down to it. Nil for no clipping.
     public var clipNorm: Double?
+    /// For a network on sparse rows: the factor on the gradient of its dense part, which is all but the first layer's
+    /// weights. With plain SGD, that is its step size over the first layer's. Nil for 1.
+    public var denseShare: Double?
     /// The length of the warm-up in epochs, at least 0. During the warm-up, the step size grows linearly from 0 to its
     /// scheduled value.
     public var warmUpEpochs = 0.0
@@ -59,13 +62,14 @@ public struct StepRule: Sendable {
                 keepsRoundingErrors: keepsRoundingErrors))
     }
 
-    /// The record's entries for an optimizer other than `sgd`, and for a warm-up in steps.
+    /// The record's entries for an optimizer other than `sgd`, a dense share, and a warm-up in steps.
     func figures(of algorithm: AlgorithmFacts) -> [AlgorithmFigure] {
         var figures: [AlgorithmFigure] = []
         if optimizer != .sgd && algorithm.canUse(.optimizer) {
             let remark = appliedWeightDecay > 0 ? optimizer.facts.remarkOnWeightDecay : nil
             figures.append(AlgorithmFigure("optimizer", optimizer.description, text: remark, isRemark: true))
         }
+        if let denseShare { figures.append(AlgorithmFigure("denseShare", denseShare)) }
         if warmUpSteps > 0 { figures.append(AlgorithmFigure("warmUpSteps", warmUpSteps)) }
         return figures
     }
@@ -91,6 +95,7 @@ extension StepRule {
         DeclaredSetting(.nesterov, .updates, flag: \.stepRule.isNesterov),
         DeclaredSetting(.weightDecay, .updates, off: 0, number: \.stepRule.weightDecay),
         DeclaredSetting(.clipGradient, .updates, number: \.stepRule.clipNorm),
+        DeclaredSetting(.denseShare, .updates, off: 1, number: \.stepRule.denseShare),
         DeclaredSetting(.warmUp, .course, off: 0, number: \.stepRule.warmUpEpochs),
         DeclaredSetting(.warmUpSteps, .course, off: 0, count: \.stepRule.warmUpSteps)
             .limited(to: [.warmUp], isForAll: true),

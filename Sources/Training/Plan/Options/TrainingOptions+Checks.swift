@@ -61,6 +61,9 @@ extension TrainingOptions {
         try require(
             decay >= 0 && Float(decay).isFinite, .weightDecay, decay, "at least 0, finite as a float")
         try require(
+            own.denseShare.map { $0 > 0 && Float($0).isNormal } ?? true, .denseShare, own.denseShare ?? 0,
+            "a number above 0")
+        try require(
             own.clipNorm.map { $0 > 0 && $0.isFinite } ?? true, .clipGradient, own.clipNorm ?? 0,
             "above 0")
         let warmUp = own.warmUpEpochs

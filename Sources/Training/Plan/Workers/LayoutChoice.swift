@@ -41,6 +41,11 @@ extension LayoutChoice {
             }
             self.init(frequent: estimate, workers: workers.count)
         case .perCore, .perCache, .perNode:
+            guard problem.hasReplicas else {
+                throw InputError(
+                    at: .algorithm, found: "layout=\(layout.rawValue) for \(problem.summary.objective)",
+                    expected: "layout=shared or layout=frequent: only linear models and ratings have replicas")
+            }
             let byCache = Dictionary(
                 grouping: layout == .perNode ? [] : workers.filter { $0.cache != nil }, by: \.cache)
             let caches = byCache.values.map { $0.compactMap(\.cpu) }
@@ -77,6 +82,8 @@ extension LayoutChoice {
                 try self.init(layout, run, problem, on: placement)
             }
             reason = reason ?? estimated
+        } else if !problem.hasReplicas {
+            self.init(copies: nil, reason: "workers have no rows of their own")
         } else if !LayoutEstimate.suitsReplicas(problem, workers: workers) {
             self.init(copies: nil, reason: "replicas of \(problem.parameterCount) parameters would cost too much")
         } else {

@@ -95,7 +95,9 @@ final class LayoutEstimate {
     /// Whether a replica for each worker fits into memory, and takes less time to merge than to train.
     static func suitsReplicas(_ problem: any InPlaceProblem, workers: Int) -> Bool {
         let bytes = problem.parameterCount.multiplied(by: 8 * workers)
-        guard bytes <= max(maxReplicaBytes, 8 * problem.summary.train.nonzeros) else { return false }
+        guard problem.hasReplicas, bytes <= max(maxReplicaBytes, 8 * problem.summary.train.nonzeros) else {
+            return false
+        }
         return !problem.hasSparseSteps || mergingSecondsPerRow(problem, workers: workers) < rowSeconds(problem)
     }
 

@@ -13,7 +13,7 @@ struct ModelPasses {
     init(_ plan: RankPlan, _ workers: [RankWorker]) {
         self.plan = plan
         let computing = workers.filter { !$0.minibatches.samplers.isEmpty }
-        passes = computing.reduce(0) { $0 + $1.minibatches.passes + ($1.sparse?.rescalings ?? 0) }
+        passes = computing.reduce(0) { $0 + $1.passes }
         minibatches = computing.flatMap(\.minibatches.samplers).reduce(0) { $0 + Int($1.minibatch.step) + 1 }
     }
 

@@ -16,6 +16,7 @@ extension Hogwild: LoggedAlgorithm {
         case .linear(let step): unsafe run(step)
         case .softmax(let step): run(step)
         case .dense(let step): run(step)
+        case .network(let step): run(step)
         case .rating(let step): run(step)
         case .weighted(let step): run(step)
         }

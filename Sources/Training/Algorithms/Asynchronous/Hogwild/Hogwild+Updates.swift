@@ -89,6 +89,7 @@ extension Hogwild: TwinnedInPlace {
                 case .linear(let step): return unsafe update(step)
                 case .softmax(let step): return update(step)
                 case .dense(let step): return update(step)
+                case .network(let step): return update(step)
                 case .rating(let step): return update(step)
                 case .weighted(let step): return update(step)
                 }

@@ -40,7 +40,7 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
         settings: [
             SettingFacts(
                 "layout", default: "auto",
-                "`shared`: one model; `frequent`: each worker merges its own copy of the frequent features; `per-core`, `per-cache`, `per-node`: replicas of the whole model; `auto`: the fastest by a trial or an estimate"
+                "`shared`: one model; `frequent`: each worker merges its own copy of the frequent features, or for a network its own changes of these and of the dense part; `per-core`, `per-cache`, `per-node`: replicas of the whole model; `auto`: the fastest by a trial or an estimate"
             ),
             SettingFacts(
                 "merge", default: nil,
@@ -124,7 +124,8 @@ extension Hogwild: GradientComparing, SharingOneModel {
         func remedy(_ layout: HogwildLayout, unshared: String?) -> SharingRemedy {
             SharingRemedy(algorithm: Algorithm(Self.self, settings: "layout=\(layout.rawValue)"), unshared: unshared)
         }
-        var remedies = problem.sparseFeatures == nil ? [] : [remedy(.frequent, unshared: "frequent features")]
+        let unshared = problem.hasReplicas ? "frequent features" : "dense part and frequent features"
+        var remedies = problem.sparseFeatures == nil ? [] : [remedy(.frequent, unshared: unshared)]
         if LayoutEstimate.suitsReplicas(problem, workers: run.workers) {
             remedies.append(remedy(.perCore, unshared: nil))
         }

@@ -16,7 +16,7 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
     private let hogwild: Hogwild
     var choice: LayoutChoice
     /// The workers' copies of the frequent features; nil in other layouts.
-    private var frequent: FrequentCopies?
+    private var frequent: (any ModelCopies)?
     /// The layout of the run; nil before the first epoch is prepared.
     private(set) var layoutRecord: RunRecord.Layout?
 
@@ -29,8 +29,8 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
             let isSkewed = run.problem.hasDominantClass
             let mayCollide =
                 run.team.count > min(Self.maxWorkersWithoutTurns, CoreDistances(run.team.placement).perCache)
-            frequent = try FrequentCopies(
-                features, of: run.model, workers: run.team.count,
+            let setup = FrequentSetup(
+                frequent: features, model: run.model, workers: run.team.count,
                 period: FrequentPeriod(
                     rows: run.problem.rowCount, workers: run.team.count, given: algorithm.mergeRows,
                     startsShort: isSkewed),
@@ -38,6 +38,7 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
                 // merge one at a time.
                 takesTurns: isSkewed && mayCollide,
                 recordsDelay: run.plan.options.staleness != .off)
+            frequent = try features.source.makeCopies(setup)
         case nil: break
         }
         try super.init(algorithm, run)
@@ -61,9 +62,8 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
             layout.name = HogwildLayout.frequent.rawValue
             layout.replicas = workers.count
             layout.frequentFeatures = features.features.count
-            // In this layout only the rare features are stale, and their curvature is small. So choose the step size
-            // for a staleness of 0.
-            stepSizeOverride = try run.plan.resolvedStepSize(staleness: 0)
+            // The curvature of the rare features is small, so their staleness does not limit the step size.
+            if frequent!.removesStaleness { stepSizeOverride = try run.plan.resolvedStepSize(staleness: 0) }
             return try seconds + use(frequent!)
         case nil: return seconds
         }

@@ -55,7 +55,9 @@ import Testing
         #expect(outcome.code == 0 && outcome.errors.contains("read as sparse rows"), "\(outcome.errors)")
     }
 
-    @Test(arguments: [("--sparse --hidden 4", "dense rows"), ("--hash 0", "--hash"), ("--no-intercept", "--sparse")])
+    @Test(arguments: [
+        ("--sparse --hidden 4 --no-intercept", "network"), ("--hash 0", "--hash"), ("--no-intercept", "--sparse"),
+    ])
     func `options that do not suit the rows are refused`(options: String, words: String) throws {
         try workspace.write("log.tsv", log(0..<20))
         try expectRefusal("train log.tsv --label 1 \(options)", in: workspace, [words])

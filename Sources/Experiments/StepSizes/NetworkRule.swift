@@ -1,0 +1,70 @@
+// The pilot's rule for a network on sparse rows that is updated in place. Runs on the main thread.
+
+internal import Measurement
+internal import Training
+
+/// Finds the best step size of the table. Then it moves the dense share in steps of 4 as long as that lowers the held-out
+/// loss, with the best step size for each share.
+struct NetworkRule: PilotRule {
+    /// The sample is an eighth of the rows, within these limits. A network needs more rows than a linear model to show
+    /// what its rare features gain.
+    private static let sampleRows = 20_000.0...50_000.0
+    private static let shares = 0x1p-10...1.0
+    /// Another share must lower the loss by this part of the loss of a constant prediction.
+    private static let leastGain = 0.002
+
+    let problem: SparseNetworkProblem
+    /// False if the user has given the dense share.
+    let choosesShare: Bool
+
+    /// The best step size for one share.
+    private struct Best {
+        var setup: StepLadder.Setup
+        let loss: Double
+        let constantLoss: Double
+        var share: Double? { setup.request.options.stepRule.denseShare }
+    }
+
+    func search(_ setup: StepLadder.Setup) throws -> PilotResult {
+        let share = problem.usualShare(within: Self.sampleRows)
+        guard let sample = try problem.compactSample(share: share, isShuffled: setup.shufflesOnce)?.problem else {
+            return PilotResult()
+        }
+        var result = PilotResult()
+        guard var best = try climb(setup.afterShuffle, on: sample, &result) else { return PilotResult() }
+        let first = best.share
+        for factor in choosesShare ? [0.25, 4] : [] where best.share == first {
+            while let share = best.share.map({ $0 * factor }), Self.shares.contains(share) {
+                var other = best.setup
+                other.request.options.stepRule.denseShare = share
+                guard let found = try climb(other, on: sample, &result),
+                    found.loss < best.loss - Self.leastGain * best.constantLoss
+                else { break }
+                best = found
+            }
+        }
+        result.stepSize = best.setup.request.options.stepSize.start
+        result.denseShare = choosesShare ? best.share : nil
+        return result
+    }
+
+    /// Walks up from the step size of `setup`, or else down. Adds the trials to `result`.
+    private func climb(_ setup: StepLadder.Setup, on sample: SparseNetworkProblem, _ result: inout PilotResult) throws
+        -> Best?
+    {
+        let order = [0, 1] + StepLadder.downwards + StepLadder.upwards.dropFirst()
+        guard !setup.stop.isRequested, let ladder = StepLadder(setup, on: sample, order: order) else { return nil }
+        let higher = try ladder.best(along: StepLadder.upwards, whileImproving: true)
+        let rung = higher > 0 ? higher : try ladder.best(along: StepLadder.downwards, whileImproving: true)
+        let found = ladder.result(choosing: rung)
+        result.rows = found.rows
+        for var trial in found.trials {
+            trial.denseShare = choosesShare ? setup.request.options.stepRule.denseShare : nil
+            result.trials.append(trial)
+        }
+        guard let loss = try ladder.loss(at: rung) else { return nil }
+        var best = Best(setup: setup, loss: loss, constantLoss: ladder.constantLoss)
+        if let size = found.stepSize { best.setup.request.options.stepSize.start = size }
+        return best
+    }
+}

@@ -1,0 +1,126 @@
+internal import DataRows
+internal import Kernels
+internal import Platform
+
+/// Multiplies all rows of a data set with a table that has `width` parameters for each feature. That is a whole softmax
+/// regression, or the first layer of a network. The biases, if there are any, follow the table.
+///
+/// All sums are in an order that depends only on the data, so the results have the same bits with any number of workers.
+struct TableProducts {
+    /// Number of rows per worker whose sums are in memory at once.
+    static let blockRows = 256
+    /// To compute a gradient, the workers divide the features into at least this many ranges.
+    private static let shares = 16
+
+    let data: SparseDataset
+    /// The table's number of features. If a row has further features, they count as 0.
+    let features: Int
+    let width: Int
+    let hasBiases: Bool
+    let team: WorkerTeam
+
+    /// Divides all rows, or a sample of them, into ranges of at most `blockRows`.
+    func blocks(onSample: Bool = false) -> [Range<Int>] {
+        let all = stride(from: 0, to: data.rowCount, by: Self.blockRows).map {
+            $0..<min(data.rowCount, $0 + Self.blockRows)
+        }
+        return onSample ? all.map(SampledRows.head) : all
+    }
+
+    /// Runs `body` for each of these `blocks`, with the `width` sums of each of its rows. The workers share the blocks.
+    func forEachBlock(
+        _ ranges: [Range<Int>], _ parameters: Span<Float>,
+        _ body: @Sendable (_ block: Int, _ rows: Range<Int>, _ sums: UnsafeMutablePointer<Float>) -> Void
+    ) {
+        let rows = unsafe data.rows
+        let (features, width, hasBiases) = (features, width, hasBiases)
+        let prefetches = CoreCache.isExceeded(byParameters: parameters.count)
+        let length = max(1, data.blockRows / width / max(1, ranges.first?.count ?? 1))
+        let mayExceed = data.featureCount > features
+        unsafe parameters.withUnsafeBufferPointer { parameters in
+            let x = unsafe SendablePointer(UnsafeMutablePointer(mutating: parameters.baseAddress!))
+            team.forEachBlock(of: ranges.count, length: length) { blocks in
+                let sums = UnsafeMutablePointer<Float>.allocate(capacity: Self.blockRows * width)
+                defer { unsafe sums.deallocate() }
+                let model = unsafe atomics(x.pointer)
+                for block in blocks {
+                    let range = ranges[block]
+                    for (place, row) in range.enumerated() {
+                        if prefetches, row + weightPrefetchRows < range.upperBound {
+                            let later = unsafe rows.rowOffsets + row + weightPrefetchRows
+                            unsafe prefetchWeights(
+                                x.pointer, rows.indices + later[0], later[1] - later[0], classes: width)
+                        }
+                        let own = unsafe sums + place * width
+                        if hasBiases {
+                            unsafe own.update(from: x.pointer + features * width, count: width)
+                        } else {
+                            unsafe own.update(repeating: 0, count: width)
+                        }
+                        let start = unsafe rows.rowOffsets[row]
+                        var count = unsafe rows.rowOffsets[row + 1] - start
+                        while mayExceed && count > 0, unsafe Int(rows.indices[start + count - 1]) >= features {
+                            count -= 1
+                        }
+                        unsafe addClassProducts(
+                            to: own, model, isShared: false, rows.indices + start, rows.values + start, count,
+                            classes: width)
+                    }
+                    unsafe body(block, range, sums)
+                }
+            }
+        }
+        withExtendedLifetime(data) {}
+    }
+
+    /// Writes the table's part of the mean gradient, with the penalty, to the start of `gradient`. `derivatives` has
+    /// those of each row's loss along its `width` sums.
+    func writeGradient(
+        from derivatives: UnsafeMutablePointer<Float>, l2: Double, at parameters: Span<Float>,
+        to gradient: inout [Double]
+    ) {
+        precondition(gradient.count == parameters.count, "\(gradient.count) coordinates for \(parameters.count)")
+        precondition(data.featureCount <= features, "\(data.featureCount) features, the model has \(features)")
+        let rows = unsafe data.rows
+        let mean = 1 / Double(max(1, data.rowCount))
+        let (features, width) = (features, width)
+        let shares = max(Self.shares, team.count)
+        let source = unsafe SendablePointer(derivatives)
+        unsafe parameters.withUnsafeBufferPointer { parameters in
+            let x = unsafe SendablePointer(UnsafeMutablePointer(mutating: parameters.baseAddress!))
+            unsafe gradient.withUnsafeMutableBufferPointer { gradient in
+                let target = unsafe SendablePointer(gradient.baseAddress!)
+                team.forEachBlock(of: shares, length: width * data.rowCount > data.blockRows ? 1 : shares) { own in
+                    // Each coordinate is summed in the order of the rows.
+                    for share in own {
+                        let window = features * share / shares..<features * (share + 1) / shares
+                        let sums = unsafe target.pointer
+                        unsafe (sums + window.lowerBound * width).update(repeating: 0, count: window.count * width)
+                        unsafe addGradients(rows, of: window, source.pointer, classes: width, into: sums)
+                        for j in window.lowerBound * width..<window.upperBound * width {
+                            unsafe sums[j] = mean * sums[j] + l2 * Double(x.pointer[j])
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// For each row, each feature j in `window` and each class k, adds (the row's derivative for k) * (its value of j) to
+/// sums[j * classes + k].
+private func addGradients(
+    _ rows: CSRRows, of window: Range<Int>, _ derivatives: UnsafePointer<Float>, classes: Int,
+    into sums: UnsafeMutablePointer<Double>
+) {
+    for row in 0..<(unsafe rows.rowCount) {
+        let end = unsafe rows.rowOffsets[row + 1]
+        var i = unsafe rows.firstNonzero(from: window.lowerBound, in: rows.rowOffsets[row]..<end)
+        while i < end, unsafe Int(rows.indices[i]) < window.upperBound {
+            unsafe addScaled(
+                into: sums + Int(rows.indices[i]) * classes, derivatives + row * classes,
+                scale: Double(rows.values[i]), count: classes)
+            i += 1
+        }
+    }
+}

@@ -1,0 +1,128 @@
+// Decides when one worker merges its changes in the layout `frequent`, and records their delay. Runs on the worker's
+// thread. The coordinator reads the state between segments.
+
+internal import Kernels
+internal import Measurement
+internal import Platform
+internal import Synchronization
+
+/// The changes that a worker keeps to itself for some rows. `rowStep` is the step size per row.
+protocol PrivateChanges: AnyObject {
+    /// Begins a segment.
+    func begin()
+    /// Merges the changes of `rows` rows.
+    func merge(rows: Int, rowStep: Double)
+    /// Ends a segment, in which the changes of `rows` rows are not merged yet.
+    func finish(rows: Int, rowStep: Double)
+    /// The longest period in rows that is stable. Default: any.
+    func mostRows(atRowStep rowStep: Double) -> Int
+}
+
+extension PrivateChanges {
+    func mostRows(atRowStep rowStep: Double) -> Int { .max }
+}
+
+/// Merges a worker's `PrivateChanges` periodically.
+@safe final class MergeSchedule: WorkerCopy {
+    /// What the schedules of all workers have in common. It must outlive them.
+    final class Shared: Sendable {
+        fileprivate let period: FrequentPeriod
+        fileprivate let recordsDelay: Bool
+        /// The number of updates that all workers have merged. Relaxed: it publishes no other data.
+        fileprivate let merged = PaddedCounter()
+
+        init(_ setup: FrequentSetup) {
+            period = setup.period
+            recordsDelay = setup.recordsDelay
+        }
+    }
+
+    private let changes: any PrivateChanges
+    /// Nil if the merge delay is not recorded. With a strong reference, all workers would contend for its count.
+    private let counter: Unmanaged<Shared>?
+    private let period: FrequentPeriod
+    private let rank: Int
+    private let workers: Int
+    private let rowsPerUpdate: Int
+    private let clock = StampClock.best
+    /// The largest step size per row so far.
+    private var firstStep = 0.0
+    /// The current step size per row.
+    private var rowStep = 0.0
+    private var updatesUnmerged = 0
+    private var rowsMerged = 0
+    /// The count of merged updates when this worker last merged.
+    private var seen: UInt64 = 0
+    /// When the last merge ended, or the segment began.
+    private var begin: UInt64 = 0
+    private(set) var updatesUntilMerge = 0
+    private(set) var tally = MergeTally()
+    let staleness: StalenessRecorder
+
+    var isAlone: Bool { false }
+    var lineMarks: LineMarks? { nil }
+    var delayedBy: [UInt64]? { nil }
+
+    init(_ changes: any PrivateChanges, of worker: SharedWorker, _ shared: Shared) {
+        self.changes = changes
+        rank = worker.rank
+        workers = worker.workers
+        rowsPerUpdate = worker.batchSize
+        period = shared.period
+        staleness = worker.staleness
+        unsafe counter = shared.recordsDelay ? .passUnretained(shared) : nil
+    }
+
+    func begin(stepSize: Double) {
+        begin = clock.now()
+        changes.begin()
+        seen = unsafe counter?._withUnsafeGuaranteedRef { $0.merged.value.load(ordering: .relaxed) } ?? 0
+        plan(stepSize)
+        // Stagger the first merges, so that workers do not all merge at once.
+        updatesUntilMerge = max(1, updatesUntilMerge * (rank + 1) / workers)
+    }
+
+    private func plan(_ stepSize: Double) {
+        firstStep = max(firstStep, stepSize)
+        rowStep = stepSize
+        updatesUnmerged = 0
+        var rows = min(period.rows(atShareOfFirstStep: stepSize / firstStep), period.mostRows(after: rowsMerged))
+        if !period.isFixed { rows = min(rows, changes.mostRows(atRowStep: stepSize)) }
+        updatesUntilMerge = max(1, rows / rowsPerUpdate)
+        tally.rowsBetween = updatesUntilMerge * rowsPerUpdate
+    }
+
+    func count(_ updates: Int) {
+        updatesUntilMerge &-= updates
+        updatesUnmerged &+= updates
+    }
+
+    func merge(updates: UInt64, stepSize: Double) {
+        let start = clock.now()
+        changes.merge(rows: updatesUnmerged * rowsPerUpdate, rowStep: rowStep)
+        countMerged()
+        let end = clock.now()
+        tally.merges += 1
+        tally.ticks.merging &+= end &- start
+        tally.ticks.training &+= start &- begin
+        begin = end
+        plan(stepSize)
+    }
+
+    func finish(updates: UInt64) {
+        changes.finish(rows: updatesUnmerged * rowsPerUpdate, rowStep: rowStep)
+        countMerged()
+        tally.ticks.training &+= clock.now() &- begin
+    }
+
+    private func countMerged() {
+        rowsMerged += updatesUnmerged * rowsPerUpdate
+        guard let counter = unsafe counter, updatesUnmerged > 0 else { return }
+        let own = UInt64(updatesUnmerged)
+        let before = unsafe counter._withUnsafeGuaranteedRef {
+            $0.merged.value.wrappingAdd(own, ordering: .relaxed).oldValue
+        }
+        staleness.record(before &- seen, count: own)
+        seen = before &+ own
+    }
+}

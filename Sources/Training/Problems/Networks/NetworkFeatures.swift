@@ -1,0 +1,32 @@
+// Describes the features of a network on sparse rows, as hogwild's layout `frequent` needs them. All workers share one
+// instance.
+
+internal import DataRows
+internal import Losses
+internal import Platform
+
+/// The features of the table. The dense part counts as further features, which every row has.
+struct NetworkFeatures: SparseFeatures {
+    let problem: SparseNetworkProblem
+
+    var tables: FeatureTables {
+        FeatureTables(features: problem.parameterCount / problem.network.width, widths: [problem.network.width])
+    }
+
+    var intercept: UInt32? { nil }
+
+    func append(row: Int, to entries: inout [FeatureEntry]) {
+        problem.train.append(row: row, to: &entries)
+        for feature in problem.network.features..<problem.parameterCount / problem.network.width {
+            entries.append(FeatureEntry(feature: UInt32(feature), value: 1))
+        }
+    }
+
+    func name(of features: ClosedRange<UInt32>) -> String {
+        features.upperBound < problem.network.features ? problem.train.name(of: features) : "the dense part"
+    }
+
+    func makeCopies(_ setup: FrequentSetup) throws(InputError) -> any ModelCopies {
+        try SummedChanges(of: problem, setup)
+    }
+}

@@ -1,0 +1,43 @@
+import Measurement
+import Platform
+import Testing
+
+@testable import Training
+
+/// A network on sparse rows that more workers than cores change. These tests also run under ThreadSanitizer.
+@Suite struct SparseNetworkConcurrencyTests {
+    @Test(arguments: [
+        ("hogwild:layout=shared", 0), ("hogwild:atomic=yes", 0.001), ("hogwild:layout=frequent", 0),
+        ("hogwild:layout=frequent,merge=3", 0.001), ("asgd", 0), ("gradient-aggregation", 0),
+    ])
+    func `five workers learn as well as one`(algorithm: String, l2: Double) throws {
+        let problem = try sparseNetwork(rows: 1_000, features: 500, hidden: [8], l2: l2)
+        func run(_ algorithm: String, workers: Int) throws -> RunRecord {
+            var options = TrainingOptions(try Algorithm.list(parsing: algorithm)[0])
+            options.batchSize = 1
+            options.epochs = 3
+            // The mean of five gradients needs five times the step.
+            options.stepSize = StepSize(algorithm == "gradient-aggregation" ? 0.1 : 0.02)
+            options.stepRule.denseShare = 0.25
+            return try trainingRun(problem, workers: workers, options).run().record
+        }
+        let alone = try run("sgd", workers: 1).points
+        let record = try run(algorithm, workers: 5)
+        let (start, loss) = (alone[0].loss, alone.last!.loss)
+        #expect(loss < 0.8 * start && abs(record.points.last!.loss - loss) < 0.15 * (start - loss))
+        let sums = algorithm.contains("frequent")
+        #expect((record.staleness.counts == .mergeDelay) == sums)
+        if sums { #expect(record.staleness.all.count == 3_000) }
+    }
+
+    @Test func `workers merge their sums more often at a larger step size`() throws {
+        let problem = try sparseNetwork(
+            rows: 4_000, features: 500, classes: 2, hidden: [8], activation: .relu)
+        let merges = try [0.001, 0.1].map { size in
+            var options = TrainingOptions(try Algorithm.list(parsing: "hogwild:layout=frequent")[0])
+            (options.batchSize, options.epochs, options.stepSize) = (1, 1, StepSize(size))
+            return try #require(trainingRun(problem, workers: 2, options).run().record.layout?.merges)
+        }
+        #expect(merges[1] > 4 * merges[0])
+    }
+}
