@@ -73,6 +73,7 @@ func read(_ pointer: UnsafePointer<relaxed_additions>, into problem: inout Hoste
         }
     }
     problem?.dropsLast = unsafe given.drops_last != 0
+    problem?.listsGradients = unsafe given.lists_gradients != 0
     problem?.reportsPoints = unsafe given.reports_points != 0
     if unsafe given.shapes != nil, let count = problem?.start.count {
         problem?.shapes = unsafe try shapes(Array(buffer(given.shapes, count: given.shape_count, "shapes")), of: count)

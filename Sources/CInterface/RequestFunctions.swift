@@ -22,6 +22,15 @@ public func replyWithGradient(_ handle: UInt64, _ id: UInt64) -> Int32 {
     perform { try Job.open[handle].queue.reply(to: id, with: .gradient) }
 }
 
+@_cdecl("relaxed_list_gradient")
+public func listGradient(_ handle: UInt64, _ id: UInt64, _ ranges: UnsafePointer<Int64>?, _ count: Int64) -> Int32 {
+    perform {
+        let queue = try Job.open[handle].queue
+        let count = try checked(count, in: 0...Int(Int32.max) / 2, "the number of ranges")
+        unsafe try queue.list(buffer(ranges, count: 2 * count, "ranges"), for: id)
+    }
+}
+
 @_cdecl("relaxed_reply_and_next")
 public func replyAndTakeNext(
     _ handle: UInt64, _ rank: Int32, _ seconds: Double, _ request: UnsafeMutablePointer<relaxed_request>?

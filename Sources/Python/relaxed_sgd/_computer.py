@@ -81,6 +81,18 @@ class Computer(Protocol):
         """Forgets the last run and its vectors."""
 
 
+class ListingComputer(Computer, Protocol):
+    """The `Computer` of a problem with `_lists_gradients`."""
+
+    def listed_gradient(
+        self, x: Floats, minibatch: Minibatch, zeros: Floats, state: RunState
+    ) -> Indices | None:
+        """Like `gradient`, at the cost of its nonzeros.
+
+        Returns the first index and the length of each written range, or None for all.
+        """
+
+
 class WorkerModel(Protocol):
     """A model on the vectors of one worker, whose loop may use and change it."""
 

@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 
 from . import _library as c
-from ._arrays import Floats
+from ._arrays import Floats, Indices
 from ._computer import Figures
 from ._keywords import respell
 from ._own.part import Answer, Part
@@ -72,6 +72,7 @@ class Job:
             if problem._owners is not None:
                 additions.owners = problem._owners.ctypes.data
             additions.drops_last = problem._drops_last
+            additions.lists_gradients = problem._lists_gradients
             shapes = np.array(
                 [n for shape in problem._shapes for n in (len(shape), *shape)], np.int64
             )
@@ -113,6 +114,11 @@ class Job:
         return c.check(
             self._library.relaxed_next_request(self._handle, rank, seconds, request)
         )
+
+    def list_gradient(self, request: c.CRequest, ranges: Indices) -> None:
+        """Says what was written. Each row of `ranges` has a first index and a length."""
+        call = self._library.relaxed_list_gradient
+        c.check(call(self._handle, request.id, ranges.ctypes.data, len(ranges)))
 
     def reply_and_take(self, rank: int, seconds: float, request: c.CRequest) -> int:
         """Reports that the gradient of `request` is written, then takes the next one."""

@@ -137,6 +137,7 @@ class CAdditions(ctypes.Structure):
         ("fingerprint", c_char_p),
         ("follows_runs", c_int32),
         ("model_folder", c_char_p),
+        ("lists_gradients", c_int32),
     )
 
 
@@ -192,6 +193,7 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     "run_parameters": (_HANDLE, c_int64, c_void_p, c_int64),
     "next_request": (_HANDLE, c_int32, c_double, POINTER(CRequest)),
     "reply_gradient": (_HANDLE, c_uint64),
+    "list_gradient": (_HANDLE, c_uint64, c_void_p, c_int64),
     "reply_and_next": (_HANDLE, c_int32, c_double, POINTER(CRequest)),
     "reply_figures": (_HANDLE, c_uint64, c_int, _STRINGS, POINTER(c_double)),
     "request_call": (_HANDLE, c_uint64, POINTER(CCall)),

@@ -119,6 +119,11 @@ class Problem:
         sizes = f"{self._x0.size:,} parameters, {self._rows:,} rows"
         return f"<{type(self).__name__} {self._name}: {sizes}>"
 
+    @property
+    def _lists_gradients(self) -> bool:
+        """Whether gradients are sparse, and `_computer` returns a `ListingComputer`."""
+        return False
+
     def _labels(self) -> Floats | None:
         return self._given_labels
 

@@ -10,13 +10,14 @@ import json
 import sys
 import threading
 from collections.abc import Callable
+from typing import cast
 
 import numpy as np
 
 from . import _library as c
 from . import _processes, _threads
 from ._arrays import Floats
-from ._computer import Minibatch
+from ._computer import ListingComputer, Minibatch
 from ._job import POLL_SECONDS, Job
 from ._own import awaits
 from ._own.algorithm import OwnAlgorithm
@@ -85,6 +86,7 @@ class _Server:
         self._computer = (
             None if problem is None else problem._computer(is_alone=is_alone)
         )
+        self._lists_gradients = problem is not None and problem._lists_gradients
         self._serial = 0
         self._views: dict[tuple[int, int], tuple[Floats, Floats]] = {}
         self._own: tuple[Floats, Floats] | None = None
@@ -143,7 +145,13 @@ class _Server:
                 and (number := running.round())
             ):
                 session.problem._begin_round(number, state)
-            (own or computer).gradient(x, minibatch, out, state)
+            if own is None and self._lists_gradients:
+                lister = cast("ListingComputer", computer)
+                ranges = lister.listed_gradient(x, minibatch, out, state)
+                if ranges is not None:
+                    job.list_gradient(request, ranges)
+            else:
+                (own or computer).gradient(x, minibatch, out, state)
             session.observer.gradient(request)
         else:
             # Use our own buffers, because the library cannot keep this request's memory

@@ -27,6 +27,9 @@ class TorchProblem(Problem):
     whole is in training mode. Unused parameters have the gradient 0, so weight decay
     still shrinks them. Dropout and augmentation get a seed for each minibatch.
 
+    With sparse gradients, as from `EmbeddingBag(sparse=True)`, a step of hogwild costs only
+    its rows of the table. The model then reads the shared parameters while others write them.
+
     Accuracy is reported if the loss makes exactly one call to a classification loss of
     PyTorch, and the targets are classes.
 
@@ -176,6 +179,10 @@ class TorchProblem(Problem):
             getattr(parameters, "_snapshot", None),
             SHARED if client is None else self._clients.index(client),
         )
+
+    @property
+    def _lists_gradients(self) -> bool:
+        return bool(self._objective.tables)
 
     def _labels(self) -> Floats | None:
         # Targets that are sequences or vectors give no labels. That is fine for the

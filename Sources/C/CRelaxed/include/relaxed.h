@@ -218,6 +218,10 @@ int relaxed_next_request(relaxed_job job, int32_t rank, double seconds, relaxed_
 /// `relaxed_job_cancel`, this releases a request of any kind without reading its answer.
 int relaxed_reply_gradient(relaxed_job job, uint64_t id);
 
+/// With `lists_gradients`: says which floats of the gradient you have written. Call it once, before the reply. Otherwise
+/// all floats count. `ranges` has `count` pairs of a first index and a length. They may overlap.
+int relaxed_list_gradient(relaxed_job job, uint64_t id, const int64_t *ranges, int64_t count);
+
 /// Calls `relaxed_reply_gradient` for `request->id`, then `relaxed_next_request`. It saves one call in languages whose
 /// calls to C are slow.
 int relaxed_reply_and_next(relaxed_job job, int32_t rank, double seconds, relaxed_request *request);
@@ -338,6 +342,10 @@ typedef struct relaxed_additions {
     /// For a built-in model: a folder that gets a file for `predict` from each run that has not diverged. The file's name
     /// is the run's index in the plan, counted from 0. It is complete before the run's RELAXED_FINISHED.
     const char *model_folder;
+    /// Whether the problem's gradients are sparse. Each RELAXED_GRADIENT then comes with a `gradient` of zeros, and you
+    /// say with `relaxed_list_gradient` what you have written. A step of hogwild then costs only that. Its `x` is the
+    /// shared model itself, which other workers change while you read it.
+    int32_t lists_gradients;
 } relaxed_additions;
 
 /// Like `relaxed_job_start`, with additional inputs. If such a job is cancelled during a run of your problem, that run

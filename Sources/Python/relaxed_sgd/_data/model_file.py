@@ -56,6 +56,18 @@ class ModelFile:
     def linear(self) -> Linear:
         raise NotImplementedError
 
+    def _read_trailer(self, lines: list[str], labels: list[str]) -> None:
+        """Reads how sparse rows were prepared. `labels` are those of the classes."""
+        notes = dict(line.split(" ", 1) for line in lines)
+        self._first_feature = 0 if "features" in notes else 1
+        self._table = json.loads(notes.get("table", "{}"))
+        self.reading = json.loads(notes.get("preparation", "{}")).get("reading", {})
+        self.label = self._table.get("label")
+        if self._table:
+            self.columns = [own["name"] for own in self._table["columns"]]
+        names = self._table.get("classNames")
+        self.classes = [names[int(label)] for label in labels] if names else labels
+
 
 def _logarithm(name: str) -> str:
     return f"log({name})"
@@ -78,6 +90,9 @@ class _SafeTensors(ModelFile):
                 for own in self._inputs
             )
             self.columns = list(dict.fromkeys(sources))
+        if "sparse-rows" in facts:
+            lines = ("\n" + facts["sparse-rows"]).split("\n# ")[1:]
+            self._read_trailer(lines, self.classes)
 
     @property
     def has_ratings(self) -> bool:
@@ -116,21 +131,13 @@ class _LibLinear(ModelFile):
         lines = filter(None, map(str.split, head.decode("utf-8-sig").splitlines()))
         self._head = {key: values for key, *values in lines}
         self._weights, *trailer = (b"\n" + body).split(b"\n# ")
-        notes = dict(line.decode().split(" ", 1) for line in trailer)
-        self._first_feature = 0 if "features" in notes else 1
-        self._table = json.loads(notes.get("table", "{}"))
-        self.reading = json.loads(notes.get("preparation", "{}")).get("reading", {})
-        self.label = self._table.get("label")
-        if self._table:
-            self.columns = [own["name"] for own in self._table["columns"]]
         solver = self._head["solver_type"][0]
         labels = [] if "SVR" in solver else self._head["label"]
         # A binary model has one score, which is that of its first label.
         is_binary = len(labels) == 2 and solver != "MCSVM_CS"
         labels = labels[::-1] if is_binary else labels
         self._scores = 1 if is_binary else max(1, len(labels))
-        names = self._table.get("classNames")
-        self.classes = [names[int(label)] for label in labels] if names else labels
+        self._read_trailer([line.decode() for line in trailer], labels)
 
     def linear(self) -> Linear:
         if "hashedFeatures" in self._table:

@@ -10,13 +10,14 @@ import numpy as np
 import torch
 
 from .. import _randomness as randomness
-from .._arrays import Floats, as_numpy
+from .._arrays import Floats, Indices, as_numpy
 from .._computer import Figures, Minibatch, RunState
 from . import buffers
 from .evaluation import COUPLED_ROWS, MOST_JOINED_ROWS, UNKNOWN_WEIGHTS, Joined
 from .objective import Objective
 from .replica import Replica
 from .rows import Batch
+from .tables import listed
 
 
 def gradient_at(objective: Objective, x: Any, indices: Any) -> Floats:
@@ -63,6 +64,22 @@ class TorchComputer:
             self._bind(x, out)
         # numpy fills bytes faster than floats.
         out.view(np.uint8).fill(0)
+        self._add_gradient(minibatch, out, state)
+
+    def listed_gradient(
+        self, x: Floats, minibatch: Minibatch, zeros: Floats, state: RunState
+    ) -> Indices | None:
+        self._bind(x, zeros)
+        if len(minibatch.indices) > self._objective.max_rows:
+            self._add_gradient(minibatch, zeros, state)
+            return None
+        return listed(
+            self._replica.parameters,
+            self._objective.tables,
+            lambda: self._add_gradient(minibatch, zeros, state),
+        )
+
+    def _add_gradient(self, minibatch: Minibatch, out: Floats, state: RunState) -> None:
         objective, rank = self._objective, minibatch.rank
         is_new_round = state.common is not None and rank not in state.workers
         if objective.tracked and (is_new_round or not self._is_attached):

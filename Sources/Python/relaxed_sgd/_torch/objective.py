@@ -78,7 +78,8 @@ class Objective:
         trial = self._replica_at(self.x0.copy())
         before = buffers.cloned(trial.model.named_buffers())
         with torch.enable_grad():
-            self.draws, row_bytes = randomness.fixed(lambda: probe(trial, task, train))
+            found = randomness.fixed(lambda: probe(trial, task, train))
+        self.draws, row_bytes, self.tables = found
         self.frozen = Frozen(self.template.model)
         statistics = buffers.statistics(trial.model)
         others = [

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import math
 import zlib
 from typing import Any, NamedTuple
@@ -75,12 +76,22 @@ def note_on_modes(model: torch.nn.Module) -> list[str]:
     return [f"{layers[0]}{more} in evaluation mode; model.train() changes that"]
 
 
-def probe(replica: Replica, task: Task, rows: Rows) -> tuple[Draws, int]:
-    """Computes one small gradient with a replica that is not needed afterwards.
+class Findings(NamedTuple):
+    draws: Draws
+    # The bytes of the largest output of a module, for each row.
+    row_bytes: int
+    # The positions of the parameters that have sparse gradients.
+    tables: list[int]
 
-    Also returns the bytes of the largest output of a module, for each row.
-    """
+
+def probe(replica: Replica, task: Task, rows: Rows) -> Findings:
+    """Computes one small gradient with a replica that is not needed afterwards."""
     sizes = [0]
+    tables: list[int] = []
+
+    def note_table(position: int, gradient: torch.Tensor) -> None:
+        if gradient.is_sparse:
+            tables.append(position)
 
     def note(module: Any, inputs: Any, output: Any) -> None:
         if torch.is_tensor(scores := logits_of(output)):
@@ -89,8 +100,9 @@ def probe(replica: Replica, task: Task, rows: Rows) -> tuple[Draws, int]:
     for module in replica.model.modules():
         module.register_forward_hook(note)
     parameters = trained_parameters(replica.model)
-    for p in parameters.values():
+    for position, p in enumerate(parameters.values()):
         p.grad = torch.zeros_like(p)
+        p.register_hook(functools.partial(note_table, position))
     before = {name: _fingerprint(p) for name, p in parameters.items()}
     indices = np.arange(min(rows.count, _PROBED_ROWS), dtype=np.int64)
     batch, by_rows = drawn_from(lambda: rows.batch(indices))
@@ -113,7 +125,8 @@ def probe(replica: Replica, task: Task, rows: Rows) -> tuple[Draws, int]:
             )
     if calls and by_forward and not by_backward:
         by_backward = [TORCH]
-    return Draws(by_rows, by_forward, by_backward), max(1, max(sizes) // len(indices))
+    draws = Draws(by_rows, by_forward, by_backward)
+    return Findings(draws, max(1, max(sizes) // len(indices)), sorted(set(tables)))
 
 
 def couples_rows(model: torch.nn.Module, task: Task, rows: Rows) -> bool:

@@ -28,6 +28,8 @@ package struct HostRequest: Sendable {
     package var rows: UInt = 0
     package var rowCount = 0
     package var gradient: UInt = 0
+    /// The length of the gradient, if the host may list the ranges that it writes.
+    var listable: Int?
     /// The arguments, if this is a call to a component of the host, such as its codec.
     package var call: CallFields?
 }

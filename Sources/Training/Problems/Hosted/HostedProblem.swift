@@ -1,7 +1,6 @@
 // Defines the problem whose gradients and losses a host program computes, such as one in C or Python. All workers share
 // one instance.
 
-internal import Kernels
 internal import Losses
 internal import Measurement
 package import Platform
@@ -34,6 +33,8 @@ package final class HostedProblem: MinibatchProblem {
         package var reportsPoints = false
         /// Whether the host is told when runs begin, and is asked for labels when they are needed.
         package var followsRuns = false
+        /// Whether the host gets gradients of zeros, and lists the ranges that it writes.
+        package var listsGradients = false
         /// Text that changes whenever the problem's behaviour changes. It becomes part of a run's identity.
         package var fingerprint: String?
 
@@ -53,6 +54,12 @@ package final class HostedProblem: MinibatchProblem {
 
     /// Whether the host wants to be told when a round begins. Relaxed ordering suffices, as for `serial`.
     private let followsRounds = Atomic(false)
+
+    /// The gradients of this run that have cost all parameters, although the host lists its own. Relaxed ordering
+    /// suffices, because the count is only read after the run.
+    let passes = Atomic(0)
+    /// With fewer parameters, a pass takes less time than the call of a host such as PyTorch.
+    private static let fewestCostlyParameters = 1 << 19
 
     package init(_ facts: Facts, queue: RequestQueue) {
         self.facts = facts
@@ -92,6 +99,18 @@ package final class HostedProblem: MinibatchProblem {
             followsRounds.store(queue.ask(begin, serial: serial + 1)?.isYes == true, ordering: .relaxed)
         }
         runs.add(1, ordering: .relaxed)
+        passes.store(0, ordering: .relaxed)
+    }
+
+    /// A remark for the record if the run has passed over a large model with sparse gradients; otherwise nil.
+    var figureOfPasses: AlgorithmFigure? {
+        let count = passes.load(ordering: .relaxed)
+        guard count > 0, parameterCount >= Self.fewestCostlyParameters else { return nil }
+        let text: FigureText = """
+            \(.count(count)) passes over all \(.count(parameterCount)) parameters, although the model has sparse \
+            gradients; only hogwild takes steps that cost their rows
+            """
+        return AlgorithmFigure("modelPasses", count, text: text, isRemark: true)
     }
 
     /// Tells the host that a worker begins local steps from the common model.
@@ -136,55 +155,4 @@ package final class HostedProblem: MinibatchProblem {
     }
 
     package func makeEvaluator(team: WorkerTeam) -> any ProblemEvaluator { HostedEvaluator(self) }
-}
-
-/// Gets one worker's gradients from the host.
-final class HostedGradients: MinibatchGradients, @unchecked Sendable {
-    // Sendable: only one thread at a time uses it.
-
-    private let problem: HostedProblem
-    private let asker = RequestQueue.Asker()
-    /// The partial gradient of one request, if a minibatch is split into several requests.
-    private let part: PageBuffer<Float>
-    private var announced: MinibatchName?
-
-    init(_ problem: HostedProblem, batchSize: Int) throws(InputError) {
-        self.problem = problem
-        part = try PageBuffer(count: batchSize > problem.facts.mostRows ? problem.parameterCount : 0)
-    }
-
-    /// Names the minibatch of the next call of `gradient`. That call must pass whole `Vector`s as x and as the
-    /// gradient.
-    func announce(_ minibatch: MinibatchName) { announced = minibatch }
-
-    func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool {
-        defer { announced = nil }
-        let x = unsafe parameters.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) }
-        return unsafe gradient.withUnsafeMutableBufferPointer { gradient in
-            let sum = gradient.baseAddress!
-            let count = gradient.count
-            if part.count == 0 {
-                guard unsafe ask(x, chosen, into: sum) else { return false }
-            } else {
-                unsafe gradient.update(repeating: 0)
-                for first in stride(from: 0, to: chosen.count, by: problem.facts.mostRows) {
-                    let rows = chosen.extracting(droppingFirst: first).extracting(first: problem.facts.mostRows)
-                    guard unsafe ask(x, rows, into: part.pointer) else { return false }
-                    let share = Float(rows.count) / Float(chosen.count)
-                    for i in 0..<count { unsafe sum[i] += share * part.pointer[i] }
-                }
-            }
-            // `largestMagnitude` compares bit patterns, in which NaN exceeds every number, so this also detects NaN.
-            return unsafe largestMagnitude(sum, count: count).isFinite
-        }
-    }
-
-    /// Returns false if the queue is cancelled.
-    private func ask(_ x: UInt, _ rows: Span<Int>, into gradient: UnsafeMutablePointer<Float>) -> Bool {
-        let request = HostRequest(
-            kind: .gradient, serial: problem.serial, minibatch: announced, x: x,
-            rows: unsafe rows.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) }, rowCount: rows.count,
-            gradient: UInt(bitPattern: gradient))
-        return problem.queue.ask(request, as: asker) != nil
-    }
 }

@@ -55,6 +55,8 @@ package final class RequestQueue: Sendable {
         /// The floats of the host's most recent answer that carried floats. The host writes them while it is handling
         /// the request.
         fileprivate var values: Vector?
+        /// The ranges of the gradient that the host has listed while it was handling the request; nil for all of it.
+        var listed: [Range<Int>]?
 
         fileprivate func resume(with reply: Reply?) {
             self.reply = reply
@@ -144,6 +146,25 @@ package final class RequestQueue: Sendable {
         unsafe UnsafeMutableRawBufferPointer(vector.floats).copyMemory(from: UnsafeRawBufferPointer(floats))
         asker.values = vector
         return vector
+    }
+
+    /// Notes the ranges that the host has written to the gradient of request `id`. Each pair of numbers is the first
+    /// index and the length of a range.
+    package func list(_ pairs: UnsafeBufferPointer<Int64>, for id: UInt64) throws(InputError) {
+        let (request, asker, _) = try state.withLock { state throws(InputError) in
+            state.taken[try Self.index(of: id, in: state)]
+        }
+        guard let end = request.listable else {
+            throw InputError(at: "request \(id)", "is not for a gradient of a problem with lists_gradients")
+        }
+        asker.listed = try stride(from: 0, to: pairs.count, by: 2).map { k throws(InputError) in
+            let (first, length) = unsafe (Int(pairs[k]), Int(pairs[k + 1]))
+            guard first >= 0, length >= 0, length <= end - first else {
+                throw InputError(
+                    at: "ranges", found: "\(length) floats from \(first) on", expected: "a range within \(end) floats")
+            }
+            return first..<first + length
+        }
     }
 
     /// Takes the oldest request of `lane`. `deadline` is a time of the monotonic clock; `thread` identifies the caller.

@@ -118,6 +118,11 @@ private final class GradientLoop {
     /// The remaining rows of the current block.
     private var rows = 0..<0
     private let isAtomic: Bool
+    /// Whether a host program reads the shared model itself, and lists the parts of the gradient that it writes. A step
+    /// then costs these parts, and `gradient` is all zeros between steps.
+    private let isListed: Bool
+    /// The parts of `gradient` that may be nonzero.
+    private var ranges: [Range<Int>]
     /// For a host program's model: the writes that were watched, and how many of them overwrote another worker's.
     private(set) var watched: (writes: UInt64, lost: UInt64) = (0, 0)
 
@@ -129,7 +134,9 @@ private final class GradientLoop {
         xAtWrite = try PageBuffer(count: gradientProbe == nil ? 0 : run.model.count)
         source = try run.plan.makeGradients(batchSize: worker.batchSize)
         hosted = source.hosted
-        x = try PageBuffer(count: run.model.count)
+        isListed = hosted?.canList == true && gradientProbe == nil
+        ranges = [0..<run.model.count]
+        x = try PageBuffer(count: isListed ? 0 : run.model.count)
         gradient = try PageBuffer(count: run.model.count)
     }
 
@@ -145,9 +152,10 @@ private final class GradientLoop {
         interruption?.set()
         // While writes are counted, the shared model holds counts. The worker still reads it, but keeps the trained x.
         let copy = unsafe worker.isCountingWrites ? gradient.pointer : x.pointer
-        unsafe copyParameters(model.pointer, isShared: !worker.isAlone, into: copy, count: x.count)
-        let readEnd = clock.now()
+        if !isListed { unsafe copyParameters(model.pointer, isShared: !worker.isAlone, into: copy, count: x.count) }
+        var readEnd = clock.now()
         let isFinite = computeGradient(rows: count)
+        if isListed { readEnd = clock.now() }
         worker.slowdown?.stall(step: worker.updates)
         let wasInterrupted = interruption.map { $0.bits == 0 }
         let write = clock.now()
@@ -194,10 +202,16 @@ private final class GradientLoop {
         let isRepeated = count == 1 && worker.batchSize > 1
         if isRepeated { unsafe worker.batchRows.pointer[1] = worker.batchRows.pointer[0] }
         hosted?.announce(MinibatchName(seed: worker.seed, worker: worker.rank, step: Int(worker.updates)))
+        let chosen = unsafe Span(_unsafeStart: worker.batchRows.pointer, count: isRepeated ? 2 : count)
+        if isListed {
+            let listed = unsafe hosted?.listedGradient(at: model.pointer, chosen: chosen, into: gradient.pointer)
+            ranges = listed ?? []
+            // The run ends, but a twin goes on.
+            if listed == nil { unsafe gradient.pointer.update(repeating: 0, count: gradient.count) }
+            return listed != nil
+        }
         var target = unsafe MutableSpan(_unsafeStart: gradient.pointer, count: gradient.count)
-        return unsafe source.gradient(
-            at: Span(_unsafeStart: x.pointer, count: x.count),
-            chosen: Span(_unsafeStart: worker.batchRows.pointer, count: isRepeated ? 2 : count), into: &target)
+        return unsafe source.gradient(at: Span(_unsafeStart: x.pointer, count: x.count), chosen: chosen, into: &target)
     }
 
     /// x -= gamma g.
@@ -205,14 +219,22 @@ private final class GradientLoop {
         if worker.isCountingWrites {
             worker.countedWrites += UInt64(
                 unsafe addWhereNonzero(gradient.pointer, amount: countedWrite, to: model.pointer, count: model.count))
-        } else if isAtomic {
-            for j in 0..<model.count where unsafe gradient.pointer[j] != 0 {
-                unsafe addProductAtomically(-gamma, gradient.pointer[j], to: model.pointer + j)
+            return
+        }
+        var untilChecked = hosted != nil && worker.probe != nil ? randomPosition() : -1
+        for range in ranges {
+            if isAtomic {
+                for j in range where unsafe gradient.pointer[j] != 0 {
+                    unsafe addProductAtomically(-gamma, gradient.pointer[j], to: model.pointer + j)
+                }
+            } else if (0..<range.count).contains(untilChecked) {
+                add(-gamma, in: range, watching: range.lowerBound + untilChecked)
+            } else {
+                add(-gamma, in: range)
             }
-        } else if hosted != nil && worker.probe != nil {
-            descendWatchingOneWrite(gamma)
-        } else {
-            add(-gamma, in: 0..<model.count)
+            untilChecked -= range.count
+            // This also keeps a range that is listed twice from being added twice.
+            if isListed { unsafe (gradient.pointer + range.lowerBound).update(repeating: 0, count: range.count) }
         }
     }
 
@@ -222,19 +244,23 @@ private final class GradientLoop {
             isShared: !worker.isAlone, count: range.count)
     }
 
-    /// Also checks whether the write to one random coordinate overwrites another worker's. This finds fewer losses than
-    /// there are. It serves only a host program's model, which must not be called outside its run to count them.
-    private func descendWatchingOneWrite(_ gamma: Float) {
+    /// A random position among the coordinates of `ranges`.
+    private func randomPosition() -> Int {
         var random = RandomStream(
             seed: worker.seed, for: .stalenessSample, rank: UInt32(worker.rank), step: worker.updates)
-        let checked = Int(random.next(upperBound: UInt64(model.count)))
-        add(-gamma, in: 0..<checked)
+        return Int(random.next(upperBound: UInt64(max(1, ranges.reduce(0) { $0 + $1.count }))))
+    }
+
+    /// Also checks whether the write to one coordinate overwrites another worker's. This finds fewer losses than there
+    /// are. It serves only a host program's model, which must not be called outside its run to count them.
+    private func add(_ scale: Float, in range: Range<Int>, watching checked: Int) {
+        add(scale, in: range.lowerBound..<checked)
         if unsafe gradient.pointer[checked] != 0 {
             watched.writes += 1
-            if unsafe addWatching(-gamma, gradient.pointer[checked], to: model.pointer + checked) != nil {
+            if unsafe addWatching(scale, gradient.pointer[checked], to: model.pointer + checked) != nil {
                 watched.lost += 1
             }
         }
-        add(-gamma, in: checked + 1..<model.count)
+        add(scale, in: checked + 1..<range.upperBound)
     }
 }
