@@ -73,7 +73,7 @@ import Testing
         for rank in run.ranks {
             let copy = try Vector(count: rank.x.count)
             _ = try #require(rank.completed).restore(copy)
-            #expect(copy.values == rank.x.values && copy.sumOfSquares > 0)
+            #expect(copy.elements == rank.x.elements && copy.sumOfSquares > 0)
         }
     }
 
@@ -81,7 +81,10 @@ import Testing
     func `a trace of the computations adds no pass`(algorithm: String, clock: String) throws {
         // Windows on a linear model have no trace.
         let found = try run(algorithm, clock: clock) { $0.keepsComputeTrace = algorithm != "dc-asgd" }
-        #expect(found?.passes.passes == 0)
+        // On the wall clock, delayed-sgd copies x before each step, with or without a trace.
+        let copies = algorithm == "delayed-sgd" && clock == "wall"
+        let expected = copies ? try run(algorithm, clock: clock)?.passes.passes : 0
+        #expect(found?.passes.passes == expected)
     }
 
     @Test func `a penalty adds no pass, with any partition into equal shares`() throws {

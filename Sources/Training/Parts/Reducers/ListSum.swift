@@ -91,13 +91,13 @@ struct ListSum: Reducer {
             guard let changes = steps.changes else { preconditionFailure("the reducer was made for gradients") }
             let x = unsafe worker.x.floats.baseAddress!
             communicator.unpriced {
-                unsafe steps.touched?.append(changes.entries)
+                unsafe steps.touched?.append(splitting: changes.entries)
                 unsafe changes.undo(in: x)
                 if let weight = worker.weightOfModel { changes.scale(by: weight) }
             }
             let total = try sum.sum(changes, over: communicator)
             if !worker.isServer { unsafe total.entries.add(to: x, scaledBy: plain.share) }
-            unsafe steps.touched?.append(total.entries)
+            unsafe steps.touched?.append(splitting: total.entries)
             changes.removeAll()
         }
     }

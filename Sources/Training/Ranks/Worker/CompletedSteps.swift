@@ -18,7 +18,8 @@ struct CompletedSteps {
 
     init(parameters: Int, _ sparse: SparseDescent?) throws(InputError) {
         x = try Vector(count: parameters)
-        touched = sparse.map { SparseVector(width: $0.own.width) }
+        // A sum of lists may have another width than its terms.
+        touched = sparse.map { _ in SparseVector(width: 1) }
         sparse?.touched = touched
     }
 

@@ -109,7 +109,7 @@ final class SparseDescent {
         if abs(scale) < Self.leastScale { rescale(x) }
         let floats = unsafe x.floats.baseAddress!
         let factor = Float(-Double(stepSize) * Double(share) / scale)
-        unsafe touched?.append(gradient.entries)
+        unsafe touched?.append(splitting: gradient.entries)
         guard let changes else { return unsafe gradient.entries.add(to: floats, scaledBy: factor) }
         unsafe changes.record(adding: gradient.entries, to: floats, scaledBy: factor)
     }
