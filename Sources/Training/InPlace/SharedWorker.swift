@@ -95,10 +95,9 @@ internal import SwitchModel
     /// measures the gradient error.
     var defersSteps: Bool { batchSize > 1 || makeLossStep != nil }
 
-    /// Chooses how this worker's steps prefetch weights, for a model with `width` floats for each of `features`.
-    /// By default, that is `outputs`.
-    func weightPrefetch(_ rows: CSRRows, features: Int, width: Int? = nil) -> WeightPrefetch {
-        guard CoreCache.isExceeded(byParameters: features * (width ?? outputs)) else { return WeightPrefetch() }
+    /// Chooses how this worker's steps prefetch weights, for a model with `outputs` floats for each of `features`.
+    func weightPrefetch(_ rows: CSRRows, features: Int) -> WeightPrefetch {
+        guard CoreCache.isExceeded(byParameters: features * outputs) else { return WeightPrefetch() }
         guard schedule.blockLength > 1 || schedule.order == .sequential else { return .byRow }
         let nonzeros = unsafe rows.rowOffsets[rows.rowCount]
         if outputs > 1 { return .inStorageOrder(nonzeros: nonzeros, distance: 16) }

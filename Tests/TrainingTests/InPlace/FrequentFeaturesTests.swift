@@ -49,7 +49,9 @@ enum SkewedProblem: CaseIterable {
         // The mean of |x_j x_k| for these features, and their weights u.
         let products: [[Double]] = [[4, 1.5, 2], [1.5, 2.25, 0.75], [2, 0.75, 1]]
         let weights = (0..<3).map { pow(products[$0][$0], -0.25) }
-        for (j, found) in frequent.curvatures(in: 0).enumerated() {
+        let source = try #require(frequent.source as? any CopiedFeatures)
+        for (j, weight) in frequent.weights.enumerated() {
+            let found = source.curvature(in: 0, weight: weight)
             let sum = zip(products[j], weights).map(*).reduce(0, +) / weights[j]
             #expect(abs(Double(found) - (sum / 4 + 0.5)) < 1e-4)
         }

@@ -1,3 +1,4 @@
+import Losses
 import Measurement
 import Platform
 import Testing
@@ -36,7 +37,8 @@ import Testing
         let merges = try [0.001, 0.1].map { size in
             var options = TrainingOptions(try Algorithm.list(parsing: "hogwild:layout=frequent")[0])
             (options.batchSize, options.epochs, options.stepSize) = (1, 1, StepSize(size))
-            return try #require(trainingRun(problem, workers: 2, options).run().record.layout?.merges)
+            let record = try trainingRun(problem, workers: 2, options).run().record
+            return try #require((record.figures["layout"] as RunRecord.Layout?)?.merges)
         }
         #expect(merges[1] > 4 * merges[0])
     }

@@ -1,6 +1,7 @@
 import Datasets
 import Kernels
 import Measurement
+import Messaging
 import Objectives
 import Platform
 import Testing
@@ -80,6 +81,8 @@ import Testing
         var compared = 0
         for name in Algorithm.builtIn.map({ $0.facts.name }) where !Self.withCodecs.contains(name) {
             var options = try options(name)
+            // The steps of lars are a thousandth of the weights, times the step size.
+            if name == "lars" { options.stepSize = StepSize(30) }
             if Self.linear.contains(name) {
                 #expect(throws: InputError.self, "\(name)") { try parameters(sparse, options) }
                 continue
@@ -95,7 +98,7 @@ import Testing
     }
 
     /// Two classes and ReLUs have kernels of their own.
-    @Test(arguments: [8, 24]) func `a network of two classes takes the steps of dense rows`(width: Int) throws {
+    @Test(arguments: [8, 24, 64]) func `a network of two classes takes the steps of dense rows`(width: Int) throws {
         let sparse = try sparseNetwork(classes: 2, hidden: [width], activation: .relu)
         let dense = try sparse.onDenseRows()
         let options = try options("hogwild", batchSize: 1)
@@ -179,7 +182,8 @@ import Testing
 
     @Test func `replicas and a dense share without a network are refused`() throws {
         let network = try sparseNetwork()
-        #expect(throws: InputError.self) { try trainingRun(network, workers: 2, options("hogwild:layout=per-core")) }
+        let withReplicas = try self.options("hogwild:layout=per-core")
+        #expect(throws: InputError.self) { try trainingRun(network, workers: 2, withReplicas) }
         var options = try options("hogwild")
         options.stepRule.denseShare = 0.5
         #expect(throws: InputError.self) { try trainingRun(network.onDenseRows(), workers: 1, options) }

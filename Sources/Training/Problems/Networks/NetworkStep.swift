@@ -67,7 +67,8 @@ extension SparseNetworkProblem: InPlaceProblem {
     init(_ problem: SparseNetworkProblem, of worker: SharedWorker, on model: SharedParameters, spreadsPenalty: Bool) {
         unsafe self.init(problem, on: model.pointer)
         isShared = !worker.isAlone
-        weightPrefetch = unsafe worker.weightPrefetch(rows, features: features, width: part.width)
+        // The worker goes by the length of a trace, so it also prefetches a table that fills a third of the cache.
+        weightPrefetch = unsafe worker.weightPrefetch(rows, features: features)
         guard spreadsPenalty, let weights = unsafe problem.penalty?.weights.pointer else { return }
         unsafe penalty = Penalty(weights: weights, dither: worker.dither.pointer, worker: .passUnretained(worker))
     }
