@@ -38,9 +38,6 @@ package struct CodecBench: Sendable {
     private let team: WorkerTeam
     private let arenas: [CodecArena]
 
-    /// The memory that a worker needs, in vectors: the input, two results, a message, and the codec's buffers.
-    package static let vectorsPerWorker = 6
-
     /// Makes room for vectors of up to `count` elements.
     package init(count: Int, team: WorkerTeam) throws {
         self.team = team

@@ -41,7 +41,15 @@ struct CodecPlan {
     }
 
     /// The bytes that all workers need for vectors of `count` floats.
-    func memory(for count: Int) -> Int { count.multiplied(by: 4 * CodecBench.vectorsPerWorker * workers) }
+    ///
+    /// Each worker has an input, a result and a message, and worker 0 has a second result. A codec's buffers take at most
+    /// half a vector and half a message. A codec that needs a matrix counts as one with messages of two vectors.
+    func memory(for count: Int) -> Int {
+        let short = max(1, min(count, 1 << 16))
+        let messages = configurations.map { (try? $0.makeCodec(shape: [short]).maximumEncodedBytes) ?? 8 * short }
+        let messageBytesPerFloat = min(8, Double(messages.max() ?? 0) / Double(short))
+        return count.multiplied(by: 4 + Int((10 + 1.5 * messageBytesPerFloat).rounded(.up)) * workers)
+    }
 
     /// Throws if a codec cannot encode one of the shapes, or if its messages could be too large. The messages of all
     /// workers together may take a third of the free memory, which leaves room for the codec's buffers.
