@@ -73,6 +73,7 @@ struct SurveyCommand: VerbCommand {
         request.budgetSeconds = given.budget ?? request.budgetSeconds
         let own = [Options.run.workers.facts, Options.tools.budget.facts] + Options.output.options.map(\.facts)
         request.dataOptions = given.texts(without: own)
+        request.flags = Set(Options.all.map(\.facts).filter(\.isFlag).map(\.name))
         return request
     }
 

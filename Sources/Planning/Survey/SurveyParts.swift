@@ -89,7 +89,11 @@ struct SurveyParts {
         options["budget"] = budget.map { $0.text + "s" }
         options["with-train"] = ""
         study.commandOptions = options
-        let words = options.sorted { $0.key < $1.key }.map { "--\($0)" + ($1.isEmpty ? "" : "=\($1)") }
+        let flags = request.flags.union(["with-train"])
+        let words = options.sorted { $0.key < $1.key }.flatMap { name, value -> [String] in
+            if flags.contains(name) { return ["--\(name)"] }
+            return value.isEmpty ? ["--\(name)", ""] : ["--\(name)=\(value)"]
+        }
         return Job(words: ["staleness"] + words + (request.data.path.map { ["--", $0] } ?? [])) { [study] stop, noted in
             let result = try StalenessRequest.run([study], stop: stop) { for text in $0 { noted(Note(text)) } }
             for text in result.notes { noted(Note(text)) }

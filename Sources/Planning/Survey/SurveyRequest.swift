@@ -24,6 +24,8 @@ public struct SurveyRequest: Sendable {
     public var budgetSeconds = 300.0
     /// The options of `relaxed staleness` that stand for `data`, by name. The record has a command for each part.
     package var dataOptions: [String: String] = [:]
+    /// The names of the options that take no value.
+    package var flags: Set<String> = []
     /// See `VariantRequest.now`.
     package var now = Deadline.realClock
 

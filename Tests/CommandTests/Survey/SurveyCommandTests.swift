@@ -34,6 +34,12 @@ import Testing
         #expect(try workspace.relaxed("bench compare mine.json mine.json").code == 0)
     }
 
+    @Test func `the command of a part keeps an empty value`() throws {
+        #expect(try workspace.shell("relaxed \(survey) --missing '' --sparse").code == 0)
+        let text = try workspace.text("survey.json")
+        #expect(text.contains(" --missing '' ") && text.contains(" --sparse --"))
+    }
+
     @Test func `tau is that of the shared model, and the gain is that of the fastest layout`() throws {
         #expect(try workspace.relaxed("data generate sparse --rows 10000 --features 500 --out rows.libsvm").code == 0)
         #expect(try workspace.relaxed("survey rows.libsvm --workers 2 --budget 1ms").code == 0)

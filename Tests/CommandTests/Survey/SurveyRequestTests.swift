@@ -22,7 +22,7 @@ struct SurveyRequestTests {
             let record = try #require(try JSONSerialization.jsonObject(with: Data(json.utf8)) as? [String: Any])
             let rows = try #require(record["rows"] as? [[String: Any]])
             return record.keys.sorted() + rows.map { "\($0["algorithm"] ?? $0["codec"] ?? "") \($0["bytes"] ?? "")" }
-                + (try StoredRun.all(in: json)).map { "\($0.text("identity.algorithm") ?? "")" }
+                + (try StoredRun.all(in: json)).map { $0.text("identity.algorithm") }
         }
         let result = try request.run()
         #expect(try workspace.relaxed("survey rows --workers 2 --budget 1ms").code == 0)
