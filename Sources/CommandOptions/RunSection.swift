@@ -252,8 +252,8 @@ public final class RunSection: OptionSection {
     public let denseShare = number(
         .denseShare, "factor",
         """
-        For a network on sparse rows: multiply the gradient of its dense part by this factor, so that this part takes \
-        smaller steps than the first layer. Default: chosen with the step size; otherwise 1.
+        For a neural network on sparse rows: give its dense part this share of the step size of its embedding table. \
+        Default: 1 if a named algorithm or a study gets a step size; otherwise chosen from the data.
         """, .training, OptionTraits(rare: true), expected: "a number from 1e-06 to 1000"
     ) { (1e-6...1e3).contains($0) }
 

@@ -147,10 +147,11 @@ package struct VariantData {
         return isNetworkForClasses && kind == .dense && automatic != nil && hasPilot && !request.hasGivenOptimizer
     }
 
-    /// The dense share of a network on sparse rows, if the user gives none, and a search finds the step size. A pilot
-    /// may still change it.
+    /// The dense share of a network on sparse rows, if the user gives none. A pilot may still change it. A named
+    /// algorithm with a given step size takes plain steps, as on dense rows.
     private var usualDenseShare: Double? {
-        guard request.commonOptions.stepRule.denseShare == nil, hasPilot || findsBestSteps else { return nil }
+        let isPlain = request.stepSizeChoice != nil && automatic == nil && !hasPilot
+        guard request.commonOptions.stepRule.denseShare == nil, !isPlain else { return nil }
         return (rows.problem as? SparseNetworkProblem)?.usualDenseShare
     }
 
@@ -177,7 +178,7 @@ package struct VariantData {
             {
                 options.stepSize.annealing = .linear()
             }
-            if let usualDenseShare { options.stepRule.denseShare = usualDenseShare }
+            try options.completeDenseShare(with: usualDenseShare)
             // A network still learns when a step size that falls in each epoch has become tiny.
             if rows.problem is SparseNetworkProblem, hasPilot, request.schedule == nil, automatic != nil {
                 options.stepSize = StepSize(options.stepSize.start, annealing: .linear())
@@ -271,7 +272,7 @@ package struct VariantData {
         run.hasGivenStep = request.hasGivenStep
         run.hasHostedParts = !request.parts.isEmpty
         run.pilotsMomentum = pilotsMomentum
-        run.pilotsDenseShare = hasPilot && usualDenseShare != nil
+        run.pilotsDenseShare = hasPilot && usualDenseShare != nil && options.stepRule.denseShare != nil
         run.survey = request.usesTheoreticalStepSize ? survey : nil
         run.pilotStepFactor = pilotedContinuation?.stepShare
         run.options.attached.anchor = anchor
@@ -303,6 +304,21 @@ package struct VariantData {
             let scaling = (rows as? PreparedData)?.preparation.scaling, scaling != .unscaled
         {
             run.origin.pilotOnlyDefaults.append((.standardise, scaling.rawValue))
+        }
+    }
+}
+
+extension TrainingOptions {
+    /// A dense share scales a part of the gradient. That has no effect on a method that divides by the gradient's size.
+    fileprivate mutating func completeDenseShare(with usual: Double?) throws(InputError) {
+        let isScaling = ["signed-momentum", "one-bit-adam", "lars"].contains(algorithm.facts.name)
+        guard isScaling || stepRule.optimizer.facts.stepSize != nil else {
+            stepRule.denseShare = stepRule.denseShare ?? usual
+            return
+        }
+        if stepRule.denseShare != nil {
+            let name = isScaling ? algorithm.facts.name : stepRule.optimizer.facts.name
+            throw InputError(at: .denseShare, "has no effect with \(name), which scales its steps itself")
         }
     }
 }

@@ -167,7 +167,7 @@ package final class DataReader {
         let isAsked = plan.scaling != nil && plan.scaling != .unscaled || plan.defaults.isAtMost(.v06)
         if rows.canBeDense && (isAsked || rows.hasSmallDenseCopy) { return true }
         let remedy = rows.canBeDense ? "; \(Setting.standardise) by-kind makes them dense" : ""
-        add(["the rows stay sparse, so the network's rare inputs are not centred" + remedy], on: rows.name)
+        add(["the rows stay sparse, so the neural network's inputs are not centred" + remedy], on: baseName(rows.name))
         return false
     }
 

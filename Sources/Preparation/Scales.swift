@@ -79,6 +79,12 @@ extension Scales {
     /// The default scaling of a sparse file. It is usually none, because the file's author has probably scaled the
     /// features already.
     private static func usualScaling(of rows: SparseDataset, _ reader: DataReader) throws -> ColumnScaling {
+        // The first weights of a neural network suit inputs of about 1.
+        if reader.plan.hidden != nil, rows.meanRowNormSquared * Double(rows.rowCount) > 100 * Double(rows.nonzeroCount)
+        {
+            reader.add(["the features are large for a neural network, so they are standardised"], on: rows.name)
+            return .byKind
+        }
         let warning = try rows.scaleWarning()
         guard reader.plan.scalesAsNeeded || reader.plan.hidden != nil, !reader.plan.defaults.isAtMost(.v03),
             try warning != nil || rows.hasMixedUnits()

@@ -147,7 +147,8 @@ package struct StartingModel {
         let table = preparation?.columns.encoding
         let isSparseNetwork = network != nil && sparseWeights != nil
         try require(
-            !data.isSparse || table != nil || isSparseNetwork, "a model for dense rows",
+            !data.isSparse || table != nil || isSparseNetwork || network == nil && data.hidden != nil,
+            "a model for dense rows",
             "sparse rows, as \(Setting.sparse) says")
         if let asked = data.hashedFeatures {
             try require(

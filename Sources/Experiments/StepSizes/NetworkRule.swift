@@ -1,5 +1,6 @@
 // The pilot's rule for a network on sparse rows that is updated in place. Runs on the main thread.
 
+internal import Losses
 internal import Measurement
 internal import Training
 
@@ -43,7 +44,9 @@ struct NetworkRule: PilotRule {
                 best = found
             }
         }
-        result.stepSize = best.setup.request.options.stepSize.start
+        // The squared loss has unbounded gradients. Near its best step size, one large error can switch off all ReLUs.
+        let margin = problem.network.perceptron.loss == .squared ? 2.0 : 1
+        result.stepSize = best.setup.request.options.stepSize.start.map { $0 / margin }
         result.denseShare = choosesShare ? best.share : nil
         return result
     }

@@ -21,7 +21,8 @@ extension RunPlan {
         var problem = problem
         if let share = options.stepRule.denseShare {
             guard let vary = problem.capabilities.withDenseShare else {
-                throw InputError(at: .denseShare, "is for a network on sparse rows: \(Setting.hidden)")
+                throw InputError(
+                    at: .denseShare, "needs \(Setting.hidden) and rows that stay sparse, as with \(Setting.sparse)")
             }
             problem = vary(share)
         }
@@ -80,7 +81,7 @@ extension RunPlan {
         if isLinear && capabilities.linear == nil {
             throw InputError(
                 at: .algorithm, found: "\(facts.name) for \(problem.summary.objective)",
-                expected: "sparse rows and the loss logistic, hinge or squared")
+                expected: "sparse rows and the loss logistic, hinge or squared, without hidden layers")
         }
         try requireNativeClock(for: facts)
     }

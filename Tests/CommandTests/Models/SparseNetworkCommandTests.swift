@@ -87,6 +87,10 @@ import Testing
     @Test(arguments: [
         ("train data --dense-share 0.1", "--dense-share"), ("train data --sparse", "--sparse"),
         ("train data --model-in linear --hidden 3", "without hidden layers"),
+        ("train data --model-in linear --hidden 3 --sparse", "without hidden layers"),
+        ("train data --sparse --hidden 3 --optimizer adam --dense-share 0.1", "no effect with adam"),
+        ("train data --sparse --hidden 3 --algorithm signed-momentum --dense-share 0.1", "no effect"),
+        ("train data --sparse --hidden 8,2147483647", "memory"),
         ("train data --model-in network --hidden 4", "width 3"),
         ("train data --sparse --hidden 3 --no-intercept", "network"),
         ("train data --sparse --hidden 3 --algorithm hogwild:layout=per-core", "layout=frequent"),
@@ -96,6 +100,25 @@ import Testing
         _ = try workspace.runs("train data \(fixed) --model-out linear")
         _ = try workspace.runs("train data --sparse --hidden 3 \(fixed) --model-out network")
         try expectRefusal(line, in: workspace, [word])
+    }
+
+    @Test(
+        arguments: [
+            ("--algorithm hogwild", 0.0625), ("--step-size 0.1", 0.0625), ("--algorithm hogwild --step-size 0.1", nil),
+            ("--optimizer adam", nil),
+        ] as [(String, Double?)])
+    func `the dense part gets a smaller step unless the run is fully given`(options: String, share: Double?) throws {
+        try workspace.write("data", words(100))
+        let run = try workspace.runs("train data --sparse --hidden 4 --workers 1 --epochs 1 \(options)")[0]
+        #expect(run["denseShare", as: Double.self] == share)
+    }
+
+    @Test func `large features are scaled`() throws {
+        let rows = (0..<600).map { "\($0 % 20 < 10 ? 1 : -1) \(1 + $0 % 20):\(500 * (1 + $0 % 5))\n" }
+        try workspace.write("data", rows.joined())
+        let run = try workspace.runs("train data --sparse --hidden 8 --workers 1")[0]
+        let points = try #require(run["points", as: [[String: Any]].self])
+        #expect(try #require(points[0]["loss"] as? Double) < 2 && run.lastPoint["accuracy"] as? Double == 1)
     }
 
     @Test func `a damaged preparation is refused or read, but never crashes`() throws {
