@@ -57,10 +57,12 @@ struct SurveyCommand: VerbCommand {
         }
         write(result.record, to: file, as: "record", Options.output.json)
         // After an early Ctrl-C there may be nothing to show.
-        if let drawn = try result.page() {
-            write(drawn.html, to: page, as: "page", Options.output.out)
+        if !measured.isEmpty {
+            var drawn: (html: String, hint: String?)?
+            do { drawn = try result.page() } catch { failures.append(error) }
+            if let drawn { write(drawn.html, to: page, as: "page", Options.output.out) }
             output.show("\(result)\n" + saved.joined(separator: ", and ").printable.wrapped() + "\n")
-            if let hint = drawn.hint { output.note(hint) }
+            if let hint = drawn?.hint { output.note(hint) }
         }
         for error in failures.dropLast() { Relaxed.say(error) }
         if let last = failures.last { throw last }

@@ -57,13 +57,14 @@ import Testing
         #expect(try workspace.relaxed(line).code == 0)
     }
 
-    @Test func `a full disk is said at once, and ends a survey with its reasons`() throws {
+    @Test func `a full disk is said at once, and a survey still prints its findings`() throws {
         let sweep = try workspace.shell("ulimit -f 4; relaxed \(train) --seeds 3 --jobs 1 --quiet --json r.json")
         #expect(sweep.code == 1 && sweep.errorLines.map { $0.prefix(5) } == ["warni", "error"], "\(sweep.errors)")
         let survey = try workspace.shell(
-            "( (ulimit -f 0; relaxed survey data --workers 2 --budget 1s --quiet); echo code $?) 2>&1 | cat")
+            "( (ulimit -f 0; relaxed survey data --workers 2 --budget 1s); echo code $?) 2>&1 | cat")
         #expect(
-            survey.output.contains("error: the part training is missing") && survey.output.hasSuffix("code 1\n"),
+            survey.output.contains("1. With 2 workers") && survey.output.contains("could not be written")
+                && survey.output.hasSuffix("code 1\n"),
             "\(survey.output)")
     }
 

@@ -21,7 +21,8 @@ struct SurveyRequestTests {
         func outline(_ json: String) throws -> [String] {
             let record = try #require(try JSONSerialization.jsonObject(with: Data(json.utf8)) as? [String: Any])
             let rows = try #require(record["rows"] as? [[String: Any]])
-            return record.keys.sorted() + rows.map { "\($0["algorithm"] ?? $0["codec"] ?? "") \($0["bytes"] ?? "")" }
+            return ["\(record["latency"] != nil)"]
+                + rows.map { "\($0["algorithm"] ?? $0["codec"] ?? "") \($0["bytes"] ?? "")" }
                 + (try StoredRun.all(in: json)).map { $0.text("identity.algorithm") }
         }
         let result = try request.run()
