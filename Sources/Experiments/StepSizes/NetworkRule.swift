@@ -57,7 +57,8 @@ struct NetworkRule: PilotRule {
     {
         let order = [0, 1] + StepLadder.downwards + StepLadder.upwards.dropFirst()
         guard !setup.stop.isRequested, let ladder = StepLadder(setup, on: sample, order: order) else { return nil }
-        let higher = try ladder.best(along: StepLadder.upwards, whileImproving: true)
+        // With small steps, a network stays on a plateau, where the next rung may be no better.
+        let higher = try ladder.best(along: StepLadder.upwards)
         let rung = higher > 0 ? higher : try ladder.best(along: StepLadder.downwards, whileImproving: true)
         let found = ladder.result(choosing: rung)
         result.rows = found.rows

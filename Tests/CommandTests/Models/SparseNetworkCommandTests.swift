@@ -6,12 +6,16 @@ import Testing
     private let workspace = try! Workspace()
     private let fixed = "--algorithm hogwild --workers 1 --order sequential --step-size 0.05 --epochs 3"
 
+    /// With a period in the rows, the pilot would hold out kinds of rows that it never trains on.
+    private func scrambled(_ row: Int) -> Int { (row * row * 2_654_435_761) >> 13 }
+
     /// Two words per row, from `first` on. The label says whether just one of them is odd, so no linear model learns it.
     private func words(_ count: Int, first: Int = 0, value: Double = 1, label: (Bool) -> String = { $0 ? "1" : "-1" })
         -> String
     {
         (0..<count).map { row in
-            let (a, b) = (row % 6, row / 6 % 6)
+            let pair = scrambled(row) % 36
+            let (a, b) = (pair % 6, pair / 6)
             return "\(label((a + b) % 2 == 1)) \(first + 1 + a):\(value) \(first + 11 + b):1\n"
         }.joined()
     }
@@ -114,7 +118,7 @@ import Testing
     }
 
     @Test func `large features are scaled`() throws {
-        let rows = (0..<600).map { "\($0 % 20 < 10 ? 1 : -1) \(1 + $0 % 20):\(500 * (1 + $0 % 5))\n" }
+        let rows = (0..<600).map(scrambled).map { "\($0 % 20 < 10 ? 1 : -1) \(1 + $0 % 20):\(500 * (1 + $0 % 5))\n" }
         try workspace.write("data", rows.joined())
         let run = try workspace.runs("train data --sparse --hidden 8 --workers 1")[0]
         let points = try #require(run["points", as: [[String: Any]].self])
