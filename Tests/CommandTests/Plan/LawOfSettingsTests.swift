@@ -17,7 +17,7 @@ struct LawOfSettingsTests {
     /// What both runs need, so that they can use the option.
     private static let contexts: [String: Texts] = [
         "activation": ["hidden": "4"], "overlap": ["hidden": "4"], "layerwise": ["hidden": "4"],
-        "no-intercept": ["sparse": ""], "dense-messages": ["sparse": ""],
+        "no-intercept": ["sparse": ""], "dense-messages": ["sparse": ""], "dense-share": ["sparse": "", "hidden": "4"],
         "rounds": ["algorithm": "local-sgd", "epochs": nil], "steps": ["epochs": nil], "tune": ["step-size": nil],
         "early-stop": ["hold-out": "5"], "nesterov": ["momentum": "0.5"], "outer-optimizer": ["algorithm": "diloco"],
         "line-search": ["algorithm": "gd", "workers": "1", "batch-size": nil, "clock": nil, "compute": nil],

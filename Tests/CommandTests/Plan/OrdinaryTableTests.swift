@@ -93,7 +93,7 @@ import Testing
         try expectRefusal("train bad.csv --label y", in: workspace, ["oops", "ouch"])
     }
 
-    @Test func `a network trains on sparse rows with few features, and scores them`() throws {
+    @Test func `a network trains on a LIBSVM file of any width, and scores them`() throws {
         try workspace.write("data", sampleRows(200))
         try workspace.write("wide", "1 20000:1\n-1 1:1\n")
         let run = try workspace.runs("train data --hidden 4 --workers 2 --test data --model-out m")[0]
@@ -102,7 +102,7 @@ import Testing
             try run["network.inputs"] == 20
                 && workspace.relaxed("predict m data").output.contains(String(format: "%.5f", loss)))
         #expect(try workspace.runs("train data --model-in m --hold-out 5 --workers 2")[0]["test.rows"] == 40)
-        try expectRefusal("train wide --hidden 4", in: workspace, ["20000 features"])
+        #expect(try workspace.runs("train wide --hidden 4")[0]["network.inputs"] == 20_000)
     }
 
     @Test(arguments: [

@@ -45,18 +45,25 @@ import Testing
         return (ModelPasses(plan, run.ranks), record, plan)
     }
 
+    /// Its steps keep no list of their entries. So on the wall clock, it copies x before each step, and says so.
+    private func copiesModel(_ algorithm: String, clock: String) -> Bool {
+        algorithm == "delayed-sgd" && clock == "wall"
+    }
+
     @Test(arguments: ofRanks, ["native", "virtual", "wall"])
     func `a run makes no pass, or says that it does`(algorithm: String, clock: String) throws {
         guard let found = try run(algorithm, clock: clock) else { return }
         let ratio: Double? = found.record.exchange?.figures["passOverRows"]
-        #expect((found.passes.passes == 0) == Self.sparse.contains(algorithm))
+        #expect(
+            (found.passes.passes == 0) == (Self.sparse.contains(algorithm) && !copiesModel(algorithm, clock: clock)))
         #expect((ratio == nil) == (found.passes.passes == 0))
     }
 
     @Test(arguments: sparse, ["native", "wall"])
     func `a network makes no pass where a linear model makes none`(algorithm: String, clock: String) throws {
         let network = try sparseNetwork(rows: 16, features: 1 << 15, hidden: [8])
-        #expect(try run(algorithm, clock: clock, on: network)?.passes.passes ?? 0 == 0)
+        let passes = try run(algorithm, clock: clock, on: network)?.passes.passes ?? 0
+        #expect((passes > 0) == copiesModel(algorithm, clock: clock))
     }
 
     /// On the wall clock, a rank keeps a copy of x, in case a step is cut short.
@@ -81,9 +88,7 @@ import Testing
     func `a trace of the computations adds no pass`(algorithm: String, clock: String) throws {
         // Windows on a linear model have no trace.
         let found = try run(algorithm, clock: clock) { $0.keepsComputeTrace = algorithm != "dc-asgd" }
-        // On the wall clock, delayed-sgd copies x before each step, with or without a trace.
-        let copies = algorithm == "delayed-sgd" && clock == "wall"
-        let expected = copies ? try run(algorithm, clock: clock)?.passes.passes : 0
+        let expected = copiesModel(algorithm, clock: clock) ? try run(algorithm, clock: clock)?.passes.passes : 0
         #expect(found?.passes.passes == expected)
     }
 
