@@ -3,7 +3,6 @@ import Kernels
 import Measurement
 import Objectives
 import Platform
-import Synchronization
 
 @testable import Training
 
@@ -11,7 +10,7 @@ private typealias SparseRows = [(label: Float, features: [(UInt32, Float)])]
 
 /// The rows that `classificationRows` has drawn, by its arguments. Without optimisation, drawing them takes as long as
 /// training on them. Each caller gets a data set of its own, because a run may move or free its rows.
-private let drawnRows = Mutex<[[UInt64]: SparseRows]>([:])
+private let drawnRows = Locked<[[UInt64]: SparseRows]>([:])
 
 /// A small sparse classification problem. Each row has 1 to 6 of the features. A hidden model chooses the labels, and
 /// 10 percent of them are flipped.
