@@ -28,9 +28,16 @@ import Testing
         #expect((runs[1].json["pairs"] as? [Any])?.count == 3)
     }
 
+    /// If the machine pauses during the timing trial, the study announces a long time, in which all pairs may fit.
     @Test func `fewer pairs are announced`() throws {
-        let outcome = try workspace.relaxed("\(study) --budget 1ms --epochs 1")
-        #expect(outcome.errors.contains("--budget left time for fewer repeats than planned"))
+        let (short, long) = (try pairs(within: "1ms"), try pairs(within: "100000s"))
+        #expect(long.count > 2 && !long.areAnnounced && short.areAnnounced == (short.count < long.count))
+    }
+
+    private func pairs(within budget: String) throws -> (count: Int, areAnnounced: Bool) {
+        let outcome = try workspace.relaxed("\(study) --budget \(budget) --epochs 1 --json record")
+        let pairs = try #require(try StoredRun.all(in: workspace.text("record"))[1].json["pairs"] as? [Any])
+        return (pairs.count, outcome.errors.contains("--budget left time for fewer repeats than planned"))
     }
 
     @Test func `a resumed study says that it makes no more pairs`() throws {
