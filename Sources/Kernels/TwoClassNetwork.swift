@@ -3,7 +3,7 @@
 
 /// A `DensePart` with one layer of ReLUs, whose width is a multiple of 8, and a softmax of two classes.
 ///
-/// A row of such a network takes about 100 ns. The general loops of `DensePart` would double that.
+/// With short rows, the calls and short loops of the general `DensePart` take a large share of a step.
 @unsafe struct TwoClassNetwork<Access: ModelAccess> {
     let part: ParameterPointer
     let width: Int
