@@ -17,6 +17,7 @@ struct ReleasedFilesTests {
 
     private static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
         .appendingPathComponent("../../Shared/Released").standardizedFileURL
+    private static let virtualStudy = "--algorithm asgd --workers 1,4 --pairs 2 --clock virtual --compute 1ms"
 
     /// A workspace with copies of these files, without their folders.
     private func workspace(with files: String...) throws -> Workspace {
@@ -54,7 +55,9 @@ struct ReleasedFilesTests {
         ("41dffe74/logarithms.safetensors", "sales.csv"), ("41dffe74/table.model", "sales.csv"),
         ("b661f5ea/logistic.model", "binary.libsvm"), ("b661f5ea/softmax.model", "classes.libsvm"),
         ("b661f5ea/table.model", "log.csv"), ("b661f5ea/sales.safetensors", "sales.csv"),
-        ("b661f5ea/ratings.model", "ratings.csv"),
+        ("b661f5ea/ratings.model", "ratings.csv"), ("f5ca972f/missing.safetensors", "table.csv"),
+        ("f92fd0c8/curvature.safetensors", "table.csv"), ("f92fd0c8/network.safetensors", "classes.libsvm"),
+        ("1caac2f8/network.safetensors", "classes.libsvm"), ("1caac2f8/units.safetensors", "units.libsvm"),
     ])
     func `an old model gives the scores that it gave then`(model: String, rows: String) throws {
         let workspace = try workspace(with: model, model + ".scores", "data/" + rows)
@@ -69,6 +72,8 @@ struct ReleasedFilesTests {
         ("26e4e35/train-asgd.json", "asgd"), ("603bdbc4/train.json", "sgd"), ("41dffe74/train.json", "sgd"),
         ("b9bcdfdb/survey.json.gz", "hogwild"), ("b9bcdfdb/tuned.json.gz", "dsgd"),
         ("b661f5ea/staleness.json.gz", "hogwild"), ("b661f5ea/codecs.json", "sign"),
+        ("f5ca972f/staleness.json.gz", "asgd"), ("f92fd0c8/staleness.json.gz", "hogwild"),
+        ("f92fd0c8/exchanges.json.gz", "fp8"), ("1caac2f8/staleness.json.gz", "asgd"),
     ])
     func `an old record becomes a page`(record: String, algorithm: String) throws {
         let workspace = try workspace(with: record)
@@ -90,12 +95,12 @@ struct ReleasedFilesTests {
         #expect(try workspace.text("again.scores") == workspace.text("asgd.model.scores"))
     }
 
-    @Test func `an old encoded tensor decodes as it did then`() throws {
-        let workspace = try workspace(with: "92f56a33/tensor.rlx", "92f56a33/tensor.values")
-        #expect(try workspace.relaxed("codecs --decode-file tensor.rlx --out back.npy").code == 0)
-        #expect(
-            areNear(
-                lastFloats(96, of: try workspace.bytes("back.npy")), numbers(in: try workspace.text("tensor.values"))))
+    @Test(arguments: ["92f56a33/tensor", "1caac2f8/mxfp4", "1caac2f8/mxfp8", "1caac2f8/nf4", "1caac2f8/int8"])
+    func `an old encoded tensor decodes as it did then`(tensor: String) throws {
+        let workspace = try workspace(with: tensor + ".rlx", tensor + ".values")
+        #expect(try workspace.relaxed("codecs --decode-file \(name(of: tensor)).rlx --out back.npy").code == 0)
+        let expected = numbers(in: try workspace.text(name(of: tensor) + ".values"))
+        #expect(areNear(lastFloats(96, of: try workspace.bytes("back.npy")), expected))
     }
 
     @Test func `old encoded shards decode to their tensors`() throws {
@@ -139,5 +144,20 @@ struct ReleasedFilesTests {
         #expect(outcome.errors.contains("resuming: the record has \(runs) of \(2 * runs) runs"))
         let new: Sweep = try decode(workspace.text("sweep.json"))
         #expect(new.runs.count == 2 * runs && old.runs.allSatisfy(new.runs.contains))
+    }
+
+    @Test(arguments: [
+        ("f5ca972f", "\(virtualStudy) --order shuffled --epochs 1 --step-size 0.05,0.1", 4),
+        ("f92fd0c8", "--workers 1,2", 4), ("1caac2f8", virtualStudy, 2),
+    ])
+    func `an old study resumes with all its runs`(release: String, options: String, runs: Int) throws {
+        let workspace = try workspace(with: release + "/staleness.json.gz", "data/binary.libsvm")
+        try #require(try workspace.shell("gzip -d staleness.json.gz").code == 0)
+        let old: Sweep = try decode(workspace.text("staleness.json"))
+        let outcome = try workspace.relaxed("staleness binary.libsvm \(options) --json staleness.json --resume")
+        try #require(outcome.code == 0, "\(outcome.errors)")
+        #expect(outcome.errors.contains("resuming: the record has \(runs) of \(runs) runs"), "\(outcome.errors)")
+        let new: Sweep = try decode(workspace.text("staleness.json"))
+        #expect(new.runs.count == runs && old.runs.allSatisfy(new.runs.contains))
     }
 }

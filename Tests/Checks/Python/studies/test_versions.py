@@ -3,6 +3,7 @@
 import hashlib
 import json
 import shutil
+import sys
 import warnings
 from pathlib import Path
 
@@ -15,6 +16,8 @@ from relaxed_sgd._studies import archive, candidates, code, saved
 from support import ROOT, Logistic, train
 
 LOGISTIC = Logistic()
+# Python 3.12 saved the studies of these releases.
+WITH_TODAYS_FINGERPRINTS = ["b661f5ea", "f5ca972f", "f92fd0c8", "1caac2f8"]
 pytestmark = pytest.mark.filterwarnings("error::UserWarning")
 
 
@@ -47,7 +50,7 @@ def test_a_changed_hash_needs_another_version_of_fingerprints():
     assert (archive.VERSION.split()[0], fingerprint(value)) == ("2", "b5460327a9206951")
 
 
-@pytest.mark.parametrize("release", ["0de659d4", "41dffe74", "b661f5ea"])
+@pytest.mark.parametrize("release", ["0de659d4", "41dffe74", *WITH_TODAYS_FINGERPRINTS])
 def test_the_study_of_a_release_opens_whole_and_is_reused(release):
     script = copy_study(release)
     expected, before = sorted(json.loads(Path("parameters.json").read_text())), files()
@@ -56,8 +59,9 @@ def test_the_study_of_a_release_opens_whole_and_is_reused(release):
         warnings.simplefilter("always")
         text = said(run(script))
     assert "resuming: 4 of 4" in text and files() == before
-    # The last release has today's fingerprints, if Python is the same.
-    assert len(caught) == ("the same settings, fingerprint" not in text)
+    is_comparable = release in WITH_TODAYS_FINGERPRINTS and sys.version_info[1] == 12
+    assert ("the same settings, fingerprint" in text) == is_comparable
+    assert len(caught) == (0 if is_comparable else 1)
     assert sorted(run.parameters.tolist() for run in rs.load("runs.json")) == expected
 
 
