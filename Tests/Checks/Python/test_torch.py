@@ -405,6 +405,17 @@ def test_loading_into_another_architecture_changes_nothing():
     assert torch.equal(vector(other), vector(before))
 
 
+@pytest.mark.parametrize("kind", [nn.Embedding, nn.EmbeddingBag])
+@pytest.mark.parametrize("limit", [0.1, 1000])
+def test_the_refusal_of_max_norm_names_it(kind, limit):
+    model = nn.Sequential(kind(3, 3, max_norm=limit), nn.Flatten())
+    message = rf"^model: {kind.__name__}\(max_norm={limit}\) changes 0.weight"
+    with pytest.raises(ValueError, match=message):
+        rs.TorchProblem(model, LOSS, (Y[:, None], Y))
+    model[0].max_norm = None
+    assert train(rs.TorchProblem(model, LOSS, (Y[:, None], Y)))[0].status == "completed"
+
+
 @pytest.mark.filterwarnings("ignore:.*deprecated")
 def test_what_cannot_work_is_refused():
     model, shared = network(), nn.Sequential(nn.Linear(5, 5), nn.Linear(5, 5))

@@ -120,6 +120,7 @@ def probe(replica: Replica, task: Task, rows: Rows) -> Findings:
     _, by_backward = drawn_from(value.backward)
     for name, p in parameters.items():
         if _fingerprint(p) != before[name]:
+            _refuse_max_norm(replica.model, name, p)
             raise ValueError(
                 f"model: it changes {name} or replaces its gradient, but only the algorithm may"
             )
@@ -153,6 +154,18 @@ def couples_rows(model: torch.nn.Module, task: Task, rows: Rows) -> bool:
     return math.isfinite(joined) and not math.isclose(
         joined, float(whole.loss), rel_tol=1e-2, abs_tol=1e-5
     )
+
+
+def _refuse_max_norm(model: torch.nn.Module, name: str, p: torch.nn.Parameter) -> None:
+    """Raises an error if `p` is the table of an embedding that has a `max_norm`."""
+    for module in model.modules():
+        is_embedding = isinstance(module, (torch.nn.Embedding, torch.nn.EmbeddingBag))
+        if is_embedding and module.weight is p and module.max_norm is not None:
+            raise ValueError(
+                f"model: {type(module).__name__}(max_norm={module.max_norm}) changes"
+                f" {name} in the forward pass, but only the algorithm may;"
+                " use max_norm=None"
+            )
 
 
 def _fingerprint(p: torch.nn.Parameter) -> tuple[object, ...]:
