@@ -4,15 +4,11 @@ from __future__ import annotations
 
 import functools
 import html
-import inspect
-import itertools
 import json
 import math
 import os
 import tempfile
 import textwrap
-import traceback
-import warnings
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, overload
@@ -20,17 +16,17 @@ from typing import TYPE_CHECKING, Any, overload
 from . import _comparison, _options, _processes
 from ._arrays import Floats
 from ._computer import Snapshot
+from ._data.model import Model
 from ._job import Job
 from ._keywords import keyword_of, respell
 from ._studies.plots import FIGURES
 from ._studies.prices import COLUMNS, prices
+from ._studies.records import with_runs
 from ._torch_problem import TorchProblem
 
 if TYPE_CHECKING:
     import pandas
     from numpy.typing import NDArray
-
-    from ._data.model import Model
 
 # The columns of a study's table that the frame of its runs repeats.
 _OF_STUDY = "speedUp", "pricePercent", "stalenessCostPercent", "rowsNeeded", "sooner"
@@ -89,8 +85,6 @@ class Run:
     @functools.cached_property
     def model(self) -> Model:
         """The trained built-in model, with `predict`, `classes` and `weights`."""
-        from ._data.model import Model
-
         if self.status == "diverged":
             raise ValueError("the run has diverged, so it has no model")
         if self._model_file is None:
@@ -191,24 +185,6 @@ class Run:
         return self.record.get("delayUnit") or usual
 
 
-def add_notes(
-    record: dict[str, Any], texts: Sequence[str], *, are_warnings: bool = False
-) -> None:
-    for text in texts:
-        notes = record["notes"] = record.get("notes") or []
-        if all(note["text"] != text for note in notes):
-            notes.append({"isWarning": are_warnings, "text": text})
-
-
-def warn(text: str, category: type[Warning] = UserWarning) -> None:
-    """Shows a warning at the line of the user's script."""
-    frames = (frame for frame, _ in traceback.walk_stack(inspect.currentframe()))
-    own = (f.f_globals.get("__name__", "").startswith("relaxed_sgd.") for f in frames)
-    warnings.warn(
-        text, category, stacklevel=1 + len(list(itertools.takewhile(bool, own)))
-    )
-
-
 def _contains(text: str, note: str) -> bool:
     """Whether the text has the note, however its lines are broken."""
     return "".join(note.split()) in "".join(text.split())
@@ -253,8 +229,6 @@ class Runs(Sequence[Run]):
     def __getitem__(self, index: int | slice) -> Run | Runs:
         if not isinstance(index, slice):
             return self._runs[index]
-        from ._studies.records import with_runs
-
         runs = self._runs[index]
         content = with_runs(json.loads(self._records or "{}"), [r.record for r in runs])
         return (

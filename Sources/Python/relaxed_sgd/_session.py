@@ -16,11 +16,12 @@ from . import _library as c
 from . import _processes, _randomness, _wire
 from ._arrays import Floats
 from ._computer import Figures, RunState
+from ._notes import add_notes
 from ._own.part import Answer, bytes_of, floats_at, write
 from ._own.parts import Parts
 from ._point import Point
 from ._problem import Problem
-from ._runs import Run, add_notes
+from ._runs import Run
 from ._torch_problem import TorchProblem
 
 

@@ -54,6 +54,15 @@ def test_a_missing_library_is_one_line(tmp_path):
     assert "none.so" in result.stderr and result.stderr.count("\n") == 1
 
 
+def test_the_modules_that_runs_need_do_not_import_runs():
+    code = """
+import sys, relaxed_sgd._data.model, relaxed_sgd._studies.records
+assert "relaxed_sgd._runs" not in sys.modules
+"""
+    result = python("-c", code)
+    assert result.returncode == 0, result.stderr
+
+
 def test_other_packages_are_imported_only_when_used():
     code = """
 import sys, relaxed_sgd.__main__

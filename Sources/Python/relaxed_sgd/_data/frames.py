@@ -12,7 +12,7 @@ from typing import Any
 
 import numpy as np
 
-from .._runs import warn
+from .._notes import warn
 
 _MARK = "#relaxed-frame:"
 _MISSING_WORDS = {"", "na", "n/a", "nan", "null", "?"}

@@ -15,7 +15,7 @@ from .. import _library as c
 from .. import _options
 from .._job import Job
 from .._keywords import respell
-from .._runs import warn
+from .._notes import warn
 from .files import path_for_predicting
 from .model_file import ModelFile
 

@@ -10,7 +10,7 @@ import numpy as np
 from .. import _processes
 from .._arrays import Floats
 from .._inspection.sandbox import Impossible, Sandbox
-from .._runs import warn
+from .._notes import warn
 from .code import CALLBACK, Code, difference
 from .trials import Trials
 

@@ -9,7 +9,8 @@ from functools import partial
 from typing import Any
 
 from .._fingerprint import VERSION
-from .._runs import Run, add_notes, warn
+from .._notes import add_notes, warn
+from .._runs import Run
 from .candidates import Candidates, has_former_default
 from .checker import KEEPS_STATE, Checker, Verdict
 from .code import Code

@@ -7,7 +7,7 @@ from typing import Any
 
 from .. import _comparison
 from .._comparison import Record
-from .._runs import add_notes
+from .._notes import add_notes
 from .prices import prices
 
 Identity = dict[str, str]

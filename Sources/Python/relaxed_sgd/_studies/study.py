@@ -10,7 +10,8 @@ from typing import Any
 import numpy as np
 
 from .._keywords import respell
-from .._runs import Run, add_notes, warn
+from .._notes import add_notes, warn
+from .._runs import Run
 from . import sharing
 from .archive import Archive
 from .checker import Checker, Verdict
