@@ -29,17 +29,38 @@ def leaves_nothing_behind():
     assert np.array_equal(train(LOGISTIC.problem())[0].parameters, expected)
 
 
+@pytest.fixture
+def cancelled(monkeypatch):
+    """An event that is set when a job is cancelled.
+
+    Workers wait for it, so that they cannot run on while the failing thread has no core.
+    """
+    event, cancel = threading.Event(), Job.cancel
+
+    def cancel_and_tell(job):
+        cancel(job)
+        event.set()
+
+    monkeypatch.setattr(Job, "cancel", cancel_and_tell)
+    return event
+
+
 @on_both_clocks
 @pytest.mark.parametrize(
     "algorithm", ["gradient-aggregation", "asgd", "dsgd", "diloco"]
 )
 @pytest.mark.parametrize("kind", [KeyError, SystemExit])
-def test_an_exception_reaches_the_caller_with_its_traceback(run, algorithm, kind):
+def test_an_exception_reaches_the_caller_with_its_traceback(
+    run, algorithm, kind, cancelled
+):
     calls, error = itertools.count(), kind("mine")
 
     def failing(x, indices):
-        if next(calls) == 5:
+        call = next(calls)
+        if call == 5:
             raise error
+        if call > 5:
+            cancelled.wait()
         return LOGISTIC.gradient(x, indices)
 
     with pytest.raises(kind) as caught:
@@ -51,7 +72,8 @@ def test_an_exception_reaches_the_caller_with_its_traceback(run, algorithm, kind
         )
     assert caught.value is error
     assert traceback.extract_tb(error.__traceback__)[-1].name == "failing"
-    assert next(calls) < (80_000 if run is native else 7)
+    # Each of the other three threads may have begun one more gradient.
+    assert next(calls) <= (6 + 3 if run is native else 6)
 
 
 @on_both_clocks
@@ -63,12 +85,15 @@ def test_an_exception_in_the_loss_reaches_the_caller(run, good_calls):
 
 
 @on_both_clocks
-def test_ctrl_c_ends_the_run(run):
+def test_ctrl_c_ends_the_run(run, cancelled):
     calls = itertools.count()
 
     def gradient(x, indices):
-        if next(calls) == 20:
+        call = next(calls)
+        if call == 20:
             os.kill(os.getpid(), signal.SIGINT)
+        if call >= 20 and run is native:
+            cancelled.wait()
         return LOGISTIC.gradient(x, indices)
 
     # A shell starts background jobs with Ctrl-C ignored.
@@ -78,7 +103,7 @@ def test_ctrl_c_ends_the_run(run):
             run(LOGISTIC.problem(gradient=gradient), **LONG)
     finally:
         signal.signal(signal.SIGINT, previous)
-    assert next(calls) < 80_000
+    assert next(calls) <= (21 + 1 if run is native else 21)
 
 
 def test_the_json_file_keeps_the_runs_before_an_exception(tmp_path):
@@ -106,9 +131,11 @@ def test_ctrl_c_at_any_moment_leaves_no_thread():
             try:
                 # It repeats, because Python drops an exception within a finalizer.
                 signal.setitimer(signal.ITIMER_REAL, k * k * 1e-5, 10)
-                run(problem, epochs=100_000, algorithm="asgd", evaluations_per_epoch=0)
+                run(problem, epochs=10**9, algorithm="asgd", evaluations_per_epoch=0)
             except KeyboardInterrupt:
                 signal.alarm(0)
+            else:
+                raise AssertionError(f"run {k} has swallowed the interruption")
         assert settled_thread_count(threads) <= threads
     """)
 
@@ -158,15 +185,20 @@ def test_x_cannot_be_changed():
 
 
 def test_a_second_reply_and_a_closed_job_are_errors():
+    def take():
+        while (result := job.take(c.ANY_RANK, 1, request)) == c.TIMEOUT:
+            pass
+        return result
+
     request = c.CRequest()
     with Job() as job:
         job.start(["train", f"--algorithm={SHORT['algorithm']}"], LOGISTIC.problem())
-        assert job.take(c.ANY_RANK, 120, request) == c.OK
+        assert take() == c.OK
         assert request.kind == c.LOSS
         job.reply_figures(request, {"loss": 1})
         with pytest.raises(ValueError):
             job.reply_figures(request, {"loss": 1})
-        assert job.take(c.ANY_RANK, 120, request) == c.OK
+        assert take() == c.OK
         ctypes.memset(request.gradient, 0, 6 * 4)
         answered = c.CRequest.from_buffer_copy(request)
         job.reply_and_take(c.ANY_RANK, 0, request)
