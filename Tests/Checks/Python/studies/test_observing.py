@@ -1,5 +1,6 @@
 """Saving and checking runs changes neither them nor the user's objects."""
 
+import itertools
 import logging
 import mmap
 import os
@@ -150,9 +151,7 @@ def test_a_first_call_does_the_same_and_a_check_leaves_the_state(number):
     assert calls == [] and is_untouched
 
 
-def test_a_check_that_waits_for_a_thread_is_skipped_and_says_so(monkeypatch):
-    monkeypatch.setattr(sandbox, "_LEAST_PATIENCE_SECONDS", 0.1)
-
+def test_a_check_that_waits_for_a_thread_is_skipped_and_says_so():
     def study(**options):
         asked, ready = queue.Queue(), queue.Queue()
 
@@ -259,17 +258,26 @@ def test_a_check_may_use_temporary_files():
     assert "and first steps" in said(train(problem, json="r.json", resume=True))
 
 
-def test_a_check_that_gets_no_core_is_not_skipped(monkeypatch):
-    def work():
-        while len(readings) < 3:
-            time.sleep(0.001)
-        return 1
+@pytest.mark.parametrize(
+    ("state", "seconds", "is_stalled"),
+    [("S", 0, True), ("R", 0, False), ("D", 0, False), ("S", 1, False)],
+    ids=["sleeps", "waits for a core", "waits for a disk", "computes in between"],
+)
+def test_only_a_check_that_sleeps_is_skipped(state, seconds, is_stalled, monkeypatch):
+    readings, may_end = itertools.count(), threading.Event()
 
-    # The process uses no processor time, but the kernel lists its threads as runnable.
-    readings = []
-    monkeypatch.setattr(time, "process_time", lambda: readings.append(0) or 0)
-    monkeypatch.setattr(Path, "read_text", lambda path: "1 (python) R 0")
-    assert sandbox._outcome(work, (), 0.01) == (1, "")
+    def process_time():
+        reading = next(readings)
+        # The first two readings decide whether the check goes on.
+        if reading == 2:
+            may_end.set()
+        return reading * seconds
+
+    monkeypatch.setattr(time, "process_time", process_time)
+    monkeypatch.setattr(Path, "read_text", lambda path: f"1 (python) {state} 0")
+    outcome = sandbox._outcome(may_end.wait, (), 0.01)
+    may_end.set()
+    assert outcome == ((None, sandbox._STALLED) if is_stalled else (True, ""))
 
 
 def test_a_check_leaves_no_process_to_the_first_one_of_a_container():

@@ -122,8 +122,7 @@ def test_the_functions_of_a_copied_module_see_assignments_to_it():
 def test_a_check_has_substitutes_for_file_descriptors():
     # A new process has low numbers free, and the sandbox needs some for itself.
     code = """
-        import faulthandler, os
-        faulthandler.dump_traceback_later(60, exit=True)
+        import os
         logs = [os.open("log", os.O_WRONLY | os.O_CREAT | os.O_APPEND) for _ in range(4)]
         with open("rows", "wb") as file:
             file.write(bytes(range(99)))
