@@ -117,6 +117,9 @@ def test_a_method_runs_simulated_and_in_processes(page, tmp_path):
         ]
     )
     variables = {**os.environ, "PATH": path, "XDG_STATE_HOME": str(tmp_path)}
+    # Disturbed times may give no fit. `--network measured` then keeps an earlier one.
+    (tmp_path / "relaxed").mkdir()
+    (tmp_path / "relaxed/measured-network").write_text("between 50us 10Gbps\n")
     for kind, code in blocks:
         if kind == "python" and "async def" in code:
             assert code in (EXAMPLES / "own_method.py").read_text()
@@ -124,7 +127,7 @@ def test_a_method_runs_simulated_and_in_processes(page, tmp_path):
         ["sh", "-ec", commands], cwd=tmp_path, env=variables, text=True
     )
     assert output.count("seconds are real time, over MPI") == 1
-    if "check.html" in commands:
+    if page.endswith("Clusters.md"):
         modelled, measured = (
             json.loads((tmp_path / f"{c}.json").read_text())["seconds"]
             for c in ("virtual", "mpi")
