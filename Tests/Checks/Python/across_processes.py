@@ -103,18 +103,23 @@ def federated():
         sweep={"participants": [1, 0.5]},
         step_size="0.01*cosine",
     )
-    for run in real(
-        [
-            "fedbuff:buffer=2",
-            "fedbuff:buffer=2,codec=sign",
-            rs.Algorithm(LOOPS["asgd"], model="window"),
-        ]
-    ):
-        assert (
-            run.status == "completed"
-            and run.loss < 0.6
-            and run.record["samples"] >= 500
-        ), run
+    # All rows have one constant gradient, so it does not matter which clients are fast.
+    # Two or four clients get equal shares, and therefore equal weights.
+    slope = np.resize(np.float32([1, -1, -1]), PROBLEM.x0.size)
+    plane = rs.Problem(
+        0 * slope, rows=208, loss=lambda x: 1, gradient=lambda x, rows: slope
+    )
+    asgd = rs.Algorithm(LOOPS["asgd"], model="window")
+    runs = real([asgd, "fedbuff:buffer=2", "fedbuff:buffer=2,codec=sign"], plane)
+    assert len(runs) == 3
+    for run in runs:
+        assert run.status == "completed" and run.record["samples"] >= 500, run
+        distance = -run.parameters[0]
+        assert distance > 0, run
+        np.testing.assert_allclose(run.parameters, -distance * slope, rtol=1e-4)
+    # fedbuff weights its updates by their tau, but asgd does not.
+    expected = -0.01 * runs[0].record["updates"] * slope
+    np.testing.assert_allclose(runs[0].parameters, expected, rtol=1e-4)
 
 
 async def counting(worker, scale=2):

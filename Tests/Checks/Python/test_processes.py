@@ -64,7 +64,8 @@ def train(data=Logistic().problem(), **options):
         ("LAST and 1 / 0; train()", "ZeroDivisionError"),
         ("train(); LAST and 1 / 0; train()", "ZeroDivisionError"),
         ("train(); Thread(target=Event().wait).start(); LAST and 1 / 0", "ZeroDiv"),
-        ("loop = own_root; train(steps=2)", "expected a started broadcast from 0"),
+        # Any process may be the first to report, and each expects itself as the root.
+        ("loop = own_root; train(steps=2)", "expected a started broadcast from"),
         ("loop = rs.Algorithm(apart, model='same'); train()", "different x"),
         ("train(); LAST and sys.exit(); train()", "has ended early"),
         ("train('missing' if LAST else 'rows')", "missing"),

@@ -78,13 +78,18 @@ def test_a_python_codec_is_timed_next_to_ours(subject, options):
 def test_a_python_codec_is_not_charged_while_it_does_not_run():
     class Sleepy(TopByte):
         def encode(self, values):
-            time.sleep(0.02)
+            # Sleep for longer than the whole benchmark has computed so far.
+            time.sleep(0.02 + time.process_time() - start)
             return super().encode(values)
 
-    options = {"clock": "virtual", "workers": 2, "rounds": 1, "latency": 0}
-    result = rs.bench("collectives", np.ones(64), codec=Sleepy(), **options)
-    # In real time, each worker's three encodings would take at least 0.06 s.
-    assert result.record["rows"][-1]["doneSeconds"]["p50Seconds"] < 0.02
+    options = {"clock": "virtual", "workers": 2, "rounds": 1}
+    network = {"latency": 0, "bandwidth": "100000Gbps"}
+    start = time.process_time()
+    result = rs.bench("collectives", np.ones(64), codec=Sleepy(), **options, **network)
+    computed = time.process_time() - start
+    row = result.record["rows"][-1]
+    assert row["codec"] == "Sleepy"
+    assert row["doneSeconds"]["p50Seconds"] <= computed
 
 
 def test_an_error_of_a_python_codec_reaches_the_caller():

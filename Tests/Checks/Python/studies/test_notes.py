@@ -10,7 +10,8 @@ def train(folder, gaps):
     path = folder / f"{gaps}.csv"
     rows = [f"{i % 7},{'' if i < gaps else i % 7 // 4}\n" for i in range(200)]
     path.write_text("x,y\n" + "".join(rows))
-    return rs.train(path, label="y", algorithm="sgd", json=folder / f"{gaps}.json")
+    # On real threads, a busy machine would add a note.
+    return support.train(path, label="y", json=folder / f"{gaps}.json")
 
 
 def test_notes_survive_joining_and_loading(tmp_path):

@@ -67,7 +67,18 @@ def test_several_workers_change_only_their_rows():
     (run,) = rs.train(problem, algorithm="hogwild", batch_size=4, **options)
     changed = (run.parameters != problem.x0)[4:404].reshape(100, 4).any(axis=1)
     assert set(np.flatnonzero(changed)) == set(WORDS.flatten().tolist())
-    assert problem.loss(run.parameters)["loss"] < 0.7 * problem.loss(problem.x0)["loss"]
+    assert run.record["updates"] == 20 * len(WORDS) // 4
+
+
+def test_several_workers_add_up_all_their_sparse_gradients():
+    # The gradient does not depend on the model, so the order of updates does not matter.
+    table = nn.EmbeddingBag(100, 1, mode="sum", sparse=True)
+    nn.init.zeros_(table.weight)
+    problem = rs.TorchProblem(table, lambda sums, _: -sums.mean(), (WORDS, LABELS))
+    options = {**IN_ORDER, "workers": 2, "epochs": 20, "batch_size": 4}
+    (run,) = rs.train(problem, algorithm="hogwild:atomic=yes", **options)
+    uses = 20 * np.bincount(WORDS.flatten(), minlength=100)
+    assert np.array_equal(run.parameters, uses * 0.5 / 4)
 
 
 def tensors_of(path):
