@@ -32,8 +32,8 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
             let setup = FrequentSetup(
                 frequent: features, model: run.model, workers: run.team.count,
                 period: FrequentPeriod(
-                    rows: run.problem.rowCount, workers: run.team.count, given: algorithm.mergeRows,
-                    startsShort: isSkewed),
+                    rows: run.plan.trained(ofRows: run.problem.rowCount), workers: run.team.count,
+                    given: algorithm.mergeRows, startsShort: isSkewed),
                 // If one class is rare, an overwritten merge can lose several of that class's few examples. So workers
                 // merge one at a time.
                 takesTurns: isSkewed && mayCollide,
@@ -72,7 +72,7 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
     /// Creates the replicas and sets the step size for them. Returns nil if the layout is `auto` and replicas would
     /// have to merge too often.
     private func replicas(_ plan: ReplicaPlan) throws(InputError) -> Replicas? {
-        let minRows = workers.map(\.schedule.partition.rowCount).min()!
+        let minRows = run.plan.trained(ofRows: workers.map(\.schedule.partition.rowCount).min()!)
         let members = plan.copies.map(\.members.count).filter { $0 > 0 }
         let period = try run.problem.mergePeriod(replicas: plan.replicas, rows: minRows * (members.min() ?? 1))
         // Staleness comes only from the workers that share a replica, so choose the step size for that many workers.
@@ -105,4 +105,9 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
             result.figures.append(AlgorithmFigure("mostUsefulWorkers", usefulWorkers, text: text, isRemark: true))
         }
     }
+}
+
+extension RunPlan {
+    /// How many of an epoch's `rows` the run trains on. A part of an epoch needs as many merges as a whole one.
+    fileprivate func trained(ofRows rows: Int) -> Int { options.derived.epochParts.map { max(1, rows / $0) } ?? rows }
 }
