@@ -228,6 +228,7 @@ extension Figure.Curve {
     /// The shape of the curve's points, as gnuplot's point type and as an SVG path: a disc, a triangle, a square, a
     /// diamond or an inverted triangle.
     var marker: (gnuplot: Int, path: String) {
+        if isUpperBound { return (10, "M9 1h10l-5 9zM11 2l3 6l3 -6z") }
         let shapes = [
             (7, "M10 5a4 4 0 1 0 8 0a4 4 0 1 0 -8 0"), (9, "M9 9h10l-5 -9z"), (5, "M10 1h8v8h-8z"),
             (13, "M9 5l5 5l5 -5l-5 -5z"), (11, "M9 1h10l-5 9z"),

@@ -104,6 +104,8 @@ public struct Figure: Sendable {
         var hasErrorBars = false
         /// Whether the points are drawn as large markers, whose shape distinguishes curves of the same colour.
         var hasMarkers = false
+        /// Whether the points are only upper bounds. They are drawn as open triangles that point down.
+        var isUpperBound = false
         /// The title of the panel that the curve belongs to; nil if the figure is not divided into panels.
         var panel: String?
         /// Facts on the curve for below the title of its panel, where a legend serves all panels.

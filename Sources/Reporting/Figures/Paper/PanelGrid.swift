@@ -45,8 +45,11 @@ struct PanelGrid {
         } else {
             titles = figure.panels.map { panel in
                 let notes = figure.curves.filter { $0.panel == panel }.compactMap(\.note)
-                return ([panel] + notes.flatMap { $0.split(separator: "\n").map(String.init) })
-                    .flatMap { Sheet.lines(of: $0, within: cell - 4) }
+                let lines = notes.flatMap { note in
+                    let joined = note.replacing("\n", with: ", ")
+                    return Sheet.width(of: joined) <= cell - 4 ? [joined] : note.split(separator: "\n").map(String.init)
+                }
+                return ([panel] + lines).flatMap { Sheet.lines(of: $0, within: cell - 4) }
             }
             leastPlotHeight = 80
             plotHeight = figure.panels.count == 1 ? min(0.62 * cell, 300) : min(max(0.3 * cell, 110), 200)

@@ -62,8 +62,10 @@ struct PaperKey {
             return "set object rectangle from \(sheet.place(x + 6, y + 4)) to \(sheet.place(end, y - 4)) "
                 + "fillcolor \(color) fillstyle transparent solid 0.22 border \(color) linewidth 0.8 \(dash)\n"
         }
+        // In SVG, gnuplot joins lines of one colour and width into a path that has the dashes of the first.
+        let width = 1.8 + 0.01 * Double(curve.dashes)
         let line =
-            "set arrow from \(sheet.place(x, y)) to \(sheet.place(end, y)) nohead linewidth 1.8 \(dash) linecolor \(color)\n"
+            "set arrow from \(sheet.place(x, y)) to \(sheet.place(end, y)) nohead linewidth \(width) \(dash) linecolor \(color)\n"
         let shape =
             "set label at \(sheet.place((x + end) / 2, y)) point pointtype \(curve.marker.gnuplot) pointsize 0.8 "
             + "linecolor \(color)\n"

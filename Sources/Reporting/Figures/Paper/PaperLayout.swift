@@ -19,16 +19,21 @@ struct PaperLayout: SheetLayout {
 
     private static let margin = 3.0
 
-    /// Leaves out the notes of the panels if they do not fit into the height of `size`. Throws if the rest does not
-    /// fit.
+    /// Leaves out the notes of the panels if they do not fit into the height of `size`, or if they and the legend would
+    /// take over a quarter of it. Throws if the rest does not fit.
     init(_ figure: Figure, size: FigureSize) throws(InputError) {
-        do { try self.init(whole: figure, size: size) } catch {
-            guard case .curves(var curves, let marks) = figure.content else { throw error }
-            for index in curves.indices { curves[index].note = nil }
-            var plain = figure
-            plain.content = .curves(curves, marks: marks)
-            try self.init(whole: plain, size: size)
+        if let whole = try? Self(whole: figure, size: size),
+            4 * (whole.key.height + whole.grid.titleHeight) <= whole.height
+        {
+            self = whole
+            return
         }
+        var plain = figure
+        if case .curves(var curves, let marks) = figure.content {
+            for index in curves.indices { curves[index].note = nil }
+            plain.content = .curves(curves, marks: marks)
+        }
+        self = try Self(whole: plain, size: size)
     }
 
     private init(whole figure: Figure, size: FigureSize) throws(InputError) {
@@ -44,12 +49,11 @@ struct PaperLayout: SheetLayout {
         // Lay out the grid twice. The plots' height decides how many lines the vertical axis label needs, and those
         // lines reduce the plots' width.
         var room = size.height.map { ($0 * Sheet.pixelsPerInch).rounded() - others }
-        // The plots grow until the legend takes at most a quarter of the height.
-        if room == nil,
-            PanelGrid(figure, width: width - 2 * Sheet.lineHeight, height: nil).height < 4 * key.height - others
-        {
-            room = 4 * key.height - others
-        }
+        // The plots grow until the legend and the titles below it take at most a quarter of the height. Notes are not
+        // worth that room.
+        let usual = PanelGrid(figure, width: width - 2 * Sheet.lineHeight, height: nil)
+        let above = key.height + (figure.curves.contains { $0.note != nil } ? 0 : usual.titleHeight)
+        if room == nil, usual.height < 4 * above - others { room = 4 * above - others }
         let first = PanelGrid(figure, width: width - Sheet.lineHeight, height: room)
         yLabel = Sheet.lines(of: figure.axisLabels.y, within: max(first.height, first.leastHeight))
         grid = PanelGrid(figure, width: width - Sheet.lineHeight * Double(yLabel.count), height: room)
