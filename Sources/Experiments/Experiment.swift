@@ -19,7 +19,9 @@ public final class Experiment {
     /// The maximum number of runs in virtual time that execute concurrently, if memory allows. Default: one per core.
     /// Runs on real clocks always execute one at a time.
     public var mostAtOnce: Int
-    private let scheduler: RunScheduler
+    let scheduler: RunScheduler
+    /// Set if the runs are the lines of a staleness study.
+    var study: (plan: StudyPlan, owner: Study, trials: TrainedStudy)?
 
     /// Checks all runs, and starts none. Throws if one of them cannot work.
     public convenience init(_ requests: [RunRequest]) throws {
@@ -33,10 +35,9 @@ public final class Experiment {
     }
 
     /// Each element of `series` holds the runs of one request, one per seed. Runs with the same placement as `team`
-    /// reuse its threads. A study's searches and repeats are to end by `deadline`.
-    package init(_ series: [[PreparedRun]], on machine: Topology, team: WorkerTeam, deadline: Deadline? = nil) {
+    /// reuse its threads.
+    package init(_ series: [[PreparedRun]], on machine: Topology, team: WorkerTeam) {
         scheduler = RunScheduler(series, on: machine, team: team)
-        scheduler.deadline = deadline
         mostAtOnce = machine.defaultWorkerCount
     }
 
@@ -51,6 +52,9 @@ public final class Experiment {
     /// A summary of each series. A series is left out unless at least one of its runs has ended without being
     /// interrupted.
     public var summaries: [RunSummary] { series.compactMap { RunSummary(of: $0.records) } }
+
+    /// The notes on the plan, without duplicates.
+    package var notes: [Note] { runs.flatMap(\.origin.notes).distinct }
 
     /// The series that have records so far, each with the index of its request.
     package var series: [(index: Int, records: [RunRecord])] {
@@ -76,6 +80,7 @@ public final class Experiment {
         }
         let found = try FinishedRuns.match(stored, to: identities, path: path)
         try scheduler.take(found)
+        study?.trials.storedTables = stored.filter { $0.status == .interrupted }.flatMap(\.lossTables)
         return found.count { $0 != nil }
     }
 
@@ -113,13 +118,14 @@ public final class Experiment {
         var isSaved = true
         var missing = records.count { $0 == nil || $0?.status == .interrupted }
         func saveSoFar() {
-            if let file, !isSaved, missing > 0 { isSaved = file.saveIfCheap(series.map(\.records)) }
+            if let file, !isSaved, missing > 0 || study != nil { isSaved = file.saveIfCheap(series.map(\.records)) }
         }
         var saving = observer
         saving.progress = { alone in
             observer.progress(alone)
             saveSoFar()
         }
+        saving.amended = { isSaved = false }
         saving.finished = { index, result, team in
             isSaved = false
             missing -= 1
@@ -133,7 +139,7 @@ public final class Experiment {
             checkpoint = { record in _ = file.saveIfCheap(self.series.map(\.records) + [[record]]) }
         }
         do {
-            try scheduler.run(mostAtOnce: mostAtOnce, stop: stop, checkpoint: checkpoint, saving)
+            try make(RunScheduler.Call(mostAtOnce: mostAtOnce, stop: stop, checkpoint: checkpoint, observer: saving))
         } catch {
             if !isSaved && !isAcrossProcesses { try? file?.save(series.map(\.records)) }
             throw error

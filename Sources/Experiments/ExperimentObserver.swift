@@ -10,6 +10,8 @@ package struct ExperimentObserver {
     /// Called after each run. `team` holds the threads that evaluated the run. It is nil if the run executed
     /// concurrently with other runs.
     package var finished: (_ index: Int, _ result: TrainingResult, _ team: WorkerTeam?) -> Void = { _, _, _ in }
+    /// Called when records of finished runs have got further results.
+    var amended: () -> Void = {}
 
     package init() {}
 }

@@ -53,22 +53,6 @@ public struct PreparedRun: Sendable {
     private(set) var awaitsWorkers = false
     let trialTiming: WorkerCountTrial.Timing?
     package var origin = Origin()
-    /// The extra runs of the `StalenessStudy` that follows this run; nil if none follows.
-    package var study: StudyScope?
-    /// In a study: the same runs with one worker, for all seeds. They are never made, but searches begin with them.
-    package var seriesWithOneWorker: [PreparedRun] = []
-    /// Whether a search or a theorem chooses the step size, so that the pairs need its choice for one worker.
-    package var needsStepOfSingle = false
-    /// Whether the study searches for the rows that this run needs. The scheduler then sets `race`.
-    package var entersRace = false
-    var race: Race?
-    /// The most updates whose order twins can keep in memory.
-    package var mostOrderedUpdates = Int.max
-    /// The real time that the run and its fewest repeats are expected to take.
-    package var reservedSeconds = 0.0
-    var allowance: Allowance?
-    /// Whether the user has chosen the step size, or a way to find it. Otherwise the searches of a study tune it.
-    let hasGivenStep: Bool
     /// Whether a host program supplies an algorithm, a codec, an optimizer or a schedule.
     package let hasHostedParts: Bool
     package var callsHost: Bool { hasHostedParts || problem is HostedProblem }
@@ -76,7 +60,7 @@ public struct PreparedRun: Sendable {
     package typealias Place = (variant: Int, workers: Int, number: Int)
     package var place: Place?
 
-    private let varied: [String: String]
+    package let varied: [String: String]
     /// The threads of this process's ranks; nil if they need none.
     let rankPlacement: Placement?
     /// The theorem that determined the step size.
@@ -86,8 +70,6 @@ public struct PreparedRun: Sendable {
     /// The result of the search for the step size.
     private var tuning: StepSizeTuning?
 
-    /// Whether a study has yet to find the best step size.
-    package private(set) var awaitsBestStep: Bool
     /// Whether a pilot has yet to find the step size.
     private(set) var awaitsPilot = false
     let pilotsMomentum: Bool
@@ -180,8 +162,6 @@ public struct PreparedRun: Sendable {
         self.needs = needs
         placement = team
         isTuned = request.tunesStepSize || request.findsBestStep
-        awaitsBestStep = request.findsBestStep
-        hasGivenStep = request.hasGivenStep
         hasHostedParts = request.hasHostedParts
         safeStepSize = options.stepSize.start
         pilotsMomentum = request.pilotsMomentum
@@ -231,7 +211,6 @@ public struct PreparedRun: Sendable {
         trial.options = options.forTuningTrial(on: trial.problem)
         trial.tuner = nil
         trial.options.stepSize = stepSize
-        trial.study = nil
         return trial
     }
 
@@ -239,15 +218,7 @@ public struct PreparedRun: Sendable {
         options.stepSize = tuner?.schedules.first { $0.description == tuning.schedule } ?? options.stepSize
         self.tuning = tuning
         tuner = nil
-        awaitsBestStep = false
         options.stepSize.start = tuning.stepSize
-    }
-
-    /// Gives up the search for the best step size.
-    mutating func keepUsualStep() {
-        awaitsBestStep = false
-        origin.notes.append(
-            Note("\(Setting("budget")) left no time to tune some runs, so they have the step size auto"))
     }
 
     /// A copy of this run with the given initial step size; nil means `auto`. `momentum` is ignored unless the pilot
@@ -288,7 +259,20 @@ public struct PreparedRun: Sendable {
     }
 
     /// Whether tuning or a pilot has yet to find the step size.
-    var awaitsStepSize: Bool { tuner != nil || awaitsPilot || awaitsBestStep }
+    var awaitsStepSize: Bool { tuner != nil || awaitsPilot }
+
+    /// Whether the run is to get a tuned step size from outside, and has none.
+    var lacksTuning: Bool { isTuned && tuner == nil && tuning == nil }
+
+    /// Whether a search or a theorem chooses the step size.
+    var searchesStepSize: Bool { isTuned || awaitsPilot || pilot != nil || theory != nil }
+
+    /// The rows that the run is expected to train on. A stop rule usually ends it within 8 epochs.
+    package var usualRows: Double {
+        let rows = needs.plannedRows / Double(options.derived.epochParts ?? 1)
+        let hasStopRule = options.hasTarget || options.patience != nil || options.maxSeconds != nil
+        return hasStopRule ? min(rows, 8 * Double(problem.rowCount)) : rows
+    }
 
     /// Whether a pilot has changed the step size since the run was checked.
     var hasPilotedStepSize: Bool { pilot != nil && options.stepSize.start != safeStepSize }
@@ -344,11 +328,7 @@ public struct PreparedRun: Sendable {
         message.add(pilot?.momentum)
         message.add(pilot?.denseShare)
         try options.clock.processes?.group.broadcast(message)
-        var scope = study
-        scope?.deadline = allowance.map { Deadline(in: $0.seconds, on: $0.clock) }
         let loadBefore = loadOfOthers(on: team)
-        let rehearsal = try rehearse(&scope, team: team, stop: stop, progress: progress)
-        let options = self.options(for: scope)
         var result: TrainingResult
         do {
             let training = try Stage.preparing.time { try self.training(options, team: team, stop: stop) }
@@ -360,17 +340,7 @@ public struct PreparedRun: Sendable {
         }
         // A single look at the cores may catch a short disturbance.
         result.record.loadOfOthers = loadBefore.map { min($0, loadOfOthers(on: team) ?? $0) }
-        let race = rehearsal == nil ? race : nil
-        var notes = try scope.map { try explain(&result.record, options, $0, race: race, team: team, stop: stop) } ?? []
-        if let rehearsal {
-            result.record.takeRepeats(of: rehearsal.record)
-            notes += rehearsal.notes
-        }
-        if options.attached.appliedOrder != nil {
-            result.record.estimatedMemoryBytes? += Int(result.record.updates) * needs.orderBytesPerUpdate
-        }
         result.record = completed(result.record)
-        result.record.notes += notes
         return result
     }
 

@@ -64,7 +64,6 @@ public struct RunRequest {
     /// Whether a staleness study tunes the step size by complete runs. The schedule in `options` must fall linearly.
     package var findsBestStep = false
     /// See `PreparedRun`.
-    package var hasGivenStep = true
     package var hasHostedParts = false
     /// Whether the pilot also tries Nesterov momentum. The options must have plain SGD.
     package var pilotsMomentum = false

@@ -4,38 +4,29 @@
 internal import Measurement
 internal import Messaging
 internal import Platform
-internal import Reporting
 internal import Training
 
 /// Executes the runs that have no record yet.
 final class RunScheduler {
-    private(set) var runs: [PreparedRun]
+    var runs: [PreparedRun]
     /// The record of each run; nil until it has ended.
-    private(set) var records: [RunRecord?]
+    var records: [RunRecord?]
     /// For each series, the indices of its runs in `runs`.
     let series: [Range<Int>]
     /// For each run, the indices of all runs in its series.
     private let seeds: [Range<Int>]
     /// The indices of the runs that another program executes.
     var skipped: Set<Int> = []
-    private let team: WorkerTeam
-    private let machine: Topology
+    let team: WorkerTeam
+    let machine: Topology
     private var chooser: WorkerChooser
     private var pilot: Pilot
-    /// The runs of one worker whose step sizes were searched for only as the baseline of a study.
-    private var searchedBaselines: [PreparedRun] = []
     /// The seconds per minibatch that the first run measured. Later runs reuse the value, so that the comparison is
     /// fair.
-    private var computeSeconds: [Minibatch: Double] = [:]
-
-    /// When a study should have ended; nil for other experiments.
-    var deadline: Deadline?
-    private var spareTime: SpareTime?
-    private var singles = SingleWorkers()
-    private var races: [RunIdentity: Race] = [:]
+    var computeSeconds: [Minibatch: Double] = [:]
 
     /// The trials that all searches for step sizes have made.
-    private(set) var trialCount = 0
+    var trialCount = 0
 
     /// One of `runs`, or a trial of it.
     private struct Job {
@@ -46,22 +37,25 @@ final class RunScheduler {
     }
 
     /// A key for minibatches that take the same time to compute.
-    private struct Minibatch: Hashable {
+    struct Minibatch: Hashable {
         let rows: Int
         let parameters: Int
         let isVirtual: Bool
+
+        init(_ run: PreparedRun) {
+            rows = run.options.batchSize
+            parameters = run.problem.parameterCount
+            isVirtual = run.options.clock.kind.isVirtual
+        }
     }
 
     /// The arguments of `run`.
-    private struct Call {
+    struct Call {
         let mostAtOnce: Int
         let stop: StopRequest
+        /// Gets the record of an unfinished run after each evaluation.
         let checkpoint: ((RunRecord) -> Void)?
         let observer: ExperimentObserver
-
-        func limits(until deadline: Deadline?) -> SearchLimits {
-            SearchLimits(deadline: deadline, mostAtOnce: mostAtOnce, stop: stop)
-        }
     }
 
     /// Runs that have the same placement as `team` reuse its threads.
@@ -84,13 +78,15 @@ final class RunScheduler {
     /// Adopts the records of an earlier process. The remaining seeds of a series get the worker count and the step size
     /// that were chosen for its finished seeds.
     func take(_ finished: [RunRecord?]) throws(InputError) {
+        // The stored times of a minibatch replace any that this process has measured.
+        computeSeconds = [:]
         for case (let index, let record?) in finished.enumerated() {
             records[index] = runs[index].labelled(record)
             learn(from: record, of: index)
             if runs[index].awaitsPilot, let pilot = record.pilot {
                 for other in seeds[index] { runs[other].use(pilot) }
             }
-            guard runs[index].tuner != nil || runs[index].awaitsBestStep, let tuning = record.tuning else { continue }
+            guard runs[index].tuner != nil || runs[index].lacksTuning, let tuning = record.tuning else { continue }
             for other in seeds[index] { runs[other].use(tuning) }
         }
         for seeds in series where runs[seeds.lowerBound].workerChoice != nil {
@@ -101,25 +97,14 @@ final class RunScheduler {
         }
     }
 
-    /// `checkpoint` gets the record of an unfinished run after each evaluation.
-    func run(
-        mostAtOnce: Int, stop: StopRequest, checkpoint: ((RunRecord) -> Void)?, _ observer: ExperimentObserver
-    ) throws {
-        let call = Call(mostAtOnce: mostAtOnce, stop: stop, checkpoint: checkpoint, observer: observer)
+    func run(_ call: Call) throws {
         for index in runs.indices where records[index]?.status == .interrupted { records[index] = nil }
         func isMissing(_ index: Int) -> Bool { records[index] == nil && !skipped.contains(index) }
-        spareTime = deadline.map { SpareTime(until: $0, before: runs.indices.filter(isMissing).map { runs[$0] }) }
         func makeMissing(_ indices: [Int]) throws {
-            let missing = indices.filter(isMissing)
-            for index in missing {
-                try findBaseline(of: index, call)
-                try findRace(of: index, call)
-            }
-            let jobs = missing.map { index in
+            let jobs = indices.filter(isMissing).map { index in
                 Job(index: index) { result, team in
                     self.records[index] = result.record
-                    self.spareTime?.finish(self.runs[index])
-                    observer.finished(index, result, team)
+                    call.observer.finished(index, result, team)
                 }
             }
             try make(jobs, call)
@@ -128,17 +113,17 @@ final class RunScheduler {
         var untuned = series.filter { runs[$0.lowerBound].awaitsStepSize && $0.contains(where: isMissing) }[...]
         while let first = untuned.first {
             let some = Array(
-                untuned.prefix(runs[first.lowerBound].options.clock.kind.isVirtual ? max(1, mostAtOnce) : 1))
+                untuned.prefix(runs[first.lowerBound].options.clock.kind.isVirtual ? max(1, call.mostAtOnce) : 1))
             untuned.removeFirst(some.count)
             try findStepSizes(of: some, call)
             try makeMissing(some.flatMap(\.self))
         }
-        try chooseWorkers(of: series.filter { $0.contains(where: isMissing) }, stop: stop)
+        try chooseWorkers(of: series.filter { $0.contains(where: isMissing) }, stop: call.stop)
         try makeMissing(Array(runs.indices))
     }
 
     /// Gives these series their step sizes by a pilot or by tuning, unless a stop is requested.
-    private func findStepSizes(of series: [Range<Int>], _ call: Call) throws {
+    func findStepSizes(of series: [Range<Int>], _ call: Call) throws {
         for seeds in series where runs[seeds.lowerBound].awaitsPilot && !call.stop.isRequested {
             let run = runs[bySeed(seeds)[0]].forPilot
             let result = try Stage.pilot.time {
@@ -147,67 +132,9 @@ final class RunScheduler {
             guard let result else { break }
             for index in seeds { runs[index].use(result) }
         }
-        for seeds in series where runs[seeds.lowerBound].awaitsBestStep { try findBestStep(of: seeds, call) }
         try chooseWorkers(of: series, stop: call.stop)
         let tuned = series.filter { runs[$0.lowerBound].tuner != nil }
         if !tuned.isEmpty { try Stage.tuning.time { try tune(tuned, call) } }
-    }
-
-    private func findBestStep(of seeds: Range<Int>, _ call: Call) throws {
-        let first = bySeed(seeds)[0]
-        // On the virtual clock, the budget must not change a run.
-        let deadline = runs[first].options.clock.kind.isVirtual ? nil : spareTime?.forTuning(runs[first])
-        try unlessStopped(call) {
-            let run = try withComputeTime(runs[first], call)
-            let tuning = try Stage.tuning.time { try singles.tuning(of: run, call.limits(until: deadline)) }
-            trialCount += tuning?.trials.count ?? 0
-            for index in seeds { if let tuning { runs[index].use(tuning) } else { runs[index].keepUsualStep() } }
-        }
-    }
-
-    /// Gives a study's run its target and its baseline, which all runs on the same problem and clock share.
-    private func findRace(of index: Int, _ call: Call) throws {
-        guard runs[index].entersRace else { return }
-        let key = runs[index].identity.ofRace
-        try unlessStopped(call) {
-            if races[key] == nil {
-                let all = runs.indices.filter { runs[$0].identity.ofRace == key }
-                let entrants = all.filter { runs[$0].entersRace }
-                for other in entrants { try findBaseline(of: other, call) }
-                let timed = try entrants.map { try withComputeTime(runs[$0], call) }
-                let limits = call.limits(until: spareTime?.forRace(of: all.count))
-                races[key] = try Stage.controls.time { try RacePlanner(timed, singles: singles, limits).race() }
-            }
-            runs[index].race = races[key]
-        }
-    }
-
-    /// Makes a search, which a stop request ends by an error.
-    private func unlessStopped(_ call: Call, _ search: () throws -> Void) throws {
-        guard !call.stop.isRequested else { return }
-        call.observer.progress(nil)
-        do { try search() } catch  where call.stop.isRequested {}
-    }
-
-    /// Tells the study of a run which step size the same search finds for one worker. The experiment may have made that
-    /// search already.
-    private func findBaseline(of index: Int, _ call: Call) throws {
-        let singles = runs[index].seriesWithOneWorker
-        guard runs[index].needsStepOfSingle, let identity = singles.first?.identity else { return }
-        func isSearched(_ run: PreparedRun) -> Bool { run.identity == identity && !run.awaitsStepSize }
-        var single = runs.first(where: isSearched) ?? searchedBaselines.first(where: isSearched)
-        if single == nil {
-            let search = RunScheduler([singles], on: machine, team: team)
-            search.computeSeconds = computeSeconds
-            search.singles = self.singles
-            search.spareTime = spareTime
-            try search.findStepSizes(of: search.series, call)
-            searchedBaselines.append(search.runs[0])
-            single = search.runs[0]
-        }
-        runs[index].study?.searchedWithOneWorker = single?.options
-        runs[index].seriesWithOneWorker = [single].compactMap(\.self)
-        runs[index].needsStepOfSingle = false
     }
 
     /// Gives all seeds of these series their final workers and layout, unless a stop is requested.
@@ -290,24 +217,15 @@ final class RunScheduler {
         return max(1, fitting.reduce(16_384 / workers, min))
     }
 
-    private func minibatch(_ run: PreparedRun) -> Minibatch {
-        Minibatch(
-            rows: run.options.batchSize, parameters: run.problem.parameterCount,
-            isVirtual: run.options.clock.kind.isVirtual)
-    }
-
-    /// The run for `job`, if `width` runs are made at once.
-    private func run(_ job: Job, width: Int = 1) -> PreparedRun {
-        var run = withKnownComputeTime(job.stepSize.map(runs[job.index].trial) ?? runs[job.index])
-        run.allowance = spareTime?.allowance(of: run, width: width)
-        return run
+    private func run(_ job: Job) -> PreparedRun {
+        withKnownComputeTime(job.stepSize.map(runs[job.index].trial) ?? runs[job.index])
     }
 
     /// The run with the computation time that an earlier run has measured.
-    private func withKnownComputeTime(_ run: PreparedRun) -> PreparedRun {
+    func withKnownComputeTime(_ run: PreparedRun) -> PreparedRun {
         var run = run
         if run.options.clock.kind.isModel, run.options.clock.computeSeconds == nil,
-            let seconds = computeSeconds[minibatch(run)]
+            let seconds = computeSeconds[Minibatch(run)]
         {
             run.options.clock.computeSeconds = seconds
             run.options.clock.computeWasMeasured = true
@@ -315,24 +233,10 @@ final class RunScheduler {
         return run
     }
 
-    /// The same for a search, whose many runs would each measure that time. One short run measures it if none has yet.
-    private func withComputeTime(_ run: PreparedRun, _ call: Call) throws -> PreparedRun {
-        let clock = run.options.clock
-        if clock.kind.isModel, clock.computeSeconds == nil, !clock.straggler.isTrace,
-            computeSeconds[minibatch(run)] == nil
-        {
-            let runs = CompleteRuns(Contestant(run), call.limits(until: nil))
-            computeSeconds[minibatch(run)] = try runs.timed(rows: runs.contestant.fewestRows).computeSeconds
-        }
-        var timed = withKnownComputeTime(run)
-        timed.seriesWithOneWorker = run.seriesWithOneWorker.map(withKnownComputeTime)
-        return timed
-    }
-
     /// Stores the computation time that this run measured, for later runs to reuse.
     private func learn(from record: RunRecord, of index: Int) {
-        if let exchange = record.exchange, exchange.computeWasMeasured, computeSeconds[minibatch(runs[index])] == nil {
-            computeSeconds[minibatch(runs[index])] = exchange.computeSeconds
+        if let exchange = record.exchange, exchange.computeWasMeasured, computeSeconds[Minibatch(runs[index])] == nil {
+            computeSeconds[Minibatch(runs[index])] = exchange.computeSeconds
         }
     }
 
@@ -347,7 +251,7 @@ final class RunScheduler {
     }
 
     private func makeTogether(_ jobs: [Job], width: Int, _ call: Call) throws {
-        let tasks = jobs.map { run($0, width: width) }
+        let tasks = jobs.map { run($0) }
         try tasks.makeSideBySide(width: width, stop: call.stop) { ended in
             for (index, var result) in ended {
                 // Record the requested placement, as a run that executes alone does.

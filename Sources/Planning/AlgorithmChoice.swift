@@ -22,6 +22,7 @@ package struct AlgorithmChoice {
     /// The algorithms that the user named; nil to use the default algorithms.
     package let named: [Algorithm]?
     let focus: Focus?
+    private let given: Set<Setting>
     /// The algorithms to use if the user names none. A staleness study runs all of them. Training picks one, depending
     /// on whether the rows are sparse.
     private var defaultAlgorithms: [Algorithm]
@@ -39,6 +40,7 @@ package struct AlgorithmChoice {
     ) throws(InputError) {
         self.named = named
         self.focus = focus
+        self.given = given
         self.purpose = purpose
         let inPlace = isHosted ? [] : [Algorithm(Hogwild.self)]
         let all =
@@ -63,6 +65,11 @@ package struct AlgorithmChoice {
                 at: .order,
                 "cannot be combined with \(Setting.algorithm) \(first.name), which uses all rows in every step")
         }
+    }
+
+    /// The choice of `algorithm` alone. Throws if it cannot use the given settings.
+    func naming(_ algorithm: Algorithm, clock: ClockKind) throws(InputError) -> AlgorithmChoice {
+        try AlgorithmChoice([algorithm], focus: nil, given: given, clock: clock, purpose: purpose, isHosted: false)
     }
 
     /// The algorithms to run on rows of this kind.

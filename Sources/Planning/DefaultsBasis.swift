@@ -31,8 +31,6 @@ extension DefaultsVersion {
 /// What the defaults of an experiment have taken from the machine.
 struct DefaultsBasis {
     let cores: Int
-    /// How the budget of a staleness study shortens the runs of default length.
-    var shortening: ChosenDefaults.Shortening?
 
     /// Returns the core counts from which the `stored` runs may have got their defaults, the most likely
     /// first. `cpus` is from the record's header.
@@ -43,9 +41,8 @@ struct DefaultsBasis {
         let possible = 1...65_536
         guard stored.contains(where: { $0.defaults == nil }) else {
             let defaults = stored.compactMap(\.defaults)
-            let shortening = defaults.compactMap(\.shortening).first { $0.epochs > 0 }
             let cores = defaults.compactMap(\.cores).first(where: possible.contains) ?? own
-            return [DefaultsBasis(cores: cores, shortening: shortening)]
+            return [DefaultsBasis(cores: cores)]
         }
         // Old records do not store the core count. The largest default worker count among their runs equals the core
         // count, unless the sweep was stopped early.

@@ -2,7 +2,7 @@
 
 internal import Datasets
 package import Experiments
-package import Measurement
+internal import Measurement
 internal import Messaging
 package import Platform
 internal import Preparation
@@ -21,17 +21,12 @@ package struct ExperimentPlan {
     package var series: [Series] = []
     /// Text for the top of the output: why N was chosen, or how the workers are divided among MPI processes.
     package private(set) var head = ""
-    /// For a study: when its searches and repeats should have ended, and the note that it will exceed its budget.
-    var deadline: Deadline?
-    package internal(set) var overrun: String?
+    /// What makes the runs a staleness study; nil for other experiments.
+    package private(set) var study: StudyPlan?
     private var variants: [VariantData]
 
     /// Reads the data and checks all runs. If `resumed` names a record, the runs get the same defaults as its runs had.
-    /// `checked` gets the runs before a study times any of them, and returns the request that ends this timing.
-    package init(
-        _ requests: [VariantRequest], resuming resumed: String?,
-        checked: ([PreparedRun]) -> StopRequest = { _ in StopRequest() }
-    ) throws {
+    package init(_ requests: [VariantRequest], resuming resumed: String?) throws {
         let first = requests[0]
         let machine = try Topology.ofThisMachine()
         if first.clock == .mpi { Blocks.limitThreads(to: WorkerCount.usual) }
@@ -57,8 +52,7 @@ package struct ExperimentPlan {
             return bases.count == 1 || Set(series.flatMap(\.runs).map(\.identity)).isSuperset(of: finished)
         }
         if matching == nil { try plan(for: bases[0]) }
-        let stop = checked(series.flatMap(\.runs))
-        try fitToBudget(from: matching ?? bases[0], isResumed: stored?.runs.isEmpty == false, stop: stop)
+        if first.purpose == .staleness && !series.isEmpty { study = try planStudy(resuming: stored?.runs ?? []) }
     }
 
     /// The experiment that makes the runs. `options` returns the command's options for a variant, which its runs record.
@@ -66,16 +60,13 @@ package struct ExperimentPlan {
         let runs = series.map { loaded, runs in
             options(loaded).map { texts in runs.map { $0.recording(texts, of: loaded.request) } } ?? runs
         }
-        let experiment = Experiment(runs, on: machine, team: team, deadline: deadline)
+        let experiment = Experiment(runs, on: machine, team: team)
         // Runs of a host program's model never overlap, because the model may have state, such as batch normalisation.
         let request = variants[0].request
         experiment.mostAtOnce =
             runs[0][0].callsHost ? 1 : request.jobs ?? request.placement.defaultWorkerCount(on: machine)
         return experiment
     }
-
-    /// The notes on all runs, without duplicates.
-    package var notes: [Note] { series.flatMap { $0.runs[0].origin.notes }.distinct }
 
     /// Places the threads that read the data. If the user gave N for a single training variant, its workers do the
     /// reading.
@@ -102,7 +93,7 @@ package struct ExperimentPlan {
         return try Placement(request.placement, workers: min(count, most), after: earlier, on: machine)
     }
 
-    mutating func plan(for basis: DefaultsBasis) throws {
+    private mutating func plan(for basis: DefaultsBasis) throws {
         series = []
         head = ""
         for index in variants.indices { variants[index].basis = basis }
@@ -200,7 +191,6 @@ package struct ExperimentPlan {
         for (number, algorithm) in loaded.algorithms.enumerated() {
             for runs in all.prefix(algorithm.facts.isSerial ? 1 : all.count) {
                 series.append((loaded, runs[number]))
-                try addStudy(toSeries: series.count - 1, algorithm: number, counts: Array(byCount.keys))
             }
         }
         notes += loaded.studyNotes

@@ -24,6 +24,8 @@ package struct VariantData {
     let groups: RowGroups?
     /// In a staleness study on the native clock: the largest N. All runs derive their defaults from it.
     var largestWorkerCount: Int?
+    /// How the budget of a staleness study shortens the runs.
+    var shortening: ChosenDefaults.Shortening?
     private var start: StartingModel?
     private var survey: ProblemSurvey?
     private var heldOut: (any MinibatchProblem)?
@@ -166,11 +168,22 @@ package struct VariantData {
         let rowsPerWorker = algorithms.allSatisfy(\.facts.isSerial) ? rows.rowCount : max(1, rowsOfAllProcesses / most)
         return try algorithms.map { algorithm throws(InputError) in
             var options = try request.options(of: algorithm, on: kind)
+            var defaults = defaults
+            if let size = batchSizeOfStudy, defaults.batchSize(of: algorithm) == 1,
+                algorithm.facts.options.contains(.batchSize)
+            {
+                defaults.batchSize = min(size, rowsPerWorker)
+            }
             defaults.fit(&options, rowsPerWorker: rowsPerWorker) {
                 min(epochs(usual: $0, batchSize: $1), shortening?.epochs ?? .max)
             }
             options.maxSeconds = options.maxSeconds ?? shortening?.maxSeconds
             options.derived.epochParts = algorithm.facts.takesRounds ? nil : shortening?.epochParts
+            // A round can be longer than a part of an epoch, so its length is given in steps.
+            if let shortening, algorithm.facts.takesRounds, !request.data.defaults.isAtMost(.v07) {
+                let length = shortening.epochs * rows.rowCount / max(1, shortening.epochParts ?? 1)
+                options.steps = max(1, length / (workers * options.batchSize))
+            }
             if request.purpose == .staleness { defaults.lengthenForStaleness(&options, workers: workers) }
             // A pilot search picks large steps. They must decay, or they leave noise in the final model.
             if hasPilot, request.schedule == nil, options.stepSize == StepSize(nil), algorithm.facts.isDataParallel,
@@ -193,7 +206,20 @@ package struct VariantData {
         }
     }
 
-    private var shortening: ChosenDefaults.Shortening? { request.hasOpenLength ? basis.shortening : nil }
+    /// The batch size that replaces a default of 1 in a study of a dense network. Single rows take ten times as long.
+    private var batchSizeOfStudy: Int? {
+        let isDenseNetwork = kind == .dense && rows.networkRecord?.hidden.isEmpty == false
+        let isNew = request.algorithms.purpose == .staleness && !request.data.defaults.isAtMost(.v07)
+        return isDenseNetwork && isNew && request.batchSize == nil && request.stepSizeChoice == nil ? 32 : nil
+    }
+
+    /// The same rows and settings with another algorithm. Throws if that cannot use the settings.
+    func with(_ algorithm: Algorithm, batchSize: Int) throws(InputError) -> VariantData {
+        var other = self
+        other.request.algorithms = try request.algorithms.naming(algorithm, clock: request.clock)
+        other.request.batchSize = batchSize
+        return other
+    }
 
     private func epochs(usual: Int, batchSize: Int) -> Int {
         if let automatic { return hasPilot ? automatic.epochs(usual: usual) : usual }
@@ -212,13 +238,19 @@ package struct VariantData {
                 at: Setting("target-accuracy"), "needs a model that predicts classes; use \(Setting.targetLoss)")
         }
         return try runOptions(workers: workers).enumerated().map { index, options in
-            var runs = try runs(options, workers: workers, team: team)
-            for seed in runs.indices {
-                runs[seed].place = (number, workers, index * runs.count + seed)
-                recordOrigin(&runs[seed])
-            }
-            return runs
+            try runs(ofAlgorithm: index, options, workers: workers, team: team)
         }
+    }
+
+    /// The runs of algorithm `index`, by seed.
+    func runs(ofAlgorithm index: Int, _ options: TrainingOptions, workers: Int, team: Placement) throws -> [PreparedRun]
+    {
+        var runs = try runs(options, workers: workers, team: team)
+        for seed in runs.indices {
+            runs[seed].place = (number, workers, index * runs.count + seed)
+            recordOrigin(&runs[seed])
+        }
+        return runs
     }
 
     /// The runs with which one worker would search for the step size of `run`. `number` is the index of its algorithm.
@@ -269,7 +301,6 @@ package struct VariantData {
         run.heldOut = heldOut
         run.namesSchedule = request.stepSizeChoice != nil
         run.pilotsStepSize = hasPilot
-        run.hasGivenStep = request.hasGivenStep
         run.hasHostedParts = !request.parts.isEmpty
         run.pilotsMomentum = pilotsMomentum
         run.pilotsDenseShare = hasPilot && usualDenseShare != nil && options.stepRule.denseShare != nil

@@ -46,8 +46,8 @@ package struct VariantRequest {
     /// The clock of the budget, and the memory that the process can still use. Tests supply their own.
     package var now = Deadline.realClock
     package var freeBytes: () -> Int? = { availableMemoryBytes() }
-    /// False if a study neither shows nor saves the gradient error.
-    package var needsGradientError = true
+    /// False if a study neither shows nor saves the gradient error and the control runs.
+    package var needsControls = true
     /// The files of a saved model and of a recorded order.
     package var modelIn, replay: String?
 

@@ -35,11 +35,9 @@ final class ExperimentRun {
     /// Reads the data and plans the runs. The other processes of MPI join these runs, and then get nil.
     static func plan(_ requests: [VariantRequest], _ output: OutputPlan) throws -> ExperimentPlan? {
         let plan = try Stage.preparing.time {
-            try ExperimentPlan(requests, resuming: output.resumedRecord() ?? output.given.defaultsOf) {
-                console.host?.begin($0)
-                return console.stopRequest()
-            }
+            try ExperimentPlan(requests, resuming: output.resumedRecord() ?? output.given.defaultsOf)
         }
+        console.host?.begin(plan.series.flatMap(\.runs))
         guard Processes.isFollower else { return plan }
         try plan.follow(stop: console.stopRequest())
         return nil
@@ -55,15 +53,17 @@ final class ExperimentRun {
         let seeds = series[0].runs.count
         let unrecorded = [Options.run.jobs.facts, Options.output.resume.facts, Options.tools.defaultsOf.facts]
         let experiment = planned.experiment { grid.given(of: $0).texts(without: unrecorded) }
-        let runs = experiment.runs
-        try OptionGrid.check(runs: Double(runs.count))
-        if given.jobs ?? 1 > 1 && !runs.contains(where: \.options.clock.kind.isVirtual) {
+        try OptionGrid.check(runs: Double(experiment.runs.count))
+        if given.jobs ?? 1 > 1 && !experiment.runs.contains(where: \.options.clock.kind.isVirtual) {
             throw InputError(
                 at: "\(Options.run.jobs)",
                 "needs \(Options.clock.clock) virtual: runs on real clocks would disturb each other's times")
         }
         claim = try output.recordFile.map { try FileClaim($0, isExclusive: given.resume != nil) }
-        var kept = try host?.plan(experiment, seeds: seeds, overrun: planned.overrun) ?? 0
+        stop = console.stopRequest()
+        let overrun = try planned.study.flatMap { [stop] in try experiment.begin($0, stop: stop) }
+        let runs = experiment.runs
+        var kept = try host?.plan(experiment, seeds: seeds, overrun: overrun) ?? 0
         if let path = try output.resumedRecord() {
             kept = try experiment.resume(RunRecords.runs(in: path), of: path) { index in
                 runs[index].formerIdentity(grid.given(of: series[index / seeds].loaded))
@@ -75,7 +75,6 @@ final class ExperimentRun {
         if kept > 0 && host == nil {
             output.note("resuming: the record has \(kept) of \(Quantity.plural(runs.count, "run"))")
         }
-        stop = console.stopRequest()
         line = ProgressLine(isQuiet: output.isQuiet || host != nil)
         self.experiment = experiment
         self.series = series
@@ -88,7 +87,7 @@ final class ExperimentRun {
         // machine.
         let missing = runs.indices.filter { experiment.records[$0] == nil }
         let unused = Set(runs.flatMap(\.placement.notices)).subtracting(missing.flatMap { runs[$0].placement.notices })
-        say((grid.compared?.notes ?? []).map { Note($0) } + planned.notes.filter { !unused.contains($0.text) })
+        say((grid.compared?.notes ?? []).map { Note($0) } + experiment.notes.filter { !unused.contains($0.text) })
     }
 
     /// Prints each note once. Warnings are skipped, because they are printed with the tables.
@@ -155,6 +154,8 @@ final class ExperimentRun {
             throw error
         }
         showNext(skipsMissing: true)
+        // A study adds notes to runs that were shown before.
+        say(records.flatMap(\.notes))
     }
 
     private func state(_ alone: (index: Int, progress: TrainingProgress)?) -> ProgressLine.State {
@@ -171,8 +172,9 @@ final class ExperimentRun {
                 run.options.maxSeconds.map { progress.seconds / $0 } ?? 0)
         }
         let progress = alone?.progress
+        let ofRuns = count > kept ? (Double(made) + share) / Double(count - kept) : 1
         return ProgressLine.State(
-            label: label, fraction: (Double(made) + share) / Double(count - kept), loss: progress?.loss,
+            label: label, fraction: min(ofRuns, experiment.shareOfBudget ?? 1), loss: progress?.loss,
             updatesPerSecond: progress.flatMap { $0.seconds > 0 ? Double($0.updates) / $0.seconds : nil })
     }
 

@@ -31,7 +31,7 @@ extension VariantRequest {
         budget = given.budget
         pairs = given.pairs
         jobs = given.jobs
-        needsGradientError = output.isDetailed || given.json != nil || console.host != nil
+        needsControls = output.isDetailed || given.json != nil || console.host != nil
         order = given.order.flatMap(RowOrder.init)
         hasGivenOptimizer = given.optimizer != nil || given.momentum != nil
         modelIn = given.modelIn

@@ -32,16 +32,16 @@ struct StalenessCommand: VerbCommand {
         let (requests, output) = try grid.requests(data: data, purpose: .staleness)
         let environment = console.environment(seed: requests[0].seeds[0])
         guard let plan = try ExperimentRun.plan(requests, output) else { return }
-        let runs = plan.series.flatMap(\.runs)
+        var runs: [PreparedRun] = []
         let stop = console.stopRequest()
         let making = try ExperimentRun(grid, plan, output, environment: environment) {
             StalenessResult($0, of: runs, wasStopped: stop.isRequested).file
         }
+        runs = making.experiment.runs
         let display = StalenessDisplay(output, namedCounts: requests[0].workers ?? [])
         try making.run(show: display.show)
 
         let result = StalenessResult(making.experiment, wasStopped: stop.isRequested)
-        if given.resume != nil { noteMissingPairs(in: result.records, of: requests[0]) }
         try making.handOver(result.records)
         making.save()
         making.attempt { try output.writeCSV(StalenessRow.all(of: result.file.runs)) }
@@ -51,13 +51,6 @@ struct StalenessCommand: VerbCommand {
         // End the display last, because it ends the process if the reader of standard output has closed the pipe.
         display.end(result.records, notes: making.notes.count)
         try making.end()
-    }
-
-    /// A resumed study does not repeat its finished runs, even if they have fewer pairs than it now asks for.
-    private func noteMissingPairs(in records: [RunRecord], of request: VariantRequest) {
-        let wanted = (request.pairs ?? 0) / request.seeds.count
-        guard records.contains(where: { !$0.pairs.isEmpty && $0.pairs.count < wanted }) else { return }
-        given.note("resumed runs keep their repeats; for more, run the study without \(Options.output.resume)")
     }
 
     /// Shows the staleness of another program's run, from its log of updates.

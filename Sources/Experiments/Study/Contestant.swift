@@ -1,30 +1,29 @@
-// Derives the complete runs with which a study searches, from one of its runs. Any one thread may use this code.
+// Derives the trials of a study's line from one of its runs. Any one thread may use this code.
 
 import DataRows
 import Losses
+import Measurement
 import Messaging
 import Platform
 import Training
 
-/// An algorithm with N workers that can make a complete run of any length. Such a run takes shuffled rows, and its step
-/// size falls to 0 at its end.
+/// An algorithm with N workers that can make a complete run of any length.
 struct Contestant: Sendable {
     /// The most memory for the past models of a replay.
     private static let mostBytesOfDelays = 256 << 20
+    /// From this many rows on, a fixed eighth of them is enough to judge a trial.
+    private static let manyRows = 100_000
 
     let problem: any MinibatchProblem
     private(set) var workers: Int
     private(set) var options: TrainingOptions
     /// The threads that evaluate, and those of the ranks. Nil if any single thread can make the runs.
     private(set) var threads: (team: Placement, ranks: Placement?)?
-    /// Whether the user has chosen `firstStep`, so that no other step size is tried.
-    let hasGivenStep: Bool
-    /// The given step size, or else `auto`.
-    let firstStep: Double
-    /// The rows of the study's own run.
-    let plannedRows: Double
-    let callsHost: Bool
-    private(set) var bytes: Int
+    /// The rows that judge: the test rows if there are any, and otherwise the training rows.
+    let figures: EvaluationFigures
+    private let plannedRows: Double
+    private let callsHost: Bool
+    private var bytes: Int
 
     init(_ run: PreparedRun) {
         problem = run.problem
@@ -32,8 +31,13 @@ struct Contestant: Sendable {
         options = run.options.withoutOutputs
         let isAlone = options.clock.kind.isVirtual || !options.clock.kind.isModel && run.needs.ranks == 1
         threads = isAlone ? nil : (run.placement, run.rankPlacement)
-        hasGivenStep = run.hasGivenStep
-        firstStep = hasGivenStep ? run.options.stepSize.start ?? run.needs.stepSize : run.needs.stepSize
+        let test = problem.summary.test?.rows
+        let maySample = problem is any SampledProblem && run.options.targetLoss == nil
+        if maySample && test ?? problem.rowCount >= Self.manyRows {
+            figures = test == nil ? [.training, .sample] : [.heldOut, .testSample]
+        } else {
+            figures = test == nil ? .training : .heldOut
+        }
         plannedRows = run.usualRows
         callsHost = run.callsHost
         bytes = run.memoryBytes
@@ -50,7 +54,19 @@ struct Contestant: Sendable {
     /// The rows of one step of each worker.
     var fewestRows: Double { Double(workers) * Double(options.rowsPerUpdate) }
 
-    var isReplay: Bool { options.attached.delays != nil }
+    var judgesSample: Bool { !figures.isDisjoint(with: [.sample, .testSample]) }
+
+    /// Whether the step size can fall to 0 within a run of any length.
+    var mayAnneal: Bool {
+        let shortest = complete(rows: fewestRows, step: 1, seed: 0)
+        return options.algorithm.facts.rowUse != .allRows
+            && (try? TrainingRun.firstStepSize(of: problem, workers: workers, shortest)) != nil
+    }
+
+    /// How many runs can be made at the same time.
+    func width(most: Int) -> Int {
+        threads != nil || callsHost ? 1 : RunScheduler.width(most, bytes: bytes, workers: workers)
+    }
 
     /// The longest delay that a replay can hold in memory. It may have to keep a model for each step of the delay.
     var longestDelay: UInt64 {
@@ -82,8 +98,8 @@ struct Contestant: Sendable {
         return replay
     }
 
-    /// The options of a complete run. The seeds of its repeats are far from those of the study's other runs.
-    func complete(rows: Double, step: Double, repeat number: Int) -> TrainingOptions {
+    /// The options of a complete run. The seeds of trials are far from those of the study's other runs.
+    func complete(rows: Double, step: Double, seed number: Int) -> TrainingOptions {
         var run = options(rows: rows)
         run.reseed(options.seed &+ UInt64(number + 1) &* 0xD1B5_4A32_D192_ED03)
         run.order = .shuffled
@@ -115,13 +131,5 @@ struct Contestant: Sendable {
             run.attached.annealedShare = 1 / parts
         }
         return run
-    }
-
-    /// Starts the threads of the runs.
-    func teams() throws -> (team: WorkerTeam, ranks: WorkerTeam?) {
-        try (
-            WorkerTeam(placement: threads?.team ?? .unpinned(workers: 1)),
-            threads?.ranks.map { try WorkerTeam(placement: $0) }
-        )
     }
 }

@@ -1,62 +1,216 @@
-// Holds the target of a study's runs and what single workers need to reach it, and searches for the same with N
-// workers. The thread that executes a run uses this code.
+// Finds the speed of each line, the rows that it needs to reach the target, and the tolerated tau. One thread uses this
+// code.
 
+import Glibc
 import Measurement
-import Messaging
 import Platform
-import Reporting
-import Training
 
-/// What the runs on one problem and one clock are compared with. `RacePlanner` makes it.
-struct Race: Sendable {
-    /// Real workers need a run of about this length to overlap as they do in a long run.
-    private static let shortestRealSeconds = 0.25
-    /// No search goes beyond this multiple of the study's own length.
+/// The results so far of all lines that race. Each search may be repeated with more seeds, and then replaces its result.
+final class Race {
+    private struct Entry {
+        var speeds: [Double]
+        var rows: RowsToTarget?
+        var tolerated: ToleratedDelay?
+        /// Where the latest searches have ended. The next ones begin there.
+        var placeOfRows, placeOfDelay: LossTable.Place?
+        /// The result of the first search for the rows, and the seeds that follow from it.
+        var firstRows: Double?
+        var plannedSeeds = TargetCrossing.mostSeeds
+        var omission: String?
+    }
+
+    /// A single worker does not set the target if it has this many times the counted work per row of another.
+    private static let farMoreWork = 8.0
+    /// No search goes beyond this multiple of the planned length.
     private static let mostLengths = 16.0
 
-    /// The target or the reason why there is none, and the tolerated delay.
-    var common = RaceResult()
-    var goal: Goal?
-    /// What one worker needs, by the identity of its series.
-    var singles: [RunIdentity: RowsToTarget] = [:]
-    /// About how long the fastest single worker takes, on the runs' clock.
-    var secondsOfBaseline = 0.0
+    /// The lines to search for, with their single workers.
+    let entrants: [Int]
+    private let search: LossSearch
+    private var lines: [StudyLine] { search.lines }
+    private var entries: [Entry]
+    private var targets: [RunIdentity?: Target] = [:]
 
-    init(omission: String? = nil) { common.omission = omission }
+    init(_ search: LossSearch) {
+        let lines = search.lines
+        let stored = lines.indices.map(search.trials.stored)
+        let wanted = lines.indices.filter { lines[$0].race != nil && !search.trials.progress(of: $0).isRacedElsewhere }
+        // A finished study of version 0.7 has results without seeds, and no tables to extend.
+        let open = wanted.filter { stored[$0]?.own == nil || stored[$0]?.own?.seeds != nil }
+        let races = Set(open.map { lines[$0].race })
+        self.search = search
+        entrants = lines.indices.filter {
+            races.contains(lines[$0].race) && (wanted.contains($0) || lines[$0].single == $0)
+        }
+        entries = lines.indices.map { index in
+            let ofOthers = lines.indices.filter { lines[$0].single == index }.map { stored[$0]?.singleSpeeds }
+            return Entry(speeds: ([stored[index]?.ownSpeeds] + ofOthers).compactMap(\.self).first ?? [])
+        }
+        for index in entrants where !lines[index].hasTrials { entries[index].omission = RaceResult.noCompleteRuns }
+    }
 
-    /// The result for a run that has finished with `record`. Throws if a stop is requested.
-    func result(for run: PreparedRun, _ record: RunRecord, _ limits: SearchLimits) throws -> RaceResult {
-        var result = common
-        guard let goal else { return result }
-        guard let single = singles[run.single.identity.series] else {
-            result.omission = RaceResult.noCompleteRuns
-            return result
-        }
-        result.single = single
-        result.isTuned = !run.hasGivenStep
-        do {
-            result.own = run.isItsOwnSingle ? single : try rows(of: run, record, to: goal, beside: single, limits)
-            if result.own == nil { result.omission = RaceResult.noTime }
-        } catch let error as InputError where !limits.stop.isRequested {
-            result.omission = "\(error)"
-        }
+    /// The result of a line; nil if it does not race. `reason` says why a search has not ended.
+    func result(of line: Int, reason: String) -> RaceResult? {
+        guard entrants.contains(line) else { return nil }
+        let single = entries[lines[line].single]
+        var result = RaceResult()
+        result.target = targets[lines[line].race]?.record
+        result.own = entries[line].rows
+        result.single = single.rows
+        result.ownSpeeds = entries[line].speeds
+        result.singleSpeeds = single.speeds
+        result.isTuned = !lines[line].hasGivenStep
+        result.toleratedDelay = single.tolerated
+        result.omission = result.own == nil ? entries[line].omission ?? reason : nil
         return result
     }
 
-    private func rows(
-        of run: PreparedRun, _ record: RunRecord, to goal: Goal, beside single: RowsToTarget, _ limits: SearchLimits
-    ) throws -> RowsToTarget? {
-        var contestant = Contestant(run)
-        let isTooShort = single.meanRows < Self.shortestRealSeconds * record.samplesPerSecond
-        if !run.options.clock.kind.isModel, isTooShort, run.mayReplay, record.staleness.countsTau {
-            contestant = contestant.replaying(record.staleness.all.histogram)
+    /// Does `work` for a line. An error ends the race of this line alone.
+    private func unlessOut(_ line: Int, _ work: () throws -> Void) throws {
+        guard entries[line].omission == nil else { return }
+        do { try work() } catch  where !(error is Ledger.OutOfTime) && !search.trials.isStopped {
+            entries[line].omission = error is CancellationError ? "its trials made no update" : "\(error)"
         }
-        // With more rows, these workers are clearly slower than the baseline. A few are tried anyway, because they show
-        // what the delays cost.
-        let useful = max(4 * single.meanRows, 2 * secondsOfBaseline * record.samplesPerSecond)
-        return try RowsSearch(
-            CompleteRuns(contestant, limits), for: goal, step: single.stepSize * run.shareOfSingleStep,
-            mostRows: min(useful, Self.mostLengths * contestant.plannedRows)
-        ).result(near: single.meanRows, repeats: single.rows.count)
+    }
+
+    // MARK: Speeds
+
+    /// Times the lines in turns, so that a change of the machine's speed affects all. On a modelled clock, one run is
+    /// enough.
+    func time(rounds: Int) throws {
+        let ledger = search.ledger
+        for round in 0..<rounds {
+            for index in entrants where entries[index].speeds.count == round && (round == 0 || !lines[index].isModelled)
+            {
+                let rows = search.rows[index]
+                if lines[index].isModelled, let known = search.trials.progress(of: index).rowsPerSecond {
+                    entries[index].speeds = [known]
+                    continue
+                }
+                try unlessOut(index) {
+                    var limit: Double? {
+                        let least = ledger.secondsOfTraining(index, rows: 64 * lines[index].fewestRows)
+                        let usual = min(0.1, ledger.budget / Double(60 * entrants.count))
+                        return lines[index].isModelled ? nil : max(least, usual)
+                    }
+                    try ledger.allow(min(ledger.secondsOfRun(index, rows: rows), limit ?? .infinity))
+                    let timed = try search.trials.time(index, rows: rows, seconds: limit)
+                    if timed.seconds > 0 { entries[index].speeds.append(timed.rows / timed.seconds) }
+                }
+            }
+        }
+    }
+
+    /// The speed in the first rounds. Later ones depend on the budget, so they must not steer a search.
+    private func speed(of line: Int) -> Double? { entries[line].speeds.prefix(LossSearch.fewestSeeds).median }
+
+    // MARK: Rows needed
+
+    /// The single workers that set the target of a line. Of those with the same trials, the longest stands for all.
+    private func setters(for line: Int) -> [Int] {
+        let own = lines.indices.filter { lines[$0].race == lines[line].race && lines[$0].runCount > 0 }
+            .filter { lines[lines[$0].single].hasTrials }.grouped { lines[$0].single }
+        let works = own.map { 1 + search.trials.progress(of: $0[0]).passOverRows }
+        let light = zip(own, works).filter { $1 < Self.farMoreWork * (works.min() ?? 0) }.map { lines[$0.0[0]].single }
+        return light.grouped { lines[$0].hasGivenStep ? AnyHashable($0) : lines[$0].identity }
+            .compactMap { same in same.max { search.rows[$0] < search.rows[$1] } }
+    }
+
+    /// Finds the rows that a line needs, with `seeds` seeds or as many as are planned.
+    func findRows(of index: Int, seeds: Int) throws {
+        let line = lines[index]
+        let seeds = min(seeds, entries[index].plannedSeeds)
+        if entries[index].placeOfRows != nil && seeds == entries[index].rows?.seeds { return }
+        try unlessOut(index) {
+            let setters = setters(for: index)
+            if setters.isEmpty { throw Target.Missing(description: RaceResult.noCompleteRuns) }
+            let target = try targets[line.race] ?? Target(of: setters, search)
+            targets[line.race] = target
+            let same = setters.first { lines[$0].identity == line.identity }
+            var near = search.rows[same ?? index] / 16
+            var most = Self.mostLengths * line.lengths[0].rows
+            if same == nil {
+                let baseline = try firstBaseline(among: setters)
+                near = 2 * baseline.rows
+                // With more rows, this line is clearly slower. A few are tried anyway, to show what its delays cost.
+                most = min(most, max(4 * baseline.rows, 2 * baseline.seconds * (speed(of: index) ?? 0)))
+            }
+            let start = try entries[index].placeOfRows ?? search.guess(for: index, rows: near)
+            try findRows(of: index, to: target, from: start, mostRows: most, seeds: seeds)
+        }
+    }
+
+    private func findRows(of index: Int, to target: Target, from start: LossTable.Place, mostRows: Double, seeds: Int)
+        throws
+    {
+        let line = lines[index]
+        func keep(_ rung: Target.Rung, _ crossing: TargetCrossing?) {
+            var rows = RowsToTarget(
+                rows: [crossing?.position ?? rung.side.position], isLowerBound: !rung.reaches,
+                isReplayed: line.isReplayed && line.hasDelays && search[index].delays != [],
+                stepSize: rung.best.stepSize)
+            rows.seeds = seeds
+            rows.resampledRows = crossing?.resampled
+            entries[index].rows = rows
+        }
+        let isFirst = entries[index].placeOfRows == nil
+        let (last, crossing) = try target.enclose(for: index, from: start, seeds: seeds, search) { rung in
+            // This bound stays if the time runs out, or if no longer trial reaches the target.
+            if isFirst && rung.missesWithAllSeeds { keep(rung, nil) }
+            var next = rung.best
+            next.rows *= rung.reaches ? 0.5 : 2
+            let mayLengthen = rung.best.rows < mostRows && (rung.hasLearnt || rung.best.rows < line.lengths[0].rows)
+            return (rung.reaches ? next.rows >= line.fewestRows : mayLengthen) ? next : nil
+        }
+        if last.reaches || !isFirst { keep(last, crossing) }
+        if isFirst {
+            entries[index].plannedSeeds =
+                last.missesWithAllSeeds ? seeds : search.plannedSeeds(of: index, rows: last.best.rows)
+            entries[index].firstRows = last.reaches ? entries[index].rows?.meanRows : nil
+        }
+        entries[index].placeOfRows = last.best
+        if entries[index].rows == nil && entries[index].plannedSeeds == seeds {
+            throw Target.Missing(description: "most of its trials missed the target")
+        }
+    }
+
+    /// About what the baseline needs, by the first searches.
+    private func firstBaseline(among setters: [Int]) throws -> (rows: Double, seconds: Double) {
+        for setter in setters where entries[setter].placeOfRows == nil {
+            try findRows(of: setter, seeds: LossSearch.fewestSeeds)
+        }
+        let arrived = setters.compactMap { setter in
+            entries[setter].firstRows.map { (rows: $0, seconds: $0 / (speed(of: setter) ?? .infinity)) }
+        }
+        if let first = arrived.min(by: { $0.seconds < $1.seconds }) { return first }
+        throw Target.Missing(description: "no single worker was seen to reach the target")
+    }
+
+    // MARK: The tolerated tau
+
+    /// Makes trials of twice the rows that a single worker of plain SGD needs, with growing delays, until they miss.
+    func findToleratedDelay(of index: Int, seeds: Int) throws {
+        let line = lines[index]
+        guard line.single == index, !line.hasGivenStep, let target = targets[line.race],
+            let own = entries[index].rows, !own.isLowerBound
+        else { return }
+        let rows = (2 * own.meanRows).rounded()
+        // With a longer delay, much of the trial would not see it.
+        let longest = min(line.longestDelay, UInt64(rows / line.fewestRows / 2))
+        guard longest >= 2 else { return }
+        let guess = UInt64(exp2(log2(max(1, Double(longest) / 32)).rounded(.down)))
+        var start = entries[index].placeOfDelay ?? LossTable.Place(rows: rows, stepSize: own.stepSize / 4, tau: guess)
+        start.rows = rows
+        try unlessOut(index) {
+            let seeds = min(seeds, entries[index].plannedSeeds)
+            let (last, crossing) = try target.enclose(for: index, from: start, seeds: seeds, search) { rung in
+                var next = rung.best
+                next.tau = next.tau.map { rung.reaches ? 2 * $0 : $0 / 2 }
+                return (1...longest).contains(next.tau ?? 0) ? next : nil
+            }
+            entries[index].placeOfDelay = last.best
+            entries[index].tolerated = ToleratedDelay(
+                tau: crossing?.position ?? last.side.position, isLowerBound: crossing == nil && last.reaches)
+        }
     }
 }

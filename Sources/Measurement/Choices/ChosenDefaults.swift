@@ -8,13 +8,13 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
     package let hasAutomaticAlgorithm: Bool
     /// The version whose defaults the run has. If it is nil, that is the version which wrote the file.
     package var version: String?
-    /// How the time budget of `relaxed staleness` has shortened the runs; nil if it has not.
+    /// How the time budget of `relaxed staleness` has shortened the run; nil if it has not.
     package let shortening: Shortening?
 
     package struct Shortening: Codable, Sendable, Equatable {
         /// The most epochs of a run.
         package let epochs: Int
-        /// If even one epoch would take too long: each run trains on only one of this many parts of it.
+        /// If even one epoch would take too long: the run trains on only one of this many parts of it.
         package let epochParts: Int?
         /// The time limit that earlier versions gave each run instead. A resumed study keeps it.
         package let maxSeconds: Double?

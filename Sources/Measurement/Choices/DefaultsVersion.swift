@@ -12,6 +12,8 @@ package struct DefaultsVersion: Sendable, BitwiseCopyable {
         case v05 = "0.5.0"
         /// A study neither scaled its data nor tuned its step sizes.
         case v06 = "0.6.0"
+        /// A study had no rival, shortened all its lines alike, and trained a dense network on single rows.
+        case v07 = "0.7.0"
     }
 
     /// Nil for this version.

@@ -52,9 +52,10 @@ extension RunRecord {
     /// Pairs of a tau and its count, over the runs of all `pairs`. Without pairs, it is the run's own histogram.
     package var delaysOfRepeats: [[UInt64]] { figures["delaysOfRepeats"] ?? staleness.all.histogram }
 
-    package mutating func setDelaysOfRepeats(_ histograms: ArraySlice<[[UInt64]]>) {
+    package mutating func addDelays(ofRepeats histograms: ArraySlice<[[UInt64]]>) {
+        let earlier: [[UInt64]] = figures["delaysOfRepeats"] ?? []
         var counts: [UInt64: UInt64] = [:]
-        for pair in histograms.joined() { counts[pair[0], default: 0] += pair[1] }
+        for pair in earlier + histograms.joined() where pair.count == 2 { counts[pair[0], default: 0] &+= pair[1] }
         figures["delaysOfRepeats"] =
             counts.isEmpty ? nil : counts.sorted { $0.key < $1.key }.map { [$0.key, $0.value] }
     }

@@ -1,4 +1,4 @@
-// Decides which extra runs follow the runs of `relaxed staleness`, and for how long. The main thread uses this code.
+// Lists the lines of `relaxed staleness`, and the extra runs that each gets. The main thread uses this code.
 
 internal import Experiments
 internal import Measurement
@@ -45,17 +45,14 @@ extension VariantData {
         var scope = StudyScope()
         let algorithm = run.options.algorithm
         let isLargest = run.workers == counts.max() || algorithm.facts.isSerial
-        scope.explainsRun = isLargest && run.options.needsStaleness
-        scope.needsGradientError = request.needsGradientError
-        scope.includesOneWorker = counts.contains(1)
+        scope.explainsRun =
+            isLargest && run.options.needsStaleness && run.needs.comparesGradients && request.needsControls
         let hasPrice = algorithm.facts.isSerial ? run.needs.hasTwin : run.workers > 1
         guard hasPrice, mayCompare(run, counts: counts) else { return scope }
         // The pairs of all seeds are pooled.
         let seeds = request.seeds.count
         scope.pairCount = ((request.pairs ?? Self.usualPairs(of: run)) + seeds - 1) / seeds
-        scope.fewestPairs = isLargest && seeds == 1 ? 2 : 1
         scope.callsHost = run.callsHost
-        scope.hasGivenPairs = request.pairs != nil
         return scope
     }
 
@@ -71,6 +68,12 @@ extension VariantRequest {
     /// Whether the user has chosen the step size, or a way to find it.
     var hasGivenStep: Bool {
         stepSizeChoice != nil || tuning != nil || commonOptions.stepRule.optimizer.facts.ownStepSize != nil
+    }
+
+    /// Whether this is a study in real time whose length the user has not given.
+    var hasOpenLength: Bool {
+        clock == .native && epochs == nil && commonOptions.steps == nil && commonOptions.rounds == nil
+            && commonOptions.maxSeconds == nil
     }
 
     /// Whether this is a study that scales its data and tunes its step sizes.
@@ -95,80 +98,151 @@ extension VariantRequest {
 }
 
 extension ExperimentPlan {
-    /// Gives the runs of series `index` their extra runs. `number` is the index of its algorithm in its variant.
-    mutating func addStudy(toSeries index: Int, algorithm number: Int, counts: [Int]) throws {
-        let loaded = series[index].loaded
-        let request = loaded.request
-        let run = series[index].runs[0]
-        let scope = try run.checkingMemory(of: loaded.studyScope(of: run, counts: counts))
-        let mayCompare = loaded.mayCompare(run, counts: counts)
-        let isCompared = counts.contains { $0 > 1 } || loaded.algorithms.contains(where: \.facts.isSerial)
-        let entersRace = mayCompare && isCompared && request.pairs != 0 && !request.data.defaults.isAtMost(.v06)
-        var singles: [PreparedRun] = []
-        if entersRace || scope.pairCount > 0 || run.awaitsBestStep && mayCompare {
-            singles = try loaded.seriesWithOneWorker(like: run, algorithm: number, team: placement(of: 1, for: loaded))
-        }
-        let isSearched = run.isTuned || loaded.hasPilot || request.usesTheoreticalStepSize
-        for seed in series[index].runs.indices {
-            series[index].runs[seed].study = scope
-            series[index].runs[seed].seriesWithOneWorker = singles
-            series[index].runs[seed].needsStepOfSingle = isSearched && (entersRace || scope.pairCount > 0)
-            // The search makes its own repeats, so one seed of the series is enough.
-            series[index].runs[seed].entersRace = entersRace && request.seeds[seed] == request.seeds.min()
-        }
-        limitTwins(ofSeries: index, freeBytes: request.freeBytes())
-    }
+    /// The default budget for each point of a sweep.
+    private static let usualSeconds = 60.0
 
-    /// Twins keep the order of all updates. They may have half of the memory that the run leaves. If that is too little,
-    /// they are left out, and the pairs compare the run with one worker alone.
-    private mutating func limitTwins(ofSeries index: Int, freeBytes: Int?) {
-        let run = series[index].runs[0]
-        guard run.needs.hasTwin, run.study?.pairCount ?? 0 > 0, let freeBytes else { return }
-        var most = max(0, freeBytes - run.memoryBytes) / 2 / run.needs.orderBytesPerUpdate
-        let updates = run.usualRows / Double(run.options.rowsPerUpdate)
-        if 1.1 * updates > Double(most) {
-            most = 0
-            let note = "the cost of staleness is left out, because twins would need about "
-            add(
-                [note + Quantity.bytes(Int(min(1e18, updates * Double(run.needs.orderBytesPerUpdate))))],
-                to: index..<index + 1)
-        }
-        for seed in series[index].runs.indices { series[index].runs[seed].mostOrderedUpdates = most }
-    }
-
-    /// Shortens the study to its budget, or warns that it cannot. A resumed study keeps the length that `basis` has from
-    /// its record.
-    mutating func fitToBudget(from basis: DefaultsBasis, isResumed: Bool, stop: StopRequest) throws {
-        guard let request = series.first?.loaded.request, request.purpose == .staleness else { return }
-        if request.pairs ?? 0 > 0, series.allSatisfy({ $0.runs[0].study?.pairCount ?? 0 == 0 }) {
+    /// The lines of the study. They keep the lengths that the `stored` runs have.
+    mutating func planStudy(resuming stored: [RunRecord]) throws -> StudyPlan {
+        let request = series[0].loaded.request
+        var entries = try series.indices.map { try entry(ofSeries: $0, resuming: stored) }
+        let hasPairs = entries.contains { $0.scope.pairCount > 0 }
+        if request.pairs ?? 0 > 0 && !hasPairs {
             throw InputError(
                 at: Setting("pairs"),
                 "needs delayed-sgd or at least 2 workers, in one process; your own algorithm also needs a run with 1")
         }
-        let points = Set(series.map(\.loaded.request.names.swept)).count
-        let seconds = request.budget ?? StudyBudget.usualSeconds * Double(points)
-        let start = request.now()
-        var budget = StudyBudget(seconds: seconds, for: series)
-        if request.budget != nil, !budget.hasEffect {
+        let needsBudget = hasPairs || entries.contains { $0.shortened != nil }
+        if request.budget != nil && !needsBudget {
             throw InputError(
                 at: Setting("budget"),
                 "can shorten nothing here: it needs pairs, or runs of default length on the native clock")
         }
-        try series[0].runs[0].wakeHost(team: team)
-        var basis = basis
-        if !isResumed {
-            budget.timeRuns(on: request.now, stop: stop)
-            basis.shortening = budget.shortening
-            if basis.shortening != nil { try plan(for: basis) }
+        for (index, (loaded, runs)) in series.enumerated() {
+            entries[index].mayBeTimedFirst = runs[0].mayBeTimed && (needsBudget || request.problem == nil)
+            guard
+                entries[index].entersRace || entries[index].scope.pairCount > 0
+                    || runs[0].isTuned && !runs[0].options.algorithm.isHosted && runs[0].needs.mayBeRepeated
+            else { continue }
+            try addSingle(of: index, loaded, to: &entries)
         }
-        if let shortening = basis.shortening { add([shortening.note], to: series.indices) }
-        let reserved = series.indices.map { budget.leastSeconds(of: series[$0].runs[0], $0) }
-        for index in series.indices {
-            for seed in series[index].runs.indices { series[index].runs[seed].reservedSeconds = reserved[index] }
+        if series.allSatisfy({ $0.loaded.request.algorithms.purpose == .staleness }) {
+            for own in series.indices.map(\.self).grouped(by: { series[$0].loaded.number }) {
+                try addRival(of: own, to: &entries)
+            }
         }
-        let least = series.flatMap(\.runs).reduce(0) { $0 + $1.reservedSeconds }
-        overrun = budget.overrun(least)
-        if let overrun { add([overrun], to: series.indices) }
-        deadline = Deadline(in: budget.allowedSeconds(least) - (request.now() - start), on: request.now)
+        let points = Set(series.map(\.loaded.request.names.swept)).count
+        return StudyPlan(
+            entries, budget: request.budget ?? Self.usualSeconds * Double(points), on: request.now,
+            isOfEarlierVersion: request.data.defaults.isAtMost(.v07))
+    }
+
+    private mutating func entry(ofSeries index: Int, resuming stored: [RunRecord]) throws -> StudyEntry {
+        let (loaded, runs) = series[index]
+        let request = loaded.request
+        let run = runs[0]
+        let counts = series.filter { $0.loaded.number == loaded.number }.map(\.runs[0].workers)
+        let isCompared = counts.contains { $0 > 1 } || loaded.algorithms.contains(where: \.facts.isSerial)
+        var entry = StudyEntry(runs, role: .run)
+        entry.entersRace =
+            loaded.mayCompare(run, counts: counts) && isCompared && request.pairs != 0
+            && !request.data.defaults.isAtMost(.v06)
+        entry.hasGivenStep = request.hasGivenStep
+        entry.hasGivenPairs = request.pairs != nil
+        entry.scope = loaded.studyScope(of: run, counts: counts)
+        try checkMemory(of: &entry, series: index, freeBytes: request.freeBytes())
+        // Earlier versions gave all lines one length.
+        let same = request.data.defaults.isAtMost(.v07) ? stored : stored.filter(run.isOfSameLine)
+        entry.stored = same.first.map {
+            $0.defaults ?? ChosenDefaults(cores: nil, hasAutomaticAlgorithm: false, version: "")
+        }
+        guard request.hasOpenLength, run.mayBeTimed else { return entry }
+        let number = Self.algorithmNumber(of: runs)
+        let team = try placement(of: run.workers, for: loaded)
+        entry.shortened = { shortening in
+            var short = loaded
+            short.shortening = shortening
+            let options = try short.runOptions(workers: run.workers)[number]
+            return try short.runs(ofAlgorithm: number, options, workers: run.workers, team: team)
+        }
+        return entry
+    }
+
+    /// The index of a series' algorithm in its variant.
+    private static func algorithmNumber(of runs: [PreparedRun]) -> Int { (runs[0].place?.number ?? 0) / runs.count }
+
+    /// Gives entry `index` its single worker, which gets an entry of its own unless it has one.
+    private func addSingle(of index: Int, _ loaded: VariantData, to entries: inout [StudyEntry]) throws {
+        let own = entries[index]
+        let runs = try loaded.seriesWithOneWorker(
+            like: own.runs[0], algorithm: Self.algorithmNumber(of: own.runs), team: placement(of: 1, for: loaded))
+        let known = entries.firstIndex { $0.runs[0].identity == runs[0].identity }
+        entries[index].single = known ?? entries.count
+        guard known == nil else { return }
+        var single = StudyEntry(runs, role: .single)
+        single.entersRace = own.entersRace
+        single.hasGivenStep = own.hasGivenStep
+        entries.append(single)
+    }
+
+    /// Adds the best other use of the cores of a variant's lines, unless the user has named the algorithms. It has the
+    /// most workers that get cores of their own.
+    private func addRival(of lines: [Int], to entries: inout [StudyEntry]) throws {
+        let loaded = series[lines[0]].loaded
+        let parallel = lines.reversed().filter { entries[$0].entersRace && entries[$0].runs[0].workers > 1 }
+        let fitting = parallel.filter { entries[$0].runs[0].placement.oversubscription <= 1 }
+        guard loaded.request.algorithms.named == nil, !loaded.request.data.defaults.isAtMost(.v07),
+            let line = fitting.max(by: { entries[$0].runs[0].workers < entries[$1].runs[0].workers })
+        else { return }
+        let run = entries[line].runs[0]
+        let copies = run.options.algorithmWithCopies(of: run.problem, on: run.placement)
+        // If the rival cannot use the settings or does not fit into memory, the verdict speaks only of the other lines.
+        guard
+            let other = try? loaded.with(
+                copies ?? Algorithm(GradientAggregation.self), batchSize: run.options.batchSize),
+            let runs = try? other.series(workers: run.workers, team: run.placement)[0]
+        else { return }
+        var rival = StudyEntry(runs, role: .rival(of: line))
+        rival.entersRace = true
+        rival.hasGivenStep = entries[line].hasGivenStep
+        rival.single = entries[line].single
+        entries.append(rival)
+        if copies == nil { try addSingle(of: entries.count - 1, other, to: &entries) }
+    }
+
+    /// Throws if the extra runs do not fit. Twins keep the order of all updates, in at most half of the memory that the
+    /// run leaves. If that is too little, they are left out, and the pairs compare the run with one worker alone.
+    private mutating func checkMemory(of entry: inout StudyEntry, series index: Int, freeBytes: Int?) throws {
+        let run = entry.runs[0]
+        guard entry.scope.explainsRun || entry.scope.pairCount > 0 else { return }
+        var memory = MemoryEstimate(run.memoryBytes)
+        // A pass for the gradient error holds two gradients, and the finished run's model.
+        memory.add(
+            max(run.needs.studyBytes, entry.scope.explainsRun ? run.problem.parameterCount.multiplied(by: 12) : 0))
+        try memory.requireFit(
+            at: run.problem.summary.train.name, "a study of \(run.options.algorithm.name) at N = \(run.workers)")
+        entry.peakBytes = memory.peakBytes
+        guard run.needs.hasTwin, entry.scope.pairCount > 0 else { return }
+        let spare = max(0, (freeBytes ?? .max) - run.memoryBytes) / 2
+        let updates = run.usualRows / Double(run.options.rowsPerUpdate)
+        let bytes = Int(min(1e18, updates * Double(run.needs.orderBytesPerUpdate)))
+        if bytes + bytes / 10 <= spare {
+            entry.scope.mostOrderedUpdates = spare / run.needs.orderBytesPerUpdate
+            entry.peakBytes += bytes
+        } else {
+            entry.scope.mostOrderedUpdates = 0
+            add(
+                ["the cost of staleness is left out, because twins would need about \(Quantity.bytes(bytes))"],
+                to: index..<index + 1)
+        }
+    }
+}
+
+extension PreparedRun {
+    /// Whether trials may run before the study. A host program's own parts may have a state that these would change.
+    fileprivate var mayBeTimed: Bool { needs.mayBeRepeated && !hasHostedParts }
+
+    fileprivate func isOfSameLine(as record: RunRecord) -> Bool {
+        [.algorithm, .workers].allSatisfy { record.identity?[$0] == identity[$0] } && record.varied ?? [:] == varied
+            && record.defaults?.hasAutomaticAlgorithm == origin.defaults?.hasAutomaticAlgorithm
     }
 }

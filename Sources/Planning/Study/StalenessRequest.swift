@@ -85,13 +85,14 @@ public struct StalenessRequest: Sendable {
         for index in variants.indices { variants[index].hasOtherVariants = variants.count > 1 }
         // The other processes follow process 0 until it says that no more runs come, even after an error.
         defer { if let group, group.isLeader { _ = try? group.broadcast(ControlMessage(PreparedRun.Place?.none)) } }
-        let plan = try ExperimentPlan(variants, resuming: nil) { _ in stop }
+        let plan = try ExperimentPlan(variants, resuming: nil)
         if group?.isLeader == false {
             try plan.follow(stop: stop)
             return StalenessResult([], of: [], wasStopped: false)
         }
-        planned(plan.notes.map(\.text))
         let experiment = plan.experiment { _ in requests[0].commandOptions }
+        if let study = plan.study { try experiment.begin(study, stop: stop) }
+        planned(experiment.notes.map(\.text))
         try experiment.run(stop: stop)
         return StalenessResult(experiment, wasStopped: stop.isRequested)
     }

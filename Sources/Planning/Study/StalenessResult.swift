@@ -45,7 +45,7 @@ public struct StalenessResult: Sendable, CustomStringConvertible {
             parts.append(
                 "\(missing.count) of \(planned.count) runs \(missing.count == 1 ? "is" : "are") missing (\(listed))")
         }
-        if wasStopped { parts.append("the latest run may lack its search and its repeats") }
+        if wasStopped { parts.append("trials and repeats may be missing; \(Setting("resume")) continues it") }
         if parts.isEmpty { return nil }
         return "the study \(wasStopped ? "was interrupted" : "is incomplete"): " + parts.joined(separator: "; ")
     }
@@ -53,6 +53,9 @@ public struct StalenessResult: Sendable, CustomStringConvertible {
     /// The lines of the study's table: one for each algorithm and N, with its tau, its speed-up, how much sooner it
     /// reaches the target, and its price.
     public var rows: [StudyRow] { StudyReport(records).rows }
+
+    /// The line of the best other use of the same cores, for each point of a sweep. Empty if the algorithms were named.
+    public var rivals: [StudyRow] { StudyReport(records).rivals }
 
     /// Sentences on which N arrives first, on the price of N workers and its parts, and on where the time went.
     public var verdicts: [String] { StalenessFindings(records).sentences }

@@ -40,13 +40,16 @@ public struct RunRecords: Encodable, Sendable {
         let all = StalenessFindings(runs)
         let findings = all.sentences
         let bestSteps = all.bestSteps.map(SeriesBestSteps.init)
-        let series = StudiedSeries.all(of: runs)
+        let lines = StudiedSeries.all(of: runs)
+        let series = lines.filter { !$0.isRival }
+        let rivals = lines.filter(\.isRival).map(StudyRow.init)
         let costs = series.compactMap(SeriesCost.init)
         let speedUps = series.compactMap(SeriesSpeedUp.init)
         let list: JSONObject = [
             "runs": runs, "summary": summary, "tableLines": tableLines, "verdict": verdict,
             "findings": findings.isEmpty ? nil : findings, "costs": costs.isEmpty ? nil : costs,
             "speedUps": speedUps.isEmpty ? nil : speedUps, "study": runs.areOfStudy ? series.map(StudyRow.init) : nil,
+            "rivals": rivals.isEmpty ? nil : rivals,
             "bestSteps": bestSteps.isEmpty ? nil : bestSteps, "unfinished": runs.lazy.compactMap(\.unfinished).first,
         ]
         try isList ? list.encode(to: encoder) : runs[0].encode(to: encoder)

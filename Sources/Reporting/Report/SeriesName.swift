@@ -57,8 +57,12 @@ struct SeriesName {
     static func all(of runs: [RunRecord], _ settings: [RunSettings]) -> [SeriesName] {
         let firsts = firstOfSeries(runs, settings)
         var names = bySettings(firsts.map { runs[$0] }, firsts.map { settings[$0] })
+        // The budget of a study can give each N its own length.
+        let lengths = runs.contains { $0.defaults?.shortening != nil } ? RunIdentity.settingsOfLength : []
         let identities = runs.map { run in
-            run.identity.flatMap { $0.isCanonical ? $0.series.without([.workers] + RunIdentity.followingWorkers) : nil }
+            run.identity.flatMap {
+                $0.isCanonical ? $0.series.without([.workers] + RunIdentity.followingWorkers + lengths) : nil
+            }
         }
         let alike = Dictionary(grouping: runs.indices) { names[$0].text(without: [Setting.workers.name]) }
         for members in alike.values {

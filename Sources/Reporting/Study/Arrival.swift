@@ -10,17 +10,14 @@ struct MeasuredRatio {
     /// The standard error of its logarithm, and half the width of that logarithm's 95% and 99% intervals.
     private var errors = [0.0, 0, 0]
 
-    init() {}
-
-    init(_ mean: MeanRatio) {
-        value = mean.value
-        let freedom = Double(mean.logarithm.count - 1)
-        guard let error = mean.logarithm.standardError else { return }
-        errors = [error] + [0.025, 0.005].map { error * StudentT.quantile(above: $0, freedom: freedom) }
+    /// A ratio whose logarithm has this standard error, estimated from `count` repeats.
+    init(_ value: Double = 1, error: Double? = nil, count: Int = 1) {
+        self.value = value
+        guard let error, count > 1 else { return }
+        errors = [error] + [0.025, 0.005].map { error * StudentT.quantile(above: $0, freedom: Double(count - 1)) }
     }
 
-    /// The ratio 1, with a standard error that is known exactly.
-    init(error: Double) { errors = [error, 1.96 * error, 2.58 * error] }
+    init(_ mean: MeanRatio) { self.init(mean.value, error: mean.logarithm.standardError, count: mean.logarithm.count) }
 
     static func * (a: Self, b: Self) -> Self {
         var product = a
@@ -46,16 +43,10 @@ struct MeasuredRatio {
 
 /// How one series compares with the baseline: the single worker, of any algorithm, that reaches the target first.
 struct Arrival {
-    /// The error that comes from tuning each step size on a single repeat, and only to a factor of 2. The spread of the
-    /// other repeats does not show it. `Bench/Checks/Verdicts` checks the intervals.
-    private static let errorOfTuning = 0.1
-    /// Most of it cancels if a replay has the rows and the step size of the single worker.
-    private static let errorOfSharedTuning = 0.04
-
     let target: RaceTarget
     /// The name of the baseline's algorithm.
     let baseline: String
-    let own: RowsToTarget
+    let own, ofBaseline: RowsToTarget
     /// The rows to the target, over those of the baseline. It is a lower bound if `own` is one.
     let rowsNeeded: MeasuredRatio
     /// The baseline's time to the target, over that of this series. It is an upper bound if `own` is a lower one.
@@ -79,22 +70,41 @@ struct Arrival {
 
     private init?(_ series: StudiedSeries, baseline: StudiedSeries) {
         guard let race = series.race, let target = race.target, let own = race.own, let single = baseline.race?.single,
-            let paired = MeanRatio(
-                own.isLowerBound ? [own.meanRows / single.meanRows] : zip(own.rows, single.rows).map(/))
+            let rows = Self.ratio(of: own, to: single)
         else { return nil }
         self.target = target
         self.baseline = baseline.name
         self.own = own
-        let isTunedApart = race.isTuned == true && own.rows != single.rows
-        let error = own.isReplayed && own.stepSize == single.stepSize ? Self.errorOfSharedTuning : Self.errorOfTuning
-        let rows = MeasuredRatio(paired) * MeasuredRatio(error: isTunedApart ? error : 0)
+        ofBaseline = single
         rowsNeeded = rows
-        var speed = series.speedUp.map(MeasuredRatio.init)
-        if series.name != baseline.name {
-            guard let alone = series.rowsPerSecondAlone, let other = baseline.rowsPerSecondAlone else { return nil }
-            speed = speed.map { $0 * MeasuredRatio(alone) / MeasuredRatio(other) }
+        sooner = Self.speed(of: series, over: baseline).map { $0 / rows }
+    }
+
+    private static func ratio(of own: RowsToTarget, to single: RowsToTarget) -> MeasuredRatio? {
+        guard let rows = MeanRatio(own.rows), let alone = MeanRatio(single.rows) else { return nil }
+        // A bound must hold even if the baseline was lucky.
+        if own.isLowerBound { return MeasuredRatio(rows.value / (single.resampledRows?.max() ?? alone.value)) }
+        if own == single { return MeasuredRatio() }
+        guard let seeds = [own.seeds, single.seeds].compactMap(\.self).min(), seeds > 1 else {
+            return MeasuredRatio(rows) / MeasuredRatio(alone)
         }
-        sooner = speed.map { $0 / rows }
+        // If the shortest trial reaches the target, it does so in each resample.
+        let count = (own.resampledRows ?? single.resampledRows)?.count ?? 0
+        let both = [own, single].map { $0.resampledRows ?? Array(repeating: $0.meanRows, count: count) }
+        let spread = MeanRatio(zip(both[0], both[1]).map(/))?.logarithm.standardError
+        let error = spread.map { $0 * (Double(count) * Double(seeds) / Double(seeds - 1)).squareRoot() }
+        return MeasuredRatio(rows.value / alone.value, error: error, count: seeds)
+    }
+
+    /// The rows per second of a series, over those of the baseline's single worker.
+    private static func speed(of series: StudiedSeries, over baseline: StudiedSeries) -> MeasuredRatio? {
+        if let own = series.timings?.own, let single = baseline.timings?.single {
+            return MeanRatio(zip(own, single).map(/)).map(MeasuredRatio.init)
+        }
+        guard let speedUp = series.speedUp.map(MeasuredRatio.init) else { return nil }
+        if series.name == baseline.name { return speedUp }
+        guard let alone = series.rowsPerSecondAlone, let other = baseline.rowsPerSecondAlone else { return nil }
+        return speedUp * MeasuredRatio(alone) / MeasuredRatio(other)
     }
 }
 

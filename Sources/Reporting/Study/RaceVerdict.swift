@@ -8,7 +8,7 @@ import Platform
 struct RaceVerdict {
     /// Never empty. Each has an arrival.
     let series: [StudiedSeries]
-    /// Whether some parallel series of the same race has no arrival.
+    /// Whether some series of the same race has no arrival.
     private let hasUnknown: Bool
 
     static func all(of series: [StudiedSeries]) -> [RaceVerdict] {
@@ -16,7 +16,7 @@ struct RaceVerdict {
             .grouped { [$0.arrival?.target, $0.runs[0].identity?.ofRace] as [AnyHashable] }.map { own in
                 let others = series.filter { $0.runs[0].identity?.ofRace == own[0].runs[0].identity?.ofRace }
                 return RaceVerdict(
-                    series: own, hasUnknown: others.contains { $0.workers > 1 && $0.arrival?.sooner == nil })
+                    series: own, hasUnknown: others.contains { $0.arrival?.sooner == nil })
             }
     }
 
@@ -35,57 +35,69 @@ struct RaceVerdict {
         }
     }
 
-    /// The series with several workers that arrives first; nil if none was seen to arrive.
-    var bestParallel: StudiedSeries? {
+    /// The series with several workers that were seen to arrive, the soonest first.
+    var ranked: [(series: StudiedSeries, sooner: MeasuredRatio)] {
         series.filter { $0.workers > 1 && $0.arrival?.own.isLowerBound == false }
-            .max { $0.arrival?.sooner?.value ?? 0 < $1.arrival?.sooner?.value ?? 0 }
+            .compactMap { one in one.arrival?.sooner.map { (one, $0) } }.sorted { $0.1.value > $1.1.value }
     }
 
-    var text: String { [onWinner, onTolerance].compactMap(\.self).joined(separator: " ") }
+    var text: String { [onWinner, onTarget, onTolerance].compactMap(\.self).joined(separator: " ") }
 
     private var onWinner: String {
         let baseline = "one worker of \(series[0].arrival?.baseline ?? "")"
-        let best = bestParallel
-        let workers = best.map { "\($0.workers) workers of \($0.name)" + ($0.lackedCores ? " (short of cores)" : "") }
-        let sooner = best?.arrival?.sooner
+        let ranked = ranked
         // A series whose search was cut short may still be the first.
-        let isOpen =
-            hasUnknown
-            || series.contains {
-                $0.workers > 1 && $0.arrival?.own.isLowerBound == true
-                    && $0.arrival?.sooner?.value ?? 0 > max(1, sooner?.value ?? 0)
-            }
-        if let workers, let sooner, sooner.isClear, sooner.value > 1 {
-            let lead = "\(Quantity.short(sooner)) times sooner than \(baseline)"
-            return isOpen
-                ? "\(workers) reach the target \(lead). Other lines may be better still."
-                : "\(workers) reach the target first, \(lead)."
-        }
+        let bounds = series.filter { $0.arrival?.own.isLowerBound == true }.compactMap(\.arrival?.sooner?.value)
+        let isOpen = hasUnknown || bounds.contains { $0 > max(1, ranked.first?.sooner.value ?? 0) }
+        let first = "Of these lines, \(baseline) reaches the target first"
         let undecided = "It is undecided whether more workers pay"
-        if isOpen { return "\(undecided): some searches ended before they reached the target." }
-        let first = "\(baseline.asTitle) reaches the target first"
-        guard let workers, let sooner else {
-            return first + (series.contains { $0.workers > 1 } ? ", so more workers do not pay." : ".")
+        guard let (best, sooner) = ranked.first else {
+            return isOpen ? "\(undecided): some searches ended before they reached the target." : "\(first)."
         }
+        let workers = "\(best.workers) workers of \(best.name)" + (best.lackedCores ? " (short of cores)" : "")
         let times = Quantity.short(sooner.value > 1 ? sooner : MeasuredRatio() / sooner)
-        if sooner.isClear {
-            return "\(first), so more workers do not pay. At best, \(workers) take \(times) times as long."
+        let doubt = isOpen ? " Lines without a value may be better." : ""
+        if sooner.isClear && sooner.value > 1 {
+            let isFirst = !isOpen && ranked.dropFirst().allSatisfy { ($0.sooner / sooner).isClear }
+            return
+                "\(workers) reach the target\(isFirst ? " first," : "") \(times) times sooner than \(baseline).\(doubt)"
         }
+        if !isOpen && ranked.allSatisfy(\.sooner.isClear) { return "\(first); \(workers) take \(times) times as long." }
         if sooner.standardError > sooner.value / 2 { return "\(undecided): the runs vary too much." }
         let outcome = sooner.value > 1 ? "arrive \(times) times sooner than" : "take \(times) times as long as"
-        return "\(undecided): at best, \(workers) \(outcome) \(baseline)."
+        return "\(undecided): at best, \(workers) \(outcome) \(baseline).\(doubt)"
     }
 
+    private var onTarget: String? {
+        guard let arrival = series[0].arrival else { return nil }
+        let target = arrival.target.text(for: series[0].runs[0])
+        return "One worker needs \(Self.rounded(arrival.ofBaseline.meanRows)) rows to the target (\(target))."
+            + (arrival.target.isShortened == true ? " The budget has shortened the runs that set it." : "")
+    }
+
+    /// Each batch size has its own tolerated tau. This is the one of the best line that has any.
     private var onTolerance: String? {
-        guard let tolerated = series.lazy.compactMap(\.race?.toleratedDelay).first else { return nil }
-        if tolerated.isLowerBound {
-            return
-                "Simulated delays up to tau = \(Quantity.grouped(Int(tolerated.tau))) do not double the rows needed, "
-                + "so that many workers could pay."
+        guard let line = (ranked.map(\.series) + series).first(where: { $0.race?.toleratedDelay != nil }),
+            let tolerated = line.race?.toleratedDelay
+        else { return nil }
+        let delays = "At batch size \(line.runs[0].settings.batchSize), simulated delays"
+        let tau = Self.rounded(tolerated.tau)
+        if tolerated.isLowerBound { return "\(delays) up to tau = \(tau) do not double the rows needed." }
+        // Fewer workers do not show that tau keeps growing with N.
+        let witness = series.first { one in
+            let others = Double(one.workers - 1)
+            return one.race?.toleratedDelay == tolerated && others >= tolerated.tau
+                && abs((one.meanTau?.value ?? 0) - others) <= 0.1 * others
         }
-        let unit = pow(10, max(0, floor(log10(tolerated.tau)) - 1))
-        let tau = Quantity.grouped(Int((tolerated.tau / unit).rounded() * unit))
-        return "Simulated delays of tau = \(tau) double the rows needed, so beyond N = \(tau) half the work is wasted."
+        let workers = witness.map { "; \($0.name) has that tau at N = \(Self.rounded(tolerated.tau + 1))" }
+        return "\(delays) of about tau = \(tau) double the rows needed\(workers ?? "")."
+    }
+
+    /// A count with two significant digits.
+    private static func rounded(_ count: Double) -> String {
+        let count = min(1e18, max(1, count))
+        let unit = pow(10, max(0, floor(log10(count)) - 1))
+        return Quantity.grouped(Int((count / unit).rounded() * unit))
     }
 }
 

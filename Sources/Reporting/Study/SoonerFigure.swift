@@ -7,13 +7,16 @@ import Writers
 extension ReportFigures {
     /// "Sooner" against N, beside the speed-up in rows per second. Empty unless a study has searched for it.
     var sooner: Figure {
-        let named = groups.series(without: [Setting.workers.name]).map { (name: $0.name, groups: $0.groups) }
+        let named = groups.series(without: [Setting.workers.name])
         let lines = named.map { StudiedSeries.byWorkers($0.groups.flatMap(\.runs)) }
         var all = StudiedSeries.withArrivals(lines.flatMap(\.self))[...]
+        let names =
+            zip(named, lines).map { (name: $0.name, count: $1.count) }
+            + all.filter(\.isRival).map { (name: $0.name, count: 1) }
         var curves: [Figure.Curve] = []
         var table = "series,workers,speedUp,rowsNeeded,sooner,soonerLow,soonerHigh,soonerAtMost\n"
-        for (number, own) in named.enumerated() {
-            let series = Array(all.prefix(lines[number].count))
+        for (number, own) in names.enumerated() {
+            let series = Array(all.prefix(own.count))
             all.removeFirst(series.count)
             guard series.contains(where: { $0.arrival?.sooner != nil }) else { continue }
             for row in series.map(StudyRow.init) {
@@ -54,8 +57,12 @@ extension ReportFigures {
             one.arrival?.sooner.map { Figure.Point(Double(one.workers), $0.value) }
         }
         var atMost = CurveLook(color: color).curve("\(name): at most", bounds, style: .points)
-        atMost.hasMarkers = true
-        return [sooner, CurveLook(color: color, dash: 1).curve("\(name): speed-up", speeds), atMost]
-            .filter { !$0.points.isEmpty }
+        atMost.isUpperBound = true
+        // A rival has one N, at which a dot for its speed-up would look like its result.
+        return [
+            sooner, CurveLook(color: color, dash: 1).curve("\(name): speed-up", series[0].isRival ? [] : speeds),
+            atMost,
+        ]
+        .filter { !$0.points.isEmpty }
     }
 }

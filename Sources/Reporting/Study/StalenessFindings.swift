@@ -28,13 +28,13 @@ package struct StalenessFindings {
     }
 
     /// All findings.
-    package var sentences: [String] { bestSteps.map(\.text) + prices.map(\.text) + remedies + explanations + onRaces }
+    package var sentences: [String] { bestSteps.map(\.text) + prices.map(\.text) + explanations + onRaces }
 
     private var onRaces: [String] { races.map(\.text) + omissions }
 
     /// The answer to the study's question. It gives each algorithm's price only at its largest N, because the table has
     /// the others. A list of step sizes is summed up by the best ones.
-    var answer: [String] { onRaces + bestSteps.map(\.text) + largestPrices.map(\.text) + remedies }
+    var answer: [String] { onRaces + bestSteps.map(\.text) + largestPrices.map(\.text) }
 
     /// The answer for a terminal, with the highest price alone. With `isShortest`, a sweep names only its last race and
     /// its largest N.
@@ -42,7 +42,7 @@ package struct StalenessFindings {
         let highest = largestPrices.max { $0.severity < $1.severity }
         let steps = isShortest ? bestSteps.grouped(by: \.name).compactMap(\.last) : bestSteps
         return races.suffix(isShortest ? 1 : races.count).map(\.text) + omissions + steps.map(\.text)
-            + [highest?.brief].compactMap(\.self) + remedies.prefix(isShortest ? 1 : .max)
+            + [highest?.brief].compactMap(\.self)
     }
 
     private var largestPrices: [PriceVerdict] {
@@ -53,7 +53,6 @@ package struct StalenessFindings {
     // MARK: Control runs
 
     private var times: [TimeVerdict] { explained.compactMap(TimeVerdict.init) }
-    private var remedies: [String] { wasBusy ? [] : times.compactMap(\.remedy) }
 
     /// What the control runs and the gradient error have shown.
     var explanations: [String] {
@@ -92,5 +91,5 @@ package struct StalenessFindings {
 
 extension [RunRecord] {
     /// Whether `relaxed staleness` has compared these runs with one worker.
-    var areOfStudy: Bool { contains { $0.speedUp != nil || !$0.pairs.isEmpty } }
+    var areOfStudy: Bool { contains { $0.speedUp != nil || !$0.pairs.isEmpty || $0.race != nil } }
 }

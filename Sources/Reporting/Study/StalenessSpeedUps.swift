@@ -17,9 +17,10 @@ package struct StalenessSpeedUps {
     private static let leastProgress = 0.8
 
     package init(_ records: [RunRecord]) {
-        /// The identity without N, and without the defaults that can depend on N.
+        /// The identity without N, and without the defaults that can depend on N or on the budget.
         func key(_ run: RunRecord) -> RunIdentity? {
-            run.identity?.without([.workers] + RunIdentity.followingWorkers.filter { run.varied?[$0.name] == nil })
+            let defaults = RunIdentity.followingWorkers + RunIdentity.settingsOfLength
+            return run.identity?.without([.workers] + defaults.filter { run.varied?[$0.name] == nil })
         }
         let singles = Dictionary(grouping: records.indices.filter { records[$0].settings.workers == 1 }) {
             key(records[$0])
@@ -80,11 +81,13 @@ package struct StalenessSpeedUps {
     private static func speedUp(of run: RunRecord, over single: RunRecord, at goal: Double?) -> RunRecord.SpeedUp? {
         guard single.updatesPerSecond > 0, run.updatesPerSecond > 0 else { return nil }
         // A straggler changes only the speed of a single worker, not its steps.
-        let pace = single.undisturbedRowsPerSecond.map { single.samplesPerSecond / $0 } ?? 1
+        let pace = single.undisturbedRowsPerSecond.map { single.appliedRowsPerSecond / $0 } ?? 1
         var speedUp = RunRecord.SpeedUp(inUpdatesPerSecond: pace * run.updatesPerSecond / single.updatesPerSecond)
         speedUp.inRowsPerSecond =
-            single.samplesPerSecond > 0 ? pace * run.samplesPerSecond / single.samplesPerSecond : nil
-        guard var loss = goal, run.status != .interrupted else { return speedUp }
+            single.appliedRowsPerSecond > 0 ? pace * run.appliedRowsPerSecond / single.appliedRowsPerSecond : nil
+        guard var loss = goal, run.status != .interrupted, run.defaults?.shortening == single.defaults?.shortening,
+            run.lacksTuning == single.lacksTuning
+        else { return speedUp }
         let first = single.points[0].loss
         speedUp.loss = loss
         guard run.status != .diverged else { return speedUp }

@@ -19,6 +19,9 @@ struct StudiedSeries {
     /// How the series compares with the baseline of the whole study. Only `all` sets it.
     private(set) var arrival: Arrival?
 
+    /// Whether this is a rival. Its `runs` are then only a stand-in, which gives its name, its N and its problem.
+    private(set) var isRival = false
+
     init(_ runs: [RunRecord]) {
         self.runs = runs
         race = runs.lazy.compactMap(\.race).first
@@ -34,8 +37,22 @@ struct StudiedSeries {
         withArrivals(records.grouped(by: \.variantName).flatMap(byWorkers))
     }
 
-    static func withArrivals(_ series: [StudiedSeries]) -> [StudiedSeries] {
-        zip(series, Arrival.all(of: series)).map { one, arrival in
+    /// The best other use of this series' cores; nil unless the study has tried one.
+    private var rival: StudiedSeries? {
+        guard var run = runs.first(where: { $0.rival != nil }), let found = run.rival else { return nil }
+        run.figures = AlgorithmFigures()
+        run.settings.algorithm = found.algorithm
+        run.race = found.race
+        run.speedUp = nil
+        var rival = StudiedSeries([run])
+        rival.isRival = true
+        return rival
+    }
+
+    /// The series followed by their rivals, each with its arrival.
+    static func withArrivals(_ own: [StudiedSeries]) -> [StudiedSeries] {
+        let series = own + own.compactMap(\.rival)
+        return zip(series, Arrival.all(of: series)).map { one, arrival in
             var one = one
             one.arrival = arrival
             return one
@@ -67,7 +84,7 @@ struct StudiedSeries {
     var repeats: Int { pairs.isEmpty ? runs.count : pairs.count }
 
     var divergedRuns: Int {
-        pairs.isEmpty ? runs.count { $0.status == .diverged } : pairs.count(where: \.stale.hasDiverged)
+        pairs.isEmpty ? runs.count { !isRival && $0.status == .diverged } : pairs.count(where: \.stale.hasDiverged)
     }
 
     /// Whether a stop rule has ended a run, so that it is not as long as its repeats.
@@ -86,7 +103,7 @@ struct StudiedSeries {
     /// The mean final loss; nil if a run has diverged. It is a geometric mean, so that the ratio of two such losses is
     /// a price.
     var loss: Double? {
-        if divergedRuns > 0 || runs.contains(where: { $0.status == .diverged }) { return nil }
+        if isRival || divergedRuns > 0 || runs.contains(where: { $0.status == .diverged }) { return nil }
         let losses = repeatedLosses.isEmpty ? RunSummary(ofAll: runs).runs.map(\.kept.loss) : repeatedLosses
         return MeanRatio(losses)?.value ?? SampleMean(losses)?.value
     }
@@ -121,7 +138,8 @@ struct StudiedSeries {
             runs.map { run in
                 let single = singles.first { $0.settings.seed == run.settings.seed }
                 let isComparable =
-                    run.status == .completed && single?.status == .completed
+                    run.status == .completed && single?.status == .completed && run.isTuned == single?.isTuned
+                    && !run.lacksTuning
                     && RunRecord.areEquallyLong(run.points.last?.epoch ?? 0, single?.points.last?.epoch ?? 0)
                 return (run.points.last?.loss, isComparable ? single?.points.last?.loss : nil)
             })
@@ -130,7 +148,7 @@ struct StudiedSeries {
     /// The mean number of updates with which the runs reached their target; nil unless all did.
     var updatesToTarget: Double? {
         let counts = runs.compactMap(\.updatesToTarget).map { Double($0) }
-        return counts.count == runs.count ? .mean(of: counts) : nil
+        return !isRival && counts.count == runs.count ? .mean(of: counts) : nil
     }
 
     // MARK: The speed
@@ -138,8 +156,19 @@ struct StudiedSeries {
     /// The rows per second, divided by those of one undisturbed worker of the same algorithm.
     var speedUp: MeanRatio? { MeanRatio(speedUps) }
 
-    /// One for each repeat. If the first pair has not timed one worker, the study's run of one worker takes its place.
-    var speedUps: [Double] {
+    /// The speeds from the rounds in which the lines took turns; nil if there are too few for an error. A modelled clock
+    /// has one round, which serves only lines without other speeds.
+    var timings: (own: [Double], single: [Double])? {
+        guard let own = race?.ownSpeeds, let single = race?.singleSpeeds else { return nil }
+        let rounds = min(own.count, single.count)
+        return rounds >= 3 || rounds > 0 && speedUpsOfRuns.isEmpty ? (own, single) : nil
+    }
+
+    /// One for each repeat.
+    var speedUps: [Double] { timings.map { zip($0.own, $0.single).map(/) } ?? speedUpsOfRuns }
+
+    /// If the first pair has not timed one worker, the study's run of one worker takes its place.
+    private var speedUpsOfRuns: [Double] {
         runs.flatMap { run -> [Double] in
             let ofPairs = run.pairs.map { pair in
                 pair.stale.rowsPerSecond.flatMap { own in pair.oneWorker?.rowsPerSecond.map { own / $0 } }
@@ -151,17 +180,19 @@ struct StudiedSeries {
 
     /// The mean rows per second of one undisturbed worker of the same algorithm.
     var rowsPerSecondAlone: MeanRatio? {
-        MeanRatio((pairs.isEmpty ? pairsOfMostWorkers : pairs).compactMap(\.oneWorker?.rowsPerSecond))
-            ?? MeanRatio(singles.map { $0.undisturbedRowsPerSecond ?? $0.samplesPerSecond })
+        if let timings { return MeanRatio(timings.single) }
+        return MeanRatio((pairs.isEmpty ? pairsOfMostWorkers : pairs).compactMap(\.oneWorker?.rowsPerSecond))
+            ?? MeanRatio(singles.map { $0.undisturbedRowsPerSecond ?? $0.appliedRowsPerSecond })
     }
 
     /// The mean over the repeats, which agrees with `speedUp`.
     var updatesPerSecond: Double? {
         let run = runs[0]
+        if isRival { return nil }
         guard let speedUp, let alone = rowsPerSecondAlone, run.samplesPerSecond > 0 else {
             return MeanRatio(runs.map(\.updatesPerSecond))?.value
         }
-        return speedUp.value * alone.value * run.updatesPerSecond / run.samplesPerSecond
+        return speedUp.value * alone.value * run.updatesPerSecond / run.appliedRowsPerSecond
     }
 
     /// For each seed, how many times as fast as one worker the run reached that worker's final loss. Nil unless there
@@ -176,6 +207,7 @@ struct StudiedSeries {
 
     /// The mean tau over the repeats. The standard error of a single run is that of its sampling.
     var meanTau: (value: Double, standardError: Double?)? {
+        if isRival { return nil }
         let summaries = runs.map(\.staleness)
         if summaries.allSatisfy({ $0.method == .serial || $0.method == .inStep }) { return (0, nil) }
         guard summaries.allSatisfy(\.countsTau) else { return nil }
@@ -193,6 +225,11 @@ struct StudiedSeries {
         let errors = runs.compactMap(\.gradientError)
         return SampleMean(errors.map(\.value)).map { ($0.value, $0.standardError ?? errors[0].standardError) }
     }
+}
+
+extension RunRecord {
+    /// Whether a study was to tune the step size, but had no time.
+    var lacksTuning: Bool { !isTuned && identity?[.stepSize]?.hasPrefix("best") == true }
 }
 
 extension Quantity {

@@ -19,7 +19,8 @@ package struct StudyReport {
         findings = StalenessFindings(records)
     }
 
-    package var rows: [StudyRow] { series.map(StudyRow.init) }
+    package var rows: [StudyRow] { series.filter { !$0.isRival }.map(StudyRow.init) }
+    package var rivals: [StudyRow] { series.filter(\.isRival).map(StudyRow.init) }
 
     /// The table of all worker counts, the distributions and the answer.
     package var text: String {
@@ -27,14 +28,14 @@ package struct StudyReport {
     }
 
     /// The worker counts that reach a target first.
-    package var bestWorkerCounts: [Int] { findings.races.compactMap(\.bestParallel?.workers) }
+    package var bestWorkerCounts: [Int] { findings.races.compactMap(\.ranked.first?.series.workers) }
 
     /// The rows and the text of the study in a record file's JSON. There are no rows if its runs are no study.
     package static func json(ofRecord json: String) throws -> String {
         let stored = try RunRecords.decode(json) { (record: StoredRecord) in record.runs }.runs
         let isStudy = stored.areOfStudy
         let report = StudyReport(isStudy ? StalenessSpeedUps(stored).runs : [])
-        let content: JSONObject = ["rows": report.rows, "text": isStudy ? report.text : ""]
+        let content: JSONObject = ["rows": report.rows, "rivals": report.rivals, "text": isStudy ? report.text : ""]
         return try JSONOutput.text(of: content)
     }
 
@@ -43,7 +44,7 @@ package struct StudyReport {
     /// The title, the table and the remarks on it. The table has one worker, and the worker counts that `isShown`
     /// accepts.
     package func table(_ isShown: (_ workers: Int) -> Bool) -> String {
-        let shown = series.filter { $0.workers == 1 || isShown($0.workers) }
+        let shown = series.filter { $0.workers == 1 || $0.isRival || isShown($0.workers) }
         guard let first = shown.first?.runs[0] else { return "" }
         let clock = records.allSatisfy(\.isSimulated) ? "; times and tau are simulated, on the virtual clock" : ""
         let title = "\(baseName(first.train.name).printable): \(Quantity.grouped(first.train.rows)) rows\(clock)"
@@ -104,13 +105,17 @@ package struct StudyReport {
         return whole.first { lineCount($0) <= wantedRoom } ?? choices.first { lineCount($0) <= room } ?? answers[1]
     }
 
-    /// The prices, the distributions, the percentiles of tau, the control runs and all findings.
+    /// The trials at the target, the prices, the distributions, the percentiles of tau, the control runs and all findings.
     package var details: String {
+        let trials =
+            series.contains { $0.arrival != nil } ? "\n" + StudyTable(series: series, content: .trials).text : ""
+        let series = series.filter { !$0.isRival }
         var table = StalenessTable(
             first: records.first, workers: series.map(\.workers),
             marksTurns: records.contains(where: \.workersTookTurns))
         let hasPrices = series.contains { $0.price != nil || !$0.pairs.isEmpty }
-        var text = (hasPrices ? "\n" + StudyTable(series: series, content: .price).text : "") + "\n" + table.header
+        var text =
+            trials + (hasPrices ? "\n" + StudyTable(series: series, content: .price).text : "") + "\n" + table.header
         for own in series.grouped(by: \.name) {
             let steps = own.map(\.runs[0].settings.stepSize).distinct.joined(separator: ", ")
             text +=

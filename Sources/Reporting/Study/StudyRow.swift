@@ -33,7 +33,7 @@ public struct StudyRow: Codable, Sendable {
     /// If the search ended before the target was reached, these bounds replace `rowsNeeded` and `sooner`.
     public let rowsNeededAtLeast: Double?
     public let soonerAtMost: Double?
-    /// The geometric mean of the rows to the target.
+    /// The rows of a complete run that ends at the target.
     public let rowsToTarget: Double?
     public let baseline: String?
     public let targetLoss: Double?
@@ -69,9 +69,10 @@ public struct StudyRow: Codable, Sendable {
         algorithm = run.settings.algorithm
         workers = series.workers
         varied = run.varied
-        repeats = max(series.repeats, series.repeatedLosses.count)
+        repeats = series.isRival ? 0 : max(series.repeats, series.repeatedLosses.count)
         divergedRuns = series.divergedRuns
-        epochs = SampleMean(series.pairs.compactMap(\.stale.epochs))?.value ?? run.points.last?.epoch
+        epochs =
+            series.isRival ? nil : SampleMean(series.pairs.compactMap(\.stale.epochs))?.value ?? run.points.last?.epoch
         updatesPerSecond = series.updatesPerSecond
         speedUp = series.speedUp?.value
         speedUpStandardError = series.speedUp?.standardError
@@ -104,7 +105,7 @@ public struct StudyRow: Codable, Sendable {
         meanTau = series.meanTau?.value
         p99Tau = series.p99Tau
         tauUnit = meanTau.map { _ in run.delayUnit ?? "updates" }
-        lostUpdateRate = SampleMean(series.runs.compactMap(\.staleness.lostUpdateRate))?.value
+        lostUpdateRate = series.isRival ? nil : SampleMean(series.runs.compactMap(\.staleness.lostUpdateRate))?.value
         updatesToTarget = series.updatesToTarget
     }
 }

@@ -1,7 +1,7 @@
 // Shows what N workers gain and lose, with a line for each algorithm and N. The terminal, the page and the exported
 // tables have the same columns.
 
-package import Measurement
+import Measurement
 import Platform
 
 /// The table of a staleness study.
@@ -17,7 +17,7 @@ struct StudyTable {
     }
 
     /// Which columns a table has.
-    enum Content { case answer, price, all }
+    enum Content { case answer, trials, price, all }
 
     /// Never empty.
     let series: [StudiedSeries]
@@ -32,6 +32,7 @@ struct StudyTable {
         let all =
             switch content {
             case .answer: [workers] + ofDelays + ofTime + [loss, toTarget]
+            case .trials: [workers] + ofTrials
             case .price: [workers, loss] + ofPrice
             case .all: [workers] + ofDelays + ofTime + [loss] + ofPrice + [toTarget]
             }
@@ -45,7 +46,7 @@ struct StudyTable {
             },
             Column(header: "p99", isOptional: true) { $0.p99Tau.map { Quantity.grouped($0) } },
             Column(header: "lost", meaning: "overwritten writes", isOptional: true) {
-                StalenessTable.lostWrites(of: $0.runs.map(\.staleness))
+                $0.isRival ? nil : StalenessTable.lostWrites(of: $0.runs.map(\.staleness))
             },
         ]
     }
@@ -60,12 +61,12 @@ struct StudyTable {
         let arrivals = series.compactMap(\.arrival)
         let targets = arrivals.map(\.target).distinct
         let baselines = arrivals.map(\.baseline).distinct
-        let target = targets.count == 1 ? "the target (\(targets[0].text(for: series[0].runs[0])))" : "each target"
+        // In a terminal, the answer gives the loss.
+        let loss = content == .all ? targets.first.map { " (\($0.text(for: series[0].runs[0])))" } : nil
+        let target = targets.count == 1 ? "the target\(loss ?? "")" : "each target"
         let single = baselines.count == 1 ? "one worker of \(baselines[0].printable)" : "the best single worker"
-        let isReplayed = series.contains { $0.workers > 1 && $0.arrival?.own.isReplayed == true }
         let hasGivenStep = series.contains { $0.arrival != nil && $0.race?.isTuned == false }
         let method = hasGivenStep ? ", in runs whose step size falls linearly to 0" : ""
-        let replay = isReplayed ? "; one thread replayed the delays" : ""
         return [
             Column(header: "speed-up", meaning: "rows per second over \(baseline)") { one in
                 one.speedUp.map { Quantity.short($0.value, error: $0.standardError ?? 0) }
@@ -73,8 +74,27 @@ struct StudyTable {
             Column(header: "rows needed", meaning: "to reach \(target), relative to \(single)\(method)") {
                 cell($0, $0.arrival?.rowsNeeded, bound: "> ")
             },
-            Column(header: "sooner", meaning: "its time divided by this line's\(replay)") {
+            Column(header: "sooner", meaning: "its time divided by this line's") {
                 cell($0, $0.arrival?.sooner, bound: "< ")
+            },
+        ]
+    }
+
+    private var ofTrials: [Column] {
+        func column(_ header: String, _ meaning: String?, _ cell: @escaping (RowsToTarget) -> String?) -> Column {
+            Column(header: header, meaning: meaning) { ($0.arrival?.own).flatMap(cell) }
+        }
+        return [
+            column("rows", "of a run on shuffled rows that ends at the target") {
+                ($0.isLowerBound ? "> " : "") + Quantity.grouped(Int(min(1e18, $0.meanRows.rounded())))
+            },
+            column("step size", "its first, which falls linearly to 0") { Quantity.shortest($0.stepSize, digits: 4) },
+            column("seeds", nil) { $0.seeds.map { "\($0)" } },
+            column("replayed", "whether one thread made the trials, with the line's delays") {
+                $0.isReplayed ? "yes" : "no"
+            },
+            Column(header: "tolerated tau") { one in
+                one.race?.toleratedDelay.map { ($0.isLowerBound ? "> " : "") + Quantity.shortest($0.tau, digits: 2) }
             },
         ]
     }
@@ -98,12 +118,14 @@ struct StudyTable {
 
     private var toTarget: Column {
         Column(header: "to target", meaning: "the updates that a run needed") { one in
-            one.runs[0].hasTarget ? one.updatesToTarget.map { Quantity.count($0) } ?? "missed" : nil
+            one.runs[0].hasTarget && !one.isRival ? one.updatesToTarget.map { Quantity.count($0) } ?? "missed" : nil
         }
     }
 
-    private static func lossCell(_ series: StudiedSeries) -> String {
+    private static func lossCell(_ series: StudiedSeries) -> String? {
         let first = series.runs[0]
+        if series.isRival { return nil }
+        if first.lacksTuning && first.status != .interrupted { return "untuned" }
         if series.divergedRuns == series.repeats { return "diverged" }
         if series.divergedRuns > 0 { return "\(series.divergedRuns)/\(series.repeats) diverged" }
         guard let loss = series.loss, !series.repeatedLosses.isEmpty else {
@@ -141,15 +163,19 @@ struct StudyTable {
     private static func heading(of series: [StudiedSeries]) -> String {
         let first = series[0].runs[0]
         var heading = first.variantName
+        if series[0].isRival { return "rival: \(heading), batch size \(first.settings.batchSize)" }
         if first.defaults?.hasAutomaticAlgorithm == true {
             heading += " as in relaxed train"
         } else if first.varied?[Setting.batchSize.name] == nil {
             heading += ", batch size \(first.settings.batchSize)"
         }
-        if let shortening = first.defaults?.shortening, let part = shortening.part {
-            heading += ", \(part) of an epoch"
-        } else if first.settings.options?[Setting.epochs.name] == nil {
-            heading += ", " + Quantity.plural(first.settings.epochs, "epoch")
+        let lengths = series.map {
+            $0.runs[0].defaults?.shortening?.text ?? Quantity.plural($0.runs[0].settings.epochs, "epoch")
+        }
+        if first.settings.options?[Setting.epochs.name] == nil { heading += ", " + lengths[0] }
+        for index in series.indices.dropFirst()
+        where series[index].runs[0].defaults?.shortening != series[index - 1].runs[0].defaults?.shortening {
+            heading += ", \(lengths[index]) from N = \(series[index].workers)"
         }
         if let alone = series[0].rowsPerSecondAlone { heading += "; one worker: \(Quantity.count(alone.value)) rows/s" }
         return heading + (series.lazy.compactMap(\.runs[0].delayUnit).first.map { "; its tau counts \($0)" } ?? "")
@@ -157,10 +183,12 @@ struct StudyTable {
 
     // MARK: For a page or a paper
 
-    /// The table with a column of `names`, which has one name for each series.
+    /// The table with a column of `names`, which has one name for each series but the rivals.
     func paperTable(names: [String]) -> PaperTable {
         let columns = columns
-        let rows = zip(names, series).map { name, one in [name] + columns.map { $0.cell(one) ?? "-" } }
+        let rows = zip(names + series.filter(\.isRival).map { "rival: \($0.name)" }, series).map { name, one in
+            [name] + columns.map { $0.cell(one) ?? "-" }
+        }
         let simulated = series.contains { $0.runs[0].isSimulated } ? " Times and tau are simulated." : ""
         let doubt = series.contains(where: \.lackedCores) ? " In some runs, workers lacked cores." : ""
         return PaperTable(
@@ -172,6 +200,7 @@ struct StudyTable {
 
     private func legend(of columns: [Column]) -> String {
         let meanings = columns.compactMap { column in column.meaning.map { "\(column.header): \($0)" } }
+        if content == .trials { return meanings.joined(separator: "; ") }
         let ofPrice = [content == .answer ? nil : lengthOfRepeats, lengthOfBaseline]
         return (meanings + ([errors] + ofPrice).compactMap(\.self)).joined(separator: "; ")
     }
@@ -179,7 +208,7 @@ struct StudyTable {
     private var baseline: String {
         guard series.contains(where: { $0.runs[0].identity?[.straggler] != nil }) else { return "one worker" }
         let singles = series.filter { $0.workers == 1 }.flatMap(\.runs)
-        let hasTimedAlone = series.contains { $0.pairs.first?.oneWorker?.rowsPerSecond != nil }
+        let hasTimedAlone = series.contains { $0.pairs.first?.oneWorker?.rowsPerSecond != nil || $0.timings != nil }
         let isUndisturbed = hasTimedAlone || singles.allSatisfy { $0.undisturbedRowsPerSecond != nil }
         return isUndisturbed ? "one undisturbed worker" : "one worker, which \(Setting.straggler) slows, too"
     }
@@ -212,6 +241,9 @@ extension RunRecord {
 }
 
 extension ChosenDefaults.Shortening {
-    /// The part of its first epoch that each run trains on, such as `1/12`; nil for whole epochs.
-    package var part: String? { epochParts.map { "1/\($0)" } ?? maxSeconds.map(Quantity.seconds) }
+    /// A phrase such as `cut to 1/16 of an epoch`.
+    fileprivate var text: String {
+        let part = epochParts.map { "1/\($0)" } ?? maxSeconds.map(Quantity.seconds)
+        return "cut to " + (part.map { "\($0) of an epoch" } ?? Quantity.plural(epochs, "epoch"))
+    }
 }

@@ -1,7 +1,7 @@
 // Decides which extra runs a staleness study can make for a run. The coordinator's thread uses this code.
 
 internal import Messaging
-internal import Platform
+package import Platform
 
 extension RunParts {
     private var algorithm: any TrainingAlgorithm {
@@ -11,7 +11,7 @@ extension RunParts {
         }
     }
 
-    /// Whether a `StalenessStudy` can repeat this run. False for replays, and if the passes would need other processes.
+    /// Whether a `RunExplainer` can repeat this run. False for replays, and if the passes would need other processes.
     var mayBeRepeated: Bool { run.options.clock.processes == nil && run.options.replay == nil }
 
     /// Whether a study can also time variations after the run. It cannot with a host program's model or algorithm,
@@ -45,6 +45,7 @@ extension RunParts {
         guard hasTwin, options.partition == nil, options.exchange.codec == nil, options.exchange.attack == nil,
             options.faults.isNone
         else { return false }
+        if run.workers > 1, (algorithm as? any SharingOneModel)?.asksForCopies == true { return false }
         guard let server = algorithm as? any TwinnedByRanks else { return true }
         return server.delayed.isConstant && server.appliesEachGradientUnchanged
     }
@@ -100,5 +101,14 @@ extension RunPlan {
         }
         plan.announceBeginning()
         return (twin, bytes)
+    }
+}
+
+extension TrainingOptions {
+    /// The same algorithm with the private copies that are estimated to be the fastest for the workers of `placement`.
+    /// Nil unless these workers share one model, and could have copies of it.
+    package func algorithmWithCopies(of problem: any MinibatchProblem, on placement: Placement) -> Algorithm? {
+        let plan = try? RunParts.check(problem, workers: placement.workers.count, self)
+        return plan.flatMap { $0.sharingOneModel?.withCopies(for: $0.run, on: placement) }
     }
 }

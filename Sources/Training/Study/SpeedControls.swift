@@ -8,6 +8,10 @@ internal import Platform
 protocol SharingOneModel {
     /// Alternative algorithms that share less memory, the most promising first.
     func remedies(for run: RunPlan) -> [SharingRemedy]
+    /// See `TrainingOptions.algorithmWithCopies`.
+    func withCopies(for run: RunPlan, on placement: Placement) -> Algorithm?
+    /// Whether its settings give the workers private copies after all.
+    var asksForCopies: Bool { get }
 }
 
 /// An algorithm that differs from the studied one only in what its workers share.

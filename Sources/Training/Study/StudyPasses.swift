@@ -19,6 +19,8 @@ struct StudyPasses {
         let totals: [(updates: UInt64, seconds: Double)]
         /// The passes over the rows that have reached the model.
         let epochs: Double
+        /// The rows that have reached it.
+        let rows: Double
         /// The part of the time in which workers ordered their rows, or filled their copies of the model.
         let setUpSeconds: Double
         /// How the last epoch ended.
@@ -30,7 +32,7 @@ struct StudyPasses {
         var loss: Double? { (figures?.test ?? figures?.train)?.loss }
         var updates: UInt64 { totals.last?.updates ?? 0 }
         var seconds: Double { totals.last?.seconds ?? 0 }
-        var rowsPerSecond: Double? { seconds > 0 ? Double(result.samples) / seconds : nil }
+        var rowsPerSecond: Double? { seconds > 0 ? rows / seconds : nil }
 
         /// The time of an update without the first epoch, which warms the caches. If too few updates followed that
         /// epoch, all of them count.
@@ -67,8 +69,9 @@ struct StudyPasses {
         runner.keep()
         let result = try runner.finish(state, .interrupted)
         if stop.isRequested || state.updates == 0 { throw CancellationError() }
+        let rows = min(Double(result.samples), (state.epochs * Double(run.rowCount)).rounded())
         return Pass(
-            totals: totals, epochs: state.epochs, setUpSeconds: state.orderSeconds, end: end,
+            totals: totals, epochs: state.epochs, rows: rows, setUpSeconds: state.orderSeconds, end: end,
             figures: figures, result: result)
     }
 

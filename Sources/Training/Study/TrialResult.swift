@@ -6,12 +6,12 @@ package import Platform
 
 /// What a run has shown that makes no record, and evaluates at most its final model.
 package struct TrialResult: Sendable {
-    /// The number of rows whose gradients were computed.
+    /// The number of rows whose gradients were applied.
     package let rows: Double
     /// The seconds of training on the run's clock, without ordering the rows.
     package let seconds: Double
-    /// Nil if the loss was not requested, and infinite if the run has diverged.
-    package let testLoss, trainingLoss: Double?
+    /// The loss on the requested rows. It is not finite if the run has diverged, or if none were requested.
+    package let loss: Double
     /// Pairs of a tau and its count; nil if tau was not counted.
     package let delays: [[UInt64]]?
     /// The time of a minibatch on a modelled clock.
@@ -32,7 +32,7 @@ package struct TrialResult: Sendable {
             let found = try parameters.map {
                 try problem.makeEvaluator(team: team).evaluate($0.span, wanted, gradient: &gradient)
             }
-            (testLoss, trainingLoss) = Self.losses(wanted, test: found?.test, train: found?.train)
+            loss = (found?.test ?? found?.train)?.loss ?? .infinity
             delays = nil
             computeSeconds = nil
             return
@@ -40,16 +40,10 @@ package struct TrialResult: Sendable {
         let pass = try StudyPasses(team: team, ranks: ranks, stop: stop).make(run, figures: wanted) { _ in
             !wanted.isEmpty
         }
-        rows = Double(pass.result.samples)
+        rows = pass.rows
         seconds = pass.seconds - pass.setUpSeconds
-        (testLoss, trainingLoss) = Self.losses(wanted, test: pass.figures?.test, train: pass.figures?.train)
+        loss = pass.loss ?? .infinity
         delays = pass.result.staleness.countsTau ? pass.result.staleness.all.histogram : nil
         computeSeconds = pass.result.exchange?.computeSeconds
-    }
-
-    private static func losses(_ wanted: EvaluationFigures, test: Evaluation?, train: Evaluation?) -> (Double?, Double?)
-    {
-        func loss(_ found: Evaluation?) -> Double { found.map { $0.loss.isFinite ? $0.loss : .infinity } ?? .infinity }
-        return (wanted.contains(.heldOut) ? loss(test) : nil, wanted.contains(.training) ? loss(train) : nil)
     }
 }

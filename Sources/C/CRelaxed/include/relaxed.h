@@ -194,8 +194,8 @@ typedef struct relaxed_request {
     int32_t kind;
     /// The worker whose minibatch this is, or RELAXED_NO_RANK.
     int32_t rank;
-    /// Grows whenever a new run, a trial of --tune, or a repeat or twin of `staleness` begins. Trials, repeats and twins
-    /// come before their run. The runs of a job never overlap.
+    /// Grows whenever a new run, a trial of --tune, or a repeat or twin of `staleness` begins. Unless the host follows
+    /// the runs, all of these come before the last run. The runs of a job never overlap.
     uint64_t serial;
     /// `seed` is the run's seed, and `step` counts the worker's minibatches from 0. Use them to seed random numbers
     /// such as dropout. An algorithm that needs the same minibatch at two points asks twice with the same step. Both

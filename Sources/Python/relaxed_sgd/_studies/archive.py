@@ -63,8 +63,10 @@ class Archive:
     def close(self, runs: list[Run]) -> None:
         """Completes the record, after the library has written it."""
         try:
+            for run in runs:
+                self._saved.update(run)
             self._saved.amend_record([run.record for run in runs], self._earlier)
-        except OSError as error:
+        except (OSError, RuntimeError) as error:
             warn(f"json: the record is incomplete, but load finds all runs: {error}")
 
     def resume(

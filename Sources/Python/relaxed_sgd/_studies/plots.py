@@ -20,7 +20,7 @@ def sooner(records: Sequence[Record], ax: Any) -> Any:
     """Draws "sooner" against N, beside the speed-up in rows per second."""
     curves: dict[str, list[Row]] = defaultdict(list)
     for study in prices(records):
-        for row in study.rows:
+        for row in [*study.rows, *study.rivals]:
             varied = (f"{k}={v}" for k, v in (row.get("varied") or {}).items())
             words = filter(None, [row["algorithm"], *varied, study.name])
             curves[", ".join(words)].append(row)
@@ -62,7 +62,8 @@ def _draw_sooner(name: str, rows: list[Row], ax: Any) -> None:
     color = bars[0].get_color()
     ax.plot(workers, column("speedUp"), "--", color=color, label=f"{name}: speed-up")
     if not np.isnan(bounds := column("soonerAtMost")).all():
-        ax.plot(workers, bounds, "v", color=color, label=f"{name}: at most")
+        label = f"{name}: at most"
+        ax.plot(workers, bounds, "v", color=color, fillstyle="none", label=label)
 
 
 def _label_plainly(ax: Any) -> None:

@@ -29,6 +29,7 @@ class Prices(NamedTuple):
     rows: list[Row]
     # The row of each of its runs, by the run's index.
     row_of: dict[int, Row]
+    rivals: list[Row]
 
 
 def prices(records: Sequence[Record]) -> list[Prices]:
@@ -41,7 +42,7 @@ def prices(records: Sequence[Record]) -> list[Prices]:
             lines = {k: _line(records[k]["settings"], records[k]) for k in places}
             row_of = {k: rows[line] for k, line in lines.items() if line in rows}
             text = respell(study["text"]).strip("\n")
-            found.append(Prices(name, text, study["rows"], row_of))
+            found.append(Prices(name, text, study["rows"], row_of, study["rivals"]))
     return found
 
 

@@ -66,4 +66,6 @@ def with_runs(content: dict[str, Any], records: list[Record]) -> dict[str, Any]:
         changed["summary"] = summary
     if len(studies := prices(records)) == 1:
         changed["study"] = studies[0].rows
+        if studies[0].rivals:
+            changed["rivals"] = studies[0].rivals
     return changed

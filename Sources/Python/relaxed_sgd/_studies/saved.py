@@ -24,6 +24,11 @@ from .witness import EVALUATION, LOSSES, Witness
 
 _CHECKSUM_BYTES = 32
 _MOST_NEARBY = 256
+# What a staleness study adds to the record of a run after that has finished.
+_OF_STUDY = (
+    *("race", "rival", "lossTables", "pairs", "delaysOfRepeats"),
+    *("gradientError", "controls", "undisturbedRowsPerSecond"),
+)
 
 
 def load(path: str | os.PathLike[str]) -> Runs:
@@ -69,7 +74,7 @@ class Entry(NamedTuple):
 class SavedRuns:
     """A file for each run, named after its identity and its witness.
 
-    Calls that share the folder only add files, so they lose no run, even without locks.
+    Calls that share the folder only add or extend files, so they lose no run, even without locks.
     """
 
     def __init__(self, record: str) -> None:
@@ -84,6 +89,17 @@ class SavedRuns:
             _replace(self.path(run.record), hashlib.sha256(data).digest(), data)
         except OSError as error:
             raise RuntimeError(f"json: a run could not be saved: {error}") from None
+
+    def update(self, run: Run) -> None:
+        """Adds the later results of a staleness study to a saved run."""
+        added = {key: run.record[key] for key in _OF_STUDY if key in run.record}
+        # A run that was reused under another identity stays as it was saved.
+        if not added or SAVED_AS in run.record or run.status == "interrupted":
+            return
+        entry, saved = self.entry(self.path(run.record)), self.load(run.record)
+        if entry and saved and not added.items() <= saved.record.items():
+            saved.record.update(added)
+            self.save(saved, entry)
 
     def load(self, record: Record) -> Run | None:
         """The run with this identity and witness. None if it is missing or damaged."""

@@ -69,7 +69,7 @@ class Watch(Observer):
         )
         # With a built-in model, only a user-defined loop shows where a search ends and
         # the run begins.
-        has_search = any(map(record.get, ("tuning", "pilot", "race")))
+        has_search = any(map(record.get, ("tuning", "pilot")))
         is_alone = self._x0 is not None or self._models or not has_search
         # Checks never call the callback, so they cannot repeat steps that the callback
         # has changed.

@@ -22,13 +22,13 @@ package struct RunAttachments: Sendable {
     package var anchor: Anchor?
     /// The cores of the workers, if they are threads of one process on the native clock.
     var places: [Placement.Worker]?
-    /// Receives the gradients of sampled updates, when `StalenessStudy` measures the gradient error.
+    /// Receives the gradients of sampled updates, when `RunExplainer` measures the gradient error.
     var gradientProbe: GradientProbe?
     /// Receives the order of the updates, so that a twin can follow it.
     package var appliedOrder: AppliedOrder?
     /// Pairs of a tau and its count. `delayed-sgd` draws its delays from them, instead of following its setting `law`.
     package var delays: [[UInt64]]?
-    /// The models that the workers of `hogwild` train in a control run of `StalenessStudy`; nil in other runs.
+    /// The models that the workers of `hogwild` train in a control run of `RunExplainer`; nil in other runs.
     var controlModels: ControlModels?
     /// Whether `hogwild` and `buckwild` count tau only while all workers train, ignoring the time in which some are
     /// starting or have finished.
@@ -45,7 +45,7 @@ package struct RunAttachments: Sendable {
     package var isOnlyRun = false
 }
 
-/// The models that the workers use in a control run of `StalenessStudy`. All their pages are touched before timing
+/// The models that the workers use in a control run of `RunExplainer`. All their pages are touched before timing
 /// starts.
 enum ControlModels: Sendable {
     case shared

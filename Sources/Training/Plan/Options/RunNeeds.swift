@@ -25,11 +25,12 @@ package struct RunNeeds: Sendable {
     package private(set) var updates: Int?
     /// Whether the workers change one model in shared memory.
     package private(set) var isInPlace = false
-    /// Whether a `StalenessStudy` can repeat this run.
+    /// Whether a `RunExplainer` can repeat this run.
     package let mayBeRepeated: Bool
     /// Whether a twin can follow the run's updates.
     package let hasTwin: Bool
     /// See `RunParts`.
+    package let comparesGradients: Bool
     package let isPlainSGDWithDelays: Bool
     package let orderBytesPerUpdate: Int
     package let plannedRows: Double
@@ -47,6 +48,7 @@ package struct RunNeeds: Sendable {
         orderBytesPerUpdate = plan.orderBytesPerUpdate
         plannedRows = plan.plannedRows
         hasTwin = plan.hasTwin
+        comparesGradients = plan.comparesGradients
         switch plan.workers {
         case .inPlace:
             ranks = plan.run.workers

@@ -14,7 +14,7 @@ struct PairLength {
     private(set) var epochs = Int.max
     /// See `DerivedDefaults.epochParts`.
     private(set) var epochParts: Int?
-    /// Whether no stop rule could end the finished run, so that it can be part of the first pair.
+    /// Whether no stop rule could end the finished run, so that the first pair can have its seed.
     let includesFinishedRun: Bool
 
     /// `epochsAloneInTime` returns how far one worker gets within the run's time limit.

@@ -13,26 +13,19 @@ final class PairMaker {
     /// The plan and the record of the finished run.
     private let plan: RunParts
     private let record: RunRecord
-    /// The order of its updates; nil if no twin can follow them.
-    private let finishedOrder: AppliedOrder?
+    /// The most updates that a twin can follow; nil if there are no twins.
+    private let mostOrderedUpdates: Int?
     private let length: PairLength
     private let runs: ComparedRuns
     /// The most twins that train at the same time.
     private let mostTwins: Int
-    /// See `StudyScope.includesOneWorker`.
-    private let includesOneWorker: Bool
 
     /// The histogram of tau of each repeat so far.
     private(set) var histograms: [[[UInt64]]] = []
 
-    private static var tooManyUpdates: InputError {
-        InputError(at: "the run", "made more updates than its logs or the memory could hold")
-    }
-
     /// `run` is the finished run without its outputs and its rules on the loss.
     init(
-        _ run: RunPlan, repeating plan: RunParts, _ record: RunRecord, order: AppliedOrder?, _ scope: StudyScope,
-        passes: StudyPasses
+        _ run: RunPlan, repeating plan: RunParts, _ record: RunRecord, _ scope: StudyScope, passes: StudyPasses
     ) throws {
         let length = try PairLength(of: plan.run, record) {
             let options = run.options.forOneWorker(on: run.problem)
@@ -42,16 +35,14 @@ final class PairMaker {
             $0.maxSeconds = nil
             $0.derived.epochParts = length.epochParts
         }
-        if order?.isComplete == false { throw Self.tooManyUpdates }
+        let hasTwins = plan.hasTwin && record.staleness.counts == .staleness && scope.mostOrderedUpdates > 0
         self.passes = passes
         self.plan = plan
         self.record = record
         self.length = length
-        finishedOrder = order
-        runs = try ComparedRuns(
-            unlimited, repeating: plan, searched: scope.searchedWithOneWorker, hasTwins: order != nil)
+        mostOrderedUpdates = hasTwins ? scope.mostOrderedUpdates : nil
+        runs = try ComparedRuns(unlimited, repeating: plan, searched: scope.searchedWithOneWorker, hasTwins: hasTwins)
         mostTwins = scope.callsHost ? 1 : .max
-        includesOneWorker = scope.includesOneWorker
     }
 
     /// The most pairs that `make` should get at once. Each holds a copy of the rows and the order of its updates
@@ -59,13 +50,13 @@ final class PairMaker {
     var mostAtOnce: Int {
         let orderBytes = Int(record.updates).multiplied(by: plan.orderBytesPerUpdate)
         let affordable = runs.run.spareModelBytes / max(1, runs.run.movedBytes + orderBytes)
-        return finishedOrder == nil ? 1 : max(1, min(affordable, 8, max(2, passes.team.count)))
+        return mostOrderedUpdates == nil ? 1 : max(1, min(affordable, 8, max(2, passes.team.count)))
     }
 
     /// Makes the pairs with these numbers. Throws if a stop is requested, or if a run does not fit into memory.
     func make(_ numbers: Range<Int>) throws -> [RunRecord.Pair] {
         let repeats = try numbers.map { try makeRepeat(length.includesFinishedRun ? $0 : $0 + 1) }
-        return try finishedOrder == nil ? repeats.map(compareWithOneWorker) : compareWithTwins(repeats)
+        return try mostOrderedUpdates == nil ? repeats.map(compareWithOneWorker) : compareWithTwins(repeats)
     }
 
     // MARK: The run itself
@@ -75,43 +66,28 @@ final class PairMaker {
         let result: Result
         /// The order of its updates; empty without twins.
         let order: AppliedOrder
-        /// The speed of one worker, timed right after the run. Nil without twins, or if the study has timed it.
+        /// The speed of one worker, timed right after the run. Nil without twins.
         var rowsPerSecondAlone: Double?
     }
 
-    /// Number 0 is the finished run.
+    /// Number 0 has the seed of the finished run.
     private func makeRepeat(_ number: Int) throws -> Repeat {
         let runs = try runs.repetition(number, team: passes.team)
-        let order =
-            number == 0 ? finishedOrder ?? AppliedOrder() : AppliedOrder(mostUpdates: finishedOrder?.mostUpdates ?? 0)
-        var result = resultOfFinishedRun
-        var seconds = record.seconds
-        var updates = record.updates
-        var staleness = record.staleness
-        if number > 0 {
-            let run = runs.run.changing { $0.attached.appliedOrder = finishedOrder == nil ? nil : order }
-            let pass = try passes.make(run, epochs: length.epochs) { _ in true }
-            result = self.result(of: pass)
-            seconds = pass.seconds
-            updates = pass.updates
-            staleness = pass.result.staleness
+        let order = mostOrderedUpdates.map(AppliedOrder.init)
+        let pass = try passes.make(runs.run.changing { $0.attached.appliedOrder = order }, epochs: length.epochs) { _ in
+            true
         }
-        if staleness.countsTau { histograms.append(staleness.all.histogram) }
-        guard finishedOrder != nil else { return Repeat(runs: runs, result: result, order: order) }
-        if plan.run.workers == 1 { order.extend(to: Int(updates), workers: 1) }
-        guard order.isComplete, !order.ranks.isEmpty else { throw Self.tooManyUpdates }
+        let result = result(of: pass)
+        if pass.result.staleness.countsTau { histograms.append(pass.result.staleness.all.histogram) }
+        guard let order else { return Repeat(runs: runs, result: result, order: AppliedOrder()) }
+        if plan.run.workers == 1 { order.extend(to: Int(pass.updates), workers: 1) }
+        guard order.isComplete, !order.ranks.isEmpty else {
+            throw InputError(at: "the run", "made more updates than its logs or the memory could hold")
+        }
         // The twins must go on, or they would never meet a later step that is too large even without staleness.
         if result.hasDiverged { order.extend(to: length.updates(of: plan), workers: plan.run.workers) }
-        let alone = number == 0 && includesOneWorker ? nil : try speedAlone(in: runs, after: seconds)
+        let alone = try speedAlone(in: runs, after: pass.seconds)
         return Repeat(runs: runs, result: result, order: order, rowsPerSecondAlone: alone)
-    }
-
-    private var resultOfFinishedRun: Result {
-        var result = result(loss: record.status == .diverged ? nil : record.points.last?.loss)
-        result.rowsPerSecond = record.samplesPerSecond > 0 ? record.samplesPerSecond : nil
-        result.epochs = record.points.last?.epoch
-        result.meanStaleness = record.staleness.countsTau ? record.staleness.all.mean : nil
-        return result
     }
 
     private func result(of pass: StudyPasses.Pass) -> Result {

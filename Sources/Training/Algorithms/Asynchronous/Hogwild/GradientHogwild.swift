@@ -40,6 +40,8 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
 extension GradientHogwild: GradientComparing, SharingOneModel, TwinnedInPlace {
     /// Suggests no other layouts, because only linear models and matrix factorisations can be replicated.
     func remedies(for run: RunPlan) -> [SharingRemedy] { [] }
+    func withCopies(for run: RunPlan, on placement: Placement) -> Algorithm? { nil }
+    var asksForCopies: Bool { false }
 
     func makeTwin(for run: InPlaceSetup) throws(InputError) -> any Twin {
         try GradientHogwildTrainer(run, isAtomic: isAtomic).asTwin()

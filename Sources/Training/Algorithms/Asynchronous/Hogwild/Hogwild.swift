@@ -131,4 +131,18 @@ extension Hogwild: GradientComparing, SharingOneModel {
         }
         return remedies
     }
+
+    func withCopies(for run: RunPlan, on placement: Placement) -> Algorithm? {
+        guard let problem = run.capabilities.inPlace else { return nil }
+        let estimate = LayoutEstimate(run, problem, CoreDistances(placement))
+        let promising = (estimate?.candidates(workers: run.workers) ?? []).filter { $0.layout != .shared }
+        let layouts = [
+            Shortlist.winner(promising)?.layout,
+            estimate?.frequentFeatures(workers: run.workers) == nil ? nil : .frequent,
+            LayoutEstimate.suitsReplicas(problem, workers: run.workers) ? .perCore : nil,
+        ]
+        return layouts.compactMap(\.self).first.map { Algorithm(Self.self, settings: "layout=\($0.rawValue)") }
+    }
+
+    var asksForCopies: Bool { layout != .auto && layout != .shared }
 }

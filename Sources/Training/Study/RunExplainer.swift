@@ -9,14 +9,14 @@ package import Platform
 
 /// The extra runs that `relaxed staleness` makes after a run. Each starts from an initial model, and none changes the
 /// run's own results.
-package final class StalenessStudy {
+package final class RunExplainer {
     /// The plan of the original run.
     private let plan: RunParts
     private let problem: any MinibatchProblem
     private let options: TrainingOptions
     private let passes: StudyPasses
 
-    /// The arguments are those of `TrainingRun`. For twins, the run must have filled `options.attached.appliedOrder`.
+    /// The arguments are those of `TrainingRun`.
     package init(
         _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions, team: WorkerTeam, ranks: WorkerTeam?,
         stop: StopRequest
@@ -27,19 +27,18 @@ package final class StalenessStudy {
         passes = StudyPasses(team: team, ranks: ranks, stop: stop)
     }
 
-    /// Adds the results to the run's record, and returns notes on what the time limit has shortened. A result is absent
-    /// if its runs do not fit into memory, or if a stop is requested before their end.
+    /// Adds the results that the run's record lacks, and returns a note if its repeats fail. A result is absent if its
+    /// runs do not fit into memory, or if a stop is requested before their end.
     @discardableResult package func explain(_ record: inout RunRecord, _ scope: StudyScope) -> [Note] {
-        let deadline = scope.hasGivenPairs ? nil : scope.deadline
         guard record.updates > 0, !passes.stop.isRequested else { return [] }
         let run = runToRepeat(record)
-        if plan.isDisturbedBaseline {
+        if plan.isDisturbedBaseline && record.undisturbedRowsPerSecond == nil {
             record.undisturbedRowsPerSecond = try? passes.make(asLong(run, as: record).alone).rowsPerSecond
         }
         if scope.explainsRun && plan.comparesGradients && record.staleness.counts == .staleness {
-            try? addControls(of: asLong(run, as: record), to: &record, scope)
+            try? addControls(of: asLong(run, as: record), to: &record, seconds: scope.secondsOfControls)
         }
-        return scope.pairCount == 0 ? [] : addPairs(of: run, to: &record, scope, deadline: deadline)
+        return record.pairs.count < scope.pairCount ? addPairs(of: run, to: &record, scope) : []
     }
 
     /// The original run without its outputs and its rules on the loss.
@@ -55,18 +54,16 @@ package final class StalenessStudy {
         return hasStopped && record.seconds > 0 ? run.changing { $0.maxSeconds = record.seconds } : run
     }
 
-    private func addPairs(of run: RunPlan, to record: inout RunRecord, _ scope: StudyScope, deadline: Deadline?)
-        -> [Note]
-    {
-        let order = plan.hasTwin && record.staleness.counts == .staleness ? options.attached.appliedOrder : nil
+    private func addPairs(of run: RunPlan, to record: inout RunRecord, _ scope: StudyScope) -> [Note] {
         let name = options.algorithm.name
-        var pairs: [RunRecord.Pair] = []
-        defer { record.pairs = pairs }
         do {
-            let maker = try PairMaker(run, repeating: plan, record, order: order, scope, passes: passes)
-            defer { record.setDelaysOfRepeats(maker.histograms.prefix(pairs.count)) }
-            if try maker.append(to: &pairs, scope, deadline: deadline) { return [] }
-            return [Note("\(Setting("budget")) left time for fewer repeats than planned")]
+            let maker = try PairMaker(run, repeating: plan, record, scope, passes: passes)
+            while case let count = record.pairs.count, count < scope.pairCount {
+                let pairs = try maker.make(count..<min(scope.pairCount, count + maker.mostAtOnce))
+                record.pairs += pairs
+                record.addDelays(ofRepeats: maker.histograms.suffix(pairs.count))
+            }
+            return []
         } catch {
             if passes.stop.isRequested { return [] }
             return [Note("the repeats of \(name) at N = \(run.workers) ended early: \(error)")]
@@ -74,26 +71,26 @@ package final class StalenessStudy {
     }
 
     /// Adds the gradient error and the control runs.
-    private func addControls(of run: RunPlan, to record: inout RunRecord, _ scope: StudyScope) throws {
-        guard scope.needsGradientError || plan.sharingOneModel != nil else { return }
-        let seconds = scope.deadline.map { max(0, $0.secondsLeft) }
+    private func addControls(of run: RunPlan, to record: inout RunRecord, seconds: Double) throws {
         // The rows are moved once for all passes, and the probe must have them in the same order. An order variant may
         // wrap the problem, so each of its passes orders the rows itself.
         let run = run.options.orderVariant == nil ? try run.movingRows(team: passes.team) : run
-        if scope.needsGradientError {
-            let sameSteps = run.changing { $0.use(plan.step.size) }
-            record.gradientError = try? gradientError(of: sameSteps, record, mostSeconds: seconds.map { $0 / 10 })
-        }
-        record.controls = try controls(of: run, record, mostSeconds: seconds.map { $0 / 16 })
+        let error = try? gradientError(of: run.changing { $0.use(plan.step.size) }, record, mostSeconds: seconds / 3)
+        let controls = try? controls(of: run, record, mostSeconds: seconds / 6)
+        // A resumed study could not tell that a part is missing.
+        if passes.stop.isRequested { return }
+        record.gradientError = error
+        record.controls = controls
     }
 
-    private func gradientError(of run: RunPlan, _ record: RunRecord, mostSeconds: Double?) throws
+    private func gradientError(of run: RunPlan, _ record: RunRecord, mostSeconds: Double) throws
         -> RunRecord.GradientError?
     {
         let rows = try RunPlan.checked(run.problem, workers: run.workers, run.options)
         // A run that diverged within its first epoch is followed only as far as it came.
         let hasEndedEarly = record.status == .diverged && record.points.last?.epoch ?? 0 < 1 && record.seconds > 0
-        let limits = [run.options.maxSeconds, hasEndedEarly ? record.seconds : nil, mostSeconds.map { max(0.1, $0) }]
+        let budget = run.hasThreads && mostSeconds.isFinite ? max(0.1, mostSeconds) : nil
+        let limits = [run.options.maxSeconds, hasEndedEarly ? record.seconds : nil, budget]
         let mayOverlap = run.hasThreads && run.workers > 1 && passes.team.placement.oversubscription <= 1
         return try GradientProbe.error(needsOverlap: mayOverlap) {
             let probe = try rows.fitting { () throws(InputError) in try GradientProbe(for: rows) }.made
@@ -106,14 +103,14 @@ package final class StalenessStudy {
         }
     }
 
-    private func controls(of run: RunPlan, _ record: RunRecord, mostSeconds: Double?) throws -> RunRecord.Controls? {
+    private func controls(of run: RunPlan, _ record: RunRecord, mostSeconds: Double) throws -> RunRecord.Controls? {
         // If there are more workers than cores, timings do not show the cost of sharing the model.
         guard let algorithm = plan.sharingOneModel, passes.team.placement.oversubscription <= 1,
             record.status != .diverged, record.updatesPerSecond > 0
         else { return nil }
         return try SpeedControls(
             passes: passes, run: run, stepSize: plan.step.size, record: record, remedies: algorithm.remedies(for: run),
-            mostSeconds: mostSeconds ?? .infinity
+            mostSeconds: mostSeconds
         ).measure()
     }
 }

@@ -1,7 +1,6 @@
 // Defines the parts of a run record that say how many rows the run needs to reach the study's target.
 
-package import Measurement
-import Platform
+package import Platform
 
 /// The loss to which the runs of a study race.
 package struct RaceTarget: Codable, Sendable, Hashable {
@@ -12,6 +11,8 @@ package struct RaceTarget: Codable, Sendable, Hashable {
     package let isSample: Bool
     /// Whether the user gave it.
     package let isGiven: Bool
+    /// True if it comes from runs that the budget has shortened; otherwise nil.
+    package var isShortened: Bool?
 
     package init(loss: Double, isOnTestRows: Bool, isSample: Bool, isGiven: Bool) {
         self.loss = loss
@@ -23,14 +24,17 @@ package struct RaceTarget: Codable, Sendable, Hashable {
 
 /// The length of a complete run that ends at the target.
 package struct RowsToTarget: Codable, Sendable, Equatable {
-    /// One for each repeat. The repeats of all searches in a study have the same seeds, in the same order.
+    /// One value, from the medians of the seeds. Up to version 0.7, there was one for each seed.
     package let rows: [Double]
-    /// Whether some repeats missed the target with these rows.
+    /// Whether the trials of this length missed the target.
     package let isLowerBound: Bool
     /// Whether one thread made the runs, with the delays of the real workers.
     package let isReplayed: Bool
     /// The first step size of these runs.
     package let stepSize: Double
+    /// The number of seeds, and the rows for each resample of them. Nil up to version 0.7.
+    package var seeds: Int?
+    package var resampledRows: [Double]?
 
     package init(rows: [Double], isLowerBound: Bool, isReplayed: Bool, stepSize: Double) {
         self.rows = rows
@@ -65,10 +69,23 @@ package struct RaceResult: Codable, Sendable, Equatable {
     /// Whether each length of a run had its best step size.
     package var isTuned: Bool?
     package var toleratedDelay: ToleratedDelay?
+    /// The rows per second of these workers and of the single worker, in each round in which the lines took turns.
+    package var ownSpeeds, singleSpeeds: [Double]?
     /// Why `own` is missing.
     package var omission: String?
 
     package init() {}
+}
+
+/// The best other use of a line's cores. It has trials, but no run of its own.
+package struct RivalResult: Codable, Sendable, Equatable {
+    package let algorithm: String
+    package let race: RaceResult
+
+    package init(algorithm: String, race: RaceResult) {
+        self.algorithm = algorithm
+        self.race = race
+    }
 }
 
 extension RunRecord {
@@ -76,6 +93,17 @@ extension RunRecord {
     package var race: RaceResult? {
         get { figures["race"] }
         set { figures["race"] = newValue }
+    }
+
+    package var rival: RivalResult? {
+        get { figures["rival"] }
+        set { figures["rival"] = newValue }
+    }
+
+    /// The trials behind `race`, `rival` and the step size. If lines share a table, only the first run has it.
+    package var lossTables: [LossTable] {
+        get { figures["lossTables"] ?? [] }
+        set { figures["lossTables"] = newValue.isEmpty ? nil : newValue }
     }
 
     /// The share of the workers' cores that other programs took just before and after the run; nil if it was not probed.
@@ -90,11 +118,13 @@ extension RunRecord {
         set { figures["unfinished"] = newValue }
     }
 
-    /// Takes the results of the search and of the pairs from a rehearsal of this run.
-    package mutating func takeRepeats(of rehearsal: RunRecord) {
-        race = rehearsal.race
-        pairs = rehearsal.pairs
-        if !pairs.isEmpty { setDelaysOfRepeats([rehearsal.delaysOfRepeats]) }
+    /// The speed in rows that have reached the model. `samples` also counts the gradients that a host program's loop
+    /// still had in flight at the end.
+    package var appliedRowsPerSecond: Double {
+        guard identity?["code"] != nil, let last = points.last, last.epoch > 0, last.updates == updates else {
+            return samplesPerSecond
+        }
+        return min(samplesPerSecond, last.epoch * Double(train.rows) / seconds)
     }
 }
 
@@ -104,6 +134,9 @@ extension RunIdentity {
         RunIdentity.data, .objective, .l2, .noIntercept, .hidden, .activation, .factors, "problem", .modelIn, .clock,
         .compute, .latency, .transferPerMb, .network, .ports, .asParameters, .targetLoss,
     ]
+
+    /// The settings by which a budget shortens a run.
+    package static let settingsOfLength: [Setting] = [.epochs, "epoch-parts", "steps", "rounds"]
 
     /// The part of the identity that all runs of a race share.
     package var ofRace: RunIdentity {

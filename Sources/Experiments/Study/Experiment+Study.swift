@@ -1,0 +1,110 @@
+// Lets an experiment make its runs as a study. The main thread uses this code.
+
+import Losses
+import Measurement
+import Messaging
+import Platform
+import Reporting
+package import Training
+
+/// What makes the runs of an experiment a study.
+package struct StudyPlan {
+    /// One for each series of the experiment, followed by the other lines.
+    package var entries: [StudyEntry]
+    let budget: Double
+    let clock: Deadline.Clock
+    /// Whether the study has the defaults of an earlier version.
+    let isOfEarlierVersion: Bool
+
+    package init(_ entries: [StudyEntry], budget: Double, on clock: @escaping Deadline.Clock, isOfEarlierVersion: Bool)
+    {
+        self.entries = entries
+        self.budget = budget
+        self.clock = clock
+        self.isOfEarlierVersion = isOfEarlierVersion
+    }
+}
+
+extension Experiment {
+    /// Times the lines briefly, and shortens those that are too slow. Call this before resuming, because it changes the
+    /// identities of their runs. Returns the note that the study will exceed its budget; nil if it will not.
+    @discardableResult package func begin(_ plan: StudyPlan, stop: StopRequest) throws -> String? {
+        try wakeHost()
+        let call = RunScheduler.Call(
+            mostAtOnce: mostAtOnce, stop: stop, checkpoint: nil, observer: ExperimentObserver())
+        let trials = TrainedStudy(plan.entries, scheduler, call)
+        let lines = plan.entries.indices.map { StudyEntry.line($0, of: plan.entries, mostAtOnce: mostAtOnce) }
+        let owner = Study(lines, trials, budget: plan.budget, on: plan.clock)
+        study = (plan, owner, trials)
+        var shortened: [(run: PreparedRun, length: ChosenDefaults.Shortening)] = []
+        for (line, seeds) in scheduler.series.enumerated() {
+            guard let length = owner.lengths.lengths[line].shortening, let shorten = plan.entries[line].shortened else {
+                continue
+            }
+            for (index, var run) in zip(seeds, try shorten(length)) {
+                run.origin.options = runs[index].origin.options
+                run.origin.notes = runs[index].origin.notes
+                scheduler.runs[index] = run
+            }
+            shortened.append((runs[seeds.lowerBound], length))
+        }
+        let budget = Setting("budget")
+        let overrun = owner.secondsOverBudget.map {
+            "the study will take about \(Quantity.seconds($0)), which is longer than its \(budget) of "
+                + "\(Quantity.seconds(plan.budget)); fewer \(Setting.workers) or \(Setting.epochs) would shorten it"
+        }
+        let names = shortened.map(\.run.options.algorithm.name).distinct.listed("and")
+        let onLength = "to fit \(budget), runs of \(names) are shortened; \(Setting.epochs) sets their length"
+        let notes = [shortened.isEmpty ? nil : onLength, overrun].compactMap { $0.map { Note($0) } }
+        for index in runs.indices { scheduler.runs[index].origin.notes += notes }
+        return overrun
+    }
+
+    /// The share of its budget that the study has used; nil for other experiments.
+    package var shareOfBudget: Double? { study.map { $0.owner.ledger.secondsUsed / $0.plan.budget } }
+
+    /// Makes the missing runs, and all that a study adds to them.
+    func make(_ call: RunScheduler.Call) throws {
+        guard let (plan, owner, trials) = study else { return try scheduler.run(call) }
+        // The closures of the call refer to this experiment.
+        defer { study = nil }
+        trials.call = call
+        if plan.isOfEarlierVersion { trials.keptRuns = Set(records.indices.filter { records[$0] != nil }) }
+        try owner.make()
+        // A host that is not told of runs knows only the state of the latest, such as the statistics of batch
+        // normalisation. So the last run must come after all trials.
+        let last = runs.count - 1
+        guard unguidedHost != nil, !call.stop.isRequested, let studied = records[last],
+            plan.entries.contains(where: { $0.entersRace || $0.scope.pairCount > 0 })
+        else { return }
+        scheduler.records[last] = nil
+        try scheduler.run(call)
+        scheduler.records[last]?.takeStudy(of: studied)
+    }
+
+    /// The problem of a host program that is not told when runs begin.
+    private var unguidedHost: HostedProblem? {
+        (runs[0].problem as? HostedProblem).flatMap { $0.facts.followsRuns ? nil : $0 }
+    }
+
+    /// Such a host may start the threads of its workers only after its first request, so that must belong to no worker.
+    private func wakeHost() throws {
+        let clock = runs[0].options.clock
+        guard let hosted = unguidedHost, !clock.kind.isVirtual, clock.processes == nil else { return }
+        var gradient: [Double] = []
+        let start = hosted.facts.start
+        _ = try hosted.makeEvaluator(team: scheduler.team).evaluate(
+            start.span, Contestant(runs[0]).figures, gradient: &gradient)
+    }
+}
+
+extension RunRecord {
+    fileprivate mutating func takeStudy(of other: RunRecord) {
+        race = other.race
+        rival = other.rival
+        lossTables = other.lossTables
+        pairs = other.pairs
+        notes = other.notes
+        if !pairs.isEmpty { addDelays(ofRepeats: [other.delaysOfRepeats]) }
+    }
+}

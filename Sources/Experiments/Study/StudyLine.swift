@@ -1,0 +1,107 @@
+// Describes a line of a study in plain values, and what the study needs to train it.
+
+import Measurement
+
+/// One algorithm with N workers.
+struct StudyLine {
+    typealias Length = (shortening: ChosenDefaults.Shortening?, rows: Double)
+
+    /// The lines with the same identity share their table of losses.
+    var identity = RunIdentity()
+    /// The index of the line that has one worker of this algorithm, and no delays.
+    var single = 0
+    /// The lines with the same value race to one target; nil if this line does not race.
+    var race: RunIdentity?
+    /// The number of long runs, one for each seed. A rival has none, nor has a single worker outside the table.
+    var runCount = 1
+    /// The lowest seed of the runs. The seeds of the trials follow from it.
+    var seed: UInt64 = 1
+
+    /// The rows of an epoch, and of one step of each worker.
+    var epochRows = 1.0
+    var fewestRows = 1.0
+    /// The planned length of the long runs, followed by the shorter ones that the budget may choose.
+    var lengths: [Length] = []
+    /// The length that a resumed record has fixed.
+    var storedLength: Length?
+    var mostSeconds = Double.infinity
+
+    /// The step size `auto`.
+    var automaticStep = 1.0
+    /// Whether the user has chosen the step size, or a way to find it.
+    var hasGivenStep = false
+    /// Whether the study finds the step size of the long runs.
+    var isTuned = false
+    /// The pairs of each long run.
+    var pairCount = 0
+    var hasGivenPairs = false
+    var hasControls = false
+
+    var isModelled = false
+    /// Whether trials may run before a host program has seen the plan.
+    var mayBeTimedFirst = true
+    /// Whether the step size can fall to 0 within a run of any length.
+    var hasTrials = true
+    /// False for one worker that uses fresh gradients.
+    var hasDelays = true
+    /// Whether one thread makes the trials, with the delays of the workers.
+    var isReplayed = false
+    /// The longest delay that a replay can simulate; 0 unless the algorithm is plain SGD.
+    var longestDelay: UInt64 = 0
+    /// How many trials can run at the same time.
+    var width = 1
+    /// The counted work of a trial. A unit takes very roughly a nanosecond.
+    var work = (perRow: 100.0, perTrial: 1e6)
+
+    /// The rows that judge the trials. Its loss has a meaning only if it is given.
+    var target = RaceTarget(loss: 0, isOnTestRows: true, isSample: false, isGiven: false)
+    /// The loss of the best constant prediction; nil for a program's own model.
+    var constantLoss: Double?
+    var continuesModel = false
+
+    /// On a modelled clock, the budget must not change a run. Given pairs need their tuned baseline.
+    var mustBeTuned: Bool { isTuned && (isModelled || hasGivenPairs) }
+}
+
+/// What the long runs of a line have so far.
+struct LineProgress {
+    /// Whether runs are missing, and no other has fixed their step size.
+    var awaitsStep = false
+    var isTuned = false
+    /// Whether another program makes the run that gets the result of the race.
+    var isRacedElsewhere = false
+    var rowsPerSecond: Double?
+    /// The counted work of passes over the whole model, divided by that of the rows.
+    var passOverRows = 0.0
+    /// The fewest pairs of a run that can get more; nil if there is no such run.
+    var pairCount: Int?
+    var lacksControls = false
+}
+
+/// All training that a study asks for. Lines are given by their indices. Calls throw if a stop is requested.
+protocol StudyTrials: AnyObject {
+    typealias Trial = (place: LossTable.Place, seed: Int)
+
+    var isStopped: Bool { get }
+    func progress(of line: Int) -> LineProgress
+    /// What the records of a resumed study hold.
+    func stored(of line: Int) -> RaceResult?
+    var tables: [LossTable] { get }
+    /// The step size that the user has given, or that their search finds.
+    func givenStep(of line: Int) throws -> Double
+
+    /// Makes complete runs. With `delays`, one thread replays them. A loss that is not finite has diverged.
+    func make(_ trials: [Trial], of line: Int, delays: [[UInt64]]?) throws -> [(rows: Double, loss: Double)]
+    /// Trains as the long runs do, for at most `rows` and `seconds`. The returned seconds are on the line's clock.
+    func time(_ line: Int, rows: Double, seconds: Double?) throws -> (
+        rows: Double, seconds: Double, delays: [[UInt64]]?
+    )
+    /// Makes the missing long runs of all lines.
+    func makeRuns(tunings: [Int: StepSizeTuning]) throws
+    /// Completes the pairs of each line to `count`. Their baselines take `stepSize`, if the study has tuned it.
+    func makePairs(_ orders: [(line: Int, count: Int, stepSize: Double?)]) throws
+    func makeControls(of line: Int, seconds: Double) throws
+
+    /// Adds the results so far to the records. The arrays have an element for each line.
+    func save(_ races: [RaceResult?], _ tables: [LossTable], lacking: [String])
+}

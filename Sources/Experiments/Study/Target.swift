@@ -1,0 +1,92 @@
+// Chooses the target of a study, and finds the trials that enclose it. One thread uses this code.
+
+import Glibc
+import Measurement
+import Platform
+
+/// The loss of a good model, to which the lines on one problem and one clock race.
+struct Target {
+    /// Thrown with the reason why there is nothing to race for.
+    struct Missing: Error, CustomStringConvertible { let description: String }
+
+    /// The target lies this share of the way from a model that has learnt nothing to the best of one worker.
+    private static let shareOfGain = 0.95
+    /// A gain below this share of the loss is too small to race for.
+    private static let leastGain = 0.01
+
+    private(set) var record: RaceTarget
+    /// The loss of a model that has learnt nothing.
+    private let start: Double
+    /// The distance from the target to a loss slightly below the best.
+    private let scale: Double
+
+    /// `singles` are the lines of one worker that set the target.
+    init(of singles: [Int], _ search: LossSearch) throws {
+        let first = search.lines[singles[0]]
+        let reference = first.constantLoss != nil && !first.continuesModel ? "a constant prediction" : "the first model"
+        start = try search.firstLoss(of: singles[0])
+        record = first.target
+        if record.isGiven {
+            guard start.isFinite, start > record.loss else {
+                throw Missing(description: "\(reference) meets the target")
+            }
+            scale = 0.07 * (start - record.loss)
+            return
+        }
+        let best = try singles.map { try search.tuning(of: $0, rows: search.rows[$0]).loss }.min() ?? start
+        guard start.isFinite, start - best > Self.leastGain * abs(start) else {
+            throw Missing(description: "one worker hardly beats \(reference)")
+        }
+        var loss = start - Self.shareOfGain * (start - best)
+        // Without a constant, the first loss can be so high that a few steps make most of the gain.
+        for single in singles where first.constantLoss == nil {
+            let rows = max(search.rows[single] / 32, search.lines[single].fewestRows)
+            loss = min(loss, try search.tuning(of: single, rows: rows).loss)
+        }
+        scale = max(1.33 * (loss - best), 1e-3 * abs(loss), .leastNormalMagnitude)
+        record = RaceTarget(loss: loss, isOnTestRows: record.isOnTestRows, isSample: record.isSample, isGiven: false)
+        record.isShortened = singles.contains { search.rows[$0] < search.lines[$0].lengths[0].rows } ? true : nil
+    }
+
+    /// The logarithm of the distance to a loss slightly below the best, which is 0 at the target. This distance falls
+    /// about like a power of the rows. A trial that has diverged counts as one that has learnt nothing.
+    private func gap(of loss: Double) -> Double { log(max(0.1, 1 + (min(loss, start) - record.loss) / scale)) }
+
+    /// The trials of one length and delay, at their best step size and its neighbours.
+    struct Rung {
+        let best: LossTable.Place
+        let side: TargetCrossing.Side
+        let reaches: Bool
+        let hasLearnt: Bool
+
+        var missesWithAllSeeds: Bool { side.gaps.joined().allSatisfy { $0 > 0 } }
+    }
+
+    func rung(of line: Int, near place: LossTable.Place, seeds: Int, _ search: LossSearch) throws -> Rung {
+        let places = try search.bestSteps(of: line, from: place, seeds: seeds)
+        let gaps = try search.losses(of: line, at: places, seeds: seeds).map { $0.map(gap) }
+        let lowest = gaps.compactMap(\.midpointMedian).min() ?? 0
+        let used = search[line][places[0]].usedRows
+        let position = place.tau.map { Double($0) } ?? (used > 0 ? used : place.rows)
+        return Rung(best: places[0], side: (position, gaps), reaches: lowest <= 0, hasLearnt: lowest < gap(of: start))
+    }
+
+    /// Moves from rung to rung, until one misses the target and its neighbour reaches it. `next` returns a harder place
+    /// for a rung that reaches the target, and an easier one otherwise. It returns nil at the end of the ladder.
+    func enclose(
+        for line: Int, from start: LossTable.Place, seeds: Int, _ search: LossSearch, next: (Rung) -> LossTable.Place?
+    ) throws -> (last: Rung, crossing: TargetCrossing?) {
+        var last = try rung(of: line, near: start, seeds: seeds, search)
+        while let place = next(last) {
+            let other = try rung(of: line, near: place, seeds: seeds, search)
+            if other.reaches && !last.reaches {
+                return (other, TargetCrossing(missing: last.side, reaching: other.side))
+            }
+            if last.reaches && !other.reaches {
+                return (last, TargetCrossing(missing: other.side, reaching: last.side))
+            }
+            last = other
+        }
+        return (last, nil)
+    }
+}

@@ -1,0 +1,46 @@
+// Defines the final losses of a study's trials, as its record holds them.
+
+/// The trials of one line. A trial is a complete run: it takes shuffled rows, and its step size falls to 0 at its end.
+package struct LossTable: Codable, Sendable, Equatable {
+    /// What the trials of one cell have in common.
+    package struct Place: Codable, Sendable, Hashable {
+        package var rows: Double
+        package var stepSize: Double
+        /// A constant delay that replaces those of the line, in the search for the tolerated tau.
+        package var tau: UInt64?
+
+        package init(rows: Double, stepSize: Double, tau: UInt64? = nil) {
+            self.rows = rows
+            self.stepSize = stepSize
+            self.tau = tau
+        }
+    }
+
+    package struct Cell: Codable, Sendable, Equatable {
+        package let place: Place
+        /// The rows that whole minibatches have allowed.
+        package fileprivate(set) var usedRows = 0.0
+        /// One for each seed; nil if the trial has diverged. All cells of a study have the same seeds.
+        package fileprivate(set) var losses: [Double?] = []
+    }
+
+    /// All that decides the losses, apart from their places.
+    package let identity: RunIdentity
+    /// If one thread replays the line's delays: pairs of a tau and its count.
+    package var delays: [[UInt64]]?
+    package private(set) var cells: [Cell] = []
+
+    package init(_ identity: RunIdentity) { self.identity = identity }
+
+    package var trialCount: Int { cells.reduce(0) { $0 + $1.losses.count } }
+
+    package subscript(place: Place) -> Cell { cells.first { $0.place == place } ?? Cell(place: place) }
+
+    /// Adds the trial of a cell's next seed.
+    package mutating func append(_ loss: Double, usedRows: Double, at place: Place) {
+        let index = cells.firstIndex { $0.place == place } ?? cells.count
+        if index == cells.count { cells.append(Cell(place: place)) }
+        cells[index].losses.append(loss.isFinite ? loss : nil)
+        if loss.isFinite && cells[index].usedRows == 0 { cells[index].usedRows = usedRows }
+    }
+}

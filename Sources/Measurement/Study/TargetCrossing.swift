@@ -1,0 +1,62 @@
+// Computes where the losses of a study's trials cross its target, and how much that depends on their seeds.
+
+internal import Glibc
+internal import Platform
+
+/// The trials at two neighbouring lengths or delays. By their medians, one side misses the target and the other
+/// reaches it.
+package struct TargetCrossing {
+    /// The length or the delay, and the gaps to the target by step size and seed. A gap of at most 0 reaches it.
+    package typealias Side = (position: Double, gaps: [[Double]])
+
+    package static let mostSeeds = 32
+    private static let resamples = 128
+    /// Beyond the two sides, the gap is assumed to fall by this much from one doubling to the next. That holds if the
+    /// distance to the best loss falls like 1 / rows.
+    private static let usualFall = log(2.0)
+
+    private let missing: Side
+    private let reaching: Side
+
+    package init(missing: Side, reaching: Side) {
+        self.missing = missing
+        self.reaching = reaching
+    }
+
+    private var seedCount: Int { reaching.gaps[0].count }
+
+    package var position: Double { position(seeds: Array(0..<seedCount)) }
+
+    /// The position for each resample of the seeds. Each resample chooses its step sizes anew.
+    package var resampled: [Double] { (1...Self.resamples).map { position(seeds: seeds(ofResample: $0)) } }
+
+    private func position(seeds: [Int]) -> Double {
+        func gap(_ side: Side) -> Double {
+            side.gaps.compactMap { gaps in seeds.map { gaps[$0] }.midpointMedian }.min() ?? 0
+        }
+        let before = gap(missing)
+        let after = gap(reaching)
+        let share =
+            if before <= 0 {
+                max(-1, before / Self.usualFall)
+            } else if after > 0 {
+                1 + min(1, after / Self.usualFall)
+            } else {
+                before / (before - after)
+            }
+        return missing.position * pow(reaching.position / missing.position, share)
+    }
+
+    /// All lines draw the same numbers, and skip the seeds that they lack. So luck that two lines share cancels in
+    /// their ratio.
+    private func seeds(ofResample number: Int) -> [Int] {
+        let mixed = UInt64(number) &* 0x9E37_79B9_7F4A_7C15
+        var state = [16, 32, 48].map { UInt16(truncatingIfNeeded: mixed >> $0) }
+        var seeds: [Int] = []
+        while seeds.count < seedCount {
+            let seed = unsafe Int(erand48(&state) * Double(Self.mostSeeds))
+            if seed < seedCount { seeds.append(seed) }
+        }
+        return seeds
+    }
+}
