@@ -84,7 +84,7 @@ package struct CodecBench: Sendable {
         }
         return found.map { rounds in
             guard var outcome = rounds.first?.outcome else { return nil }
-            for round in rounds { outcome.add(round.times) }
+            for round in rounds { outcome.add(round.times, on: harness.machine) }
             return outcome
         }
     }
@@ -92,7 +92,7 @@ package struct CodecBench: Sendable {
     /// Times a sweep for one more round, on the same input as before.
     package func addRound(of sweep: CodecSweep, to outcome: inout CodecSweep.Outcome, in harness: BenchHarness) throws {
         let part = sweep.part(ofRounds: harness.rounds, isFirst: false, stop: harness.stop)
-        outcome.add(try run(part, findsErrors: false).0)
+        outcome.add(try run(part, findsErrors: false).0, on: harness.machine)
     }
 
     private func run(_ sweep: CodecSweep, findsErrors: Bool) throws -> (CodecSweep.Times, CodecSweep.Outcome?) {

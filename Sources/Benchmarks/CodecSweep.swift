@@ -47,7 +47,10 @@ package struct CodecSweep: Sendable {
         private(set) var rounds: [Times] = []
 
         /// Adds the times of a round. `speed` then covers all rounds that were added.
-        mutating func add(_ times: Times) {
+        mutating func add(_ measured: Times, on machine: BenchMachine) {
+            let times = measured.enumerated().map {
+                machine.seconds($1, of: "\(configuration)", bytes: 4 * count, round: rounds.count, operation: $0)
+            }
             let own = Speed(times)
             rounds.append(times)
             roundSeconds.append((own.encode.p50Seconds, own.decode.p50Seconds))

@@ -149,7 +149,7 @@ package struct MailboxRound {
     /// The number of messages or round trips in a batch.
     package let messages: Int
     /// For each batch, the mean time of a message.
-    package let seconds: [Double]
+    package var seconds: [Double]
     package let wrong: Int
     package let copyBytesPerSecond: Double
 

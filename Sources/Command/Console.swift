@@ -1,5 +1,6 @@
 // Defines what a command needs from the process that runs it. The thread that runs the command uses this code.
 
+import Benchmarks
 import Measurement
 import Platform
 import Reporting
@@ -25,9 +26,13 @@ protocol Console: Sendable {
     func stopRequest() -> StopRequest
     /// Chooses whether the command continues after the reader of standard output has closed the pipe.
     func outlivesReader(_ continues: Bool)
+    /// The machine on which benchmarks run. Default: the real one.
+    var benchMachine: BenchMachine { get }
 }
 
 extension Console {
+    var benchMachine: BenchMachine { BenchMachine() }
+
     func note(_ note: Note) { say(note.description.printable + "\n") }
 
     /// The header of this command's records.

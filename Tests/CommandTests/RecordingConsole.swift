@@ -1,3 +1,4 @@
+import Benchmarks
 import Foundation
 import Platform
 import TestSupport
@@ -8,19 +9,21 @@ import Training
 /// A console that keeps what a command prints, and leaves the signals of the test's process alone.
 final class RecordingConsole: Console {
     let commandLine: [String]
+    let benchMachine: BenchMachine
     private let output = Locked("")
     private let errors = Locked("")
     /// The folder of the file that stands for standard output.
     private let scratch: Scratch
 
-    private init(_ arguments: [String]) throws {
+    private init(_ arguments: [String], on machine: BenchMachine) throws {
+        benchMachine = machine
         commandLine = ["relaxed"] + arguments
         scratch = try Scratch()
     }
 
     /// Runs `relaxed` in this process, with `folder` as its working folder, and waits until it ends.
-    static func run(_ arguments: [String], in folder: String) throws -> Workspace.Outcome {
-        let console = try RecordingConsole(arguments)
+    static func run(_ arguments: [String], in folder: String, on machine: BenchMachine) throws -> Workspace.Outcome {
+        let console = try RecordingConsole(arguments, on: machine)
         let code = Locked<Int32>(-1)
         let isDone = DispatchSemaphore(value: 0)
         let standIn = AdvisedRun.standIn

@@ -1,3 +1,4 @@
+import Benchmarks
 import Foundation
 import TestSupport
 
@@ -41,7 +42,12 @@ final class Workspace: Sendable {
     /// The command runs in this process, which is much faster than a new one, unless it reads standard input.
     func relaxed(_ line: String, input: String? = nil) throws -> Outcome {
         if input != nil { return try relaxedInNewProcess(line, input: input) }
-        return try RecordingConsole.run(line.split(separator: " ").map(String.init), in: scratch.path)
+        return try relaxed(line, on: BenchMachine())
+    }
+
+    /// Like `relaxed`, but a benchmark takes its times and its load from `machine`.
+    func relaxed(_ line: String, on machine: BenchMachine) throws -> Outcome {
+        try RecordingConsole.run(line.split(separator: " ").map(String.init), in: scratch.path, on: machine)
     }
 
     /// Like `relaxed`, for tests of what may differ between processes.

@@ -41,6 +41,7 @@ extension BenchHarness {
         timeline keep: (Timeline) -> Void
     ) throws -> [[CollectiveRow]] {
         let stop = stop
+        let machine = machine
         func run(_ part: CollectivePart, sizes: [Int], round: Int) throws -> [CollectiveRound] {
             var sweep = part.sweep.restricted(to: sizes)
             sweep.stop = stop
@@ -49,7 +50,11 @@ extension BenchHarness {
             if let pricing = part.pricing { return try pricing.round(round, of: sweep, isChecked: isChecked) }
             let (times, timeline) = try sweep.run(placement: part.placement, isChecked: isChecked)
             if let timeline, round == 0 { keep(timeline) }
-            return times
+            return times.map { measured in
+                var size = measured
+                size.done = machine.seconds(size.done, of: sweep.collective.label, bytes: size.bytes, round: round)
+                return size
+            }
         }
         func label(_ part: CollectivePart) -> String { "\(part.sweep.collective.label), N = \(part.sweep.workers)" }
         var found = try measure(parts, on: placement, timesCacheLine: timesCacheLine, label: label) { part, round in

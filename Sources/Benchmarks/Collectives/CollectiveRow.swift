@@ -9,7 +9,7 @@ import Training
 package struct CollectiveRound: Sendable {
     let bytes: Int
     /// For each iteration, the time until the slowest rank has finished.
-    let done: [Double]
+    var done: [Double]
     /// The mean bytes that all ranks together sent in an iteration.
     let sentBytes: Double
     /// For each iteration, the mean of the ranks' times; nil on modelled clocks.

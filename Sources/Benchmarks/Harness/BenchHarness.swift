@@ -15,13 +15,14 @@ package struct BenchHarness {
     private static let mostRounds = 20
     /// Further rounds take at most this share of the time of the planned ones, or a second if that is longer.
     private static let shareOfFurtherRounds = 0.3
-    /// The length of a probe of the load. It spans several time slices of the scheduler.
-    private static let probeSeconds = 0.012
+    /// The least time between two probes of the load.
+    private static let nanosecondsBetweenProbes: UInt64 = 100_000_000
 
     /// The number of rounds that are planned.
     package let rounds: Int
     /// After this request, the benchmark ends with what it has measured.
     package let stop: StopRequest
+    package let machine: BenchMachine
     /// Whether `measureFurther` may add rounds.
     package var addsRounds = false
     /// Whether a case that runs out of memory is left out, instead of ending the benchmark.
@@ -33,10 +34,8 @@ package struct BenchHarness {
     /// Called before each case, with its name and the share of the work that is done.
     package var progress: (_ label: String, _ fraction: Double) -> Void = { _, _ in }
     /// Whether the time limit has passed.
-    package var isOverdue: Bool { now() >= deadline }
+    package var isOverdue: Bool { machine.now() >= deadline }
 
-    /// The clock of the time limit, in nanoseconds.
-    private let now: () -> UInt64
     private let start: UInt64
     /// No round begins that would probably end after this time.
     private let deadline: UInt64
@@ -51,14 +50,11 @@ package struct BenchHarness {
     /// What other programs did to the first process of MPI that noticed them.
     private var loadOfProcesses: String?
 
-    package init(
-        rounds: Int, mostSeconds: Double = .infinity, stop: StopRequest,
-        now: @escaping () -> UInt64 = monotonicNanoseconds
-    ) {
+    package init(rounds: Int, mostSeconds: Double = .infinity, stop: StopRequest, on machine: BenchMachine) {
         self.rounds = rounds
         self.stop = stop
-        self.now = now
-        start = now()
+        self.machine = machine
+        start = machine.now()
         deadline = start + UInt64(1e9 * min(mostSeconds, 1e9))
         fewestRounds = rounds
     }
@@ -77,7 +73,7 @@ package struct BenchHarness {
         var expected: UInt64 = 0
         var dropped: Set<Int> = []
         for round in 0..<rounds where !stop.isRequested {
-            let begin = now()
+            let begin = machine.now()
             if round > 0 && begin + expected > deadline {
                 fewestRounds = min(fewestRounds, round)
                 break
@@ -99,7 +95,7 @@ package struct BenchHarness {
             }
             try probe(placement, isForced: probes.count < 2 && round == rounds - 1)
             // The first round also checks the results and estimates errors.
-            expected = (now() - begin) / (round == 0 ? 2 : 1)
+            expected = (machine.now() - begin) / (round == 0 ? 2 : 1)
         }
         return found
     }
@@ -108,13 +104,13 @@ package struct BenchHarness {
     package func measureFurther<Case>(
         _ undecided: () -> [Case], _ body: (_ cases: [Case], _ round: Int) throws -> Void
     ) throws {
-        let spent = now() - start
+        let spent = machine.now() - start
         // A further round may take as long as a planned one.
-        guard addsRounds, isComplete, now() + spent / UInt64(fewestRounds) < deadline else { return }
-        let end = min(deadline, now() + UInt64(max(1e9, Self.shareOfFurtherRounds * Double(spent))))
+        guard addsRounds, isComplete, machine.now() + spent / UInt64(fewestRounds) < deadline else { return }
+        let end = min(deadline, machine.now() + UInt64(max(1e9, Self.shareOfFurtherRounds * Double(spent))))
         var expected: UInt64 = 0
         for round in rounds..<max(rounds, Self.mostRounds) {
-            let begin = now()
+            let begin = machine.now()
             guard !stop.isRequested, begin + expected < end, case let cases = undecided(), !cases.isEmpty else {
                 return
             }
@@ -124,7 +120,7 @@ package struct BenchHarness {
             } catch let error as InputError where outlives(error) {
                 return
             }
-            expected = now() - begin
+            expected = machine.now() - begin
         }
     }
 
@@ -139,13 +135,14 @@ package struct BenchHarness {
     }
 
     /// Probes the load, unless that was done just now. A file of many small tensors would otherwise mostly wait for
-    /// this. Workers that share cores are not probed, because they would count each other as load.
+    /// this.
     private mutating func probe(_ placement: Placement?, isForced: Bool = false) throws {
-        guard let placement, placement.oversubscription <= 1, isForced || monotonicNanoseconds() >= nextProbe else {
+        guard let placement, isForced || machine.now() >= nextProbe, let shares = try machine.lostShares(placement)
+        else {
             return
         }
-        probes.append(try WorkerTeam(placement: placement).lostShares(seconds: Self.probeSeconds))
-        nextProbe = monotonicNanoseconds(in: 0.1)
+        probes.append(shares)
+        nextProbe = machine.now() + Self.nanosecondsBetweenProbes
     }
 
     /// Why the times may be wrong or incomplete; empty if there is no reason to think so.
@@ -153,7 +150,7 @@ package struct BenchHarness {
         let load = loadOfProcesses ?? MachineLoad(probes: probes).finding
         return [
             load.map { "the machine is busy: \($0). Repeat the measurement when it is idle" },
-            readsRealClock ? ClockCost.warning : nil,
+            readsRealClock ? machine.clockWarning : nil,
             fewestRounds < rounds
                 ? "the time limit ended the benchmark after \(fewestRounds) of \(rounds) rounds" : nil,
             stop.isRequested ? "the benchmark was interrupted, so rows or rounds are missing" : nil,

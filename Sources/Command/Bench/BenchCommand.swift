@@ -32,7 +32,8 @@ extension VerbCommand {
         let stop = given.processes == nil ? console.stopRequest() : StopRequest()
         let running = output.running()
         var line = ProgressLine(isQuiet: output.isQuiet)
-        let result = try plan.run(stop: stop, progress: { line.update(.init(label: $0, fraction: $1)) })
+        let result = try plan.run(
+            stop: stop, on: console.benchMachine, progress: { line.update(.init(label: $0, fraction: $1)) })
         line.clear()
         if Processes.isFollower { return }
 

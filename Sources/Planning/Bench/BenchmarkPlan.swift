@@ -60,9 +60,9 @@ package struct BenchmarkPlan {
         self.notes = notes + planned.notes
     }
 
-    /// `now` is the clock of the time limit, in nanoseconds. `progress` gets what runs, and the share that is done.
+    /// `progress` gets what runs, and the share that is done.
     package func run(
-        stop: StopRequest, now: @escaping () -> UInt64 = monotonicNanoseconds,
+        stop: StopRequest, on machine: BenchMachine = BenchMachine(),
         progress: @escaping (String, Double) -> Void = { _, _ in }
     ) throws -> BenchmarkResult {
         let hasFixedRounds = request.givenRounds != nil
@@ -71,7 +71,7 @@ package struct BenchmarkPlan {
         var harness = BenchHarness(
             rounds: request.rounds(usual: planned.usualRounds),
             mostSeconds: min(hasFixedRounds ? .infinity : Self.usualSeconds, 0.9 * (request.maxSeconds ?? .infinity)),
-            stop: isAlone ? stop : StopRequest(), now: now)
+            stop: isAlone ? stop : StopRequest(), on: machine)
         harness.addsRounds = planned.isNoisy && !hasFixedRounds && request.iterations == nil
         harness.outlivesLackOfMemory = isAlone
         harness.progress = progress

@@ -81,6 +81,7 @@ struct MailboxPlan: PlannedBenchmark {
     /// 20 timed ones.
     private func rows(in harness: inout BenchHarness) throws -> [MailboxRow] {
         let stop = harness.stop
+        let machine = harness.machine
         let rounds = harness.rounds
         let all = placements.flatMap { placement in
             mailboxes.flatMap { mailbox in
@@ -88,16 +89,18 @@ struct MailboxPlan: PlannedBenchmark {
             }
         }
         let secondsEach = (request.maxSeconds ?? .infinity) / Double(2 * rounds * all.count)
-        func round(of index: Int) throws -> MailboxRound {
+        func round(_ round: Int, of index: Int) throws -> MailboxRound {
             let one = all[index]
-            return try one.mailbox.measure(
+            var times = try one.mailbox.measure(
                 bytes: one.bytes, capacity: capacity, batches: request.iterations ?? max(4, 20 / rounds),
                 warmUps: request.warmUps ?? max(1, 5 / rounds), team: WorkerTeam(placement: one.placement), stop: stop,
                 deadline: monotonicNanoseconds(in: secondsEach))
+            times.seconds = machine.seconds(times.seconds, of: one.mailbox.name, bytes: one.bytes, round: round)
+            return times
         }
         var found = try harness.measure(
             Array(all.indices), on: placements.last, timesCacheLine: single != nil, label: { all[$0].mailbox.name },
-            { index, _ in try round(of: index) })
+            { index, number in try round(number, of: index) })
         func rows() -> [MailboxRow?] {
             zip(all, found).map { one, times in
                 if times.isEmpty { return nil }
@@ -107,8 +110,8 @@ struct MailboxPlan: PlannedBenchmark {
             }
         }
         func undecided() -> [Int] { Contest(rows().map { $0?.contestant }).undecided }
-        try harness.measureFurther(undecided) { cases, _ in
-            for index in cases { found[index].append(try round(of: index)) }
+        try harness.measureFurther(undecided) { cases, number in
+            for index in cases { found[index].append(try round(number, of: index)) }
         }
         return rows().compactMap(\.self)
     }

@@ -1,3 +1,4 @@
+import Benchmarks
 import Foundation
 import TestSupport
 import Testing
@@ -39,7 +40,7 @@ struct BenchTensorsTests {
 
     private func bench(_ options: String) throws -> (results: Results, outcome: Workspace.Outcome) {
         let outcome = try workspace.relaxed(
-            "bench codecs \(options) -n 1 -w 0 --draws 2 --placement none --json r.json")
+            "bench codecs \(options) -n 1 -w 0 --draws 2 --placement none --json r.json", on: .idle())
         try #require(outcome.code == 0, "\(outcome.errors)")
         return (try decode(workspace.text("r.json")), outcome)
     }
@@ -201,13 +202,6 @@ struct BenchTensorsTests {
         #expect(try workspace.relaxed("report r.json --figure codec-error --out f.csv").code == 0)
         let lines = try workspace.text("f.csv").split(separator: "\n").filter { $0.hasPrefix("sign") }
         #expect(lines.map { Double($0.split(separator: ",")[1]) } == [rows[1].bitsPerValue])
-    }
-
-    @Test func `all codecs on tensors fit a screen`() throws {
-        let lines = try bench("--input model.safetensors --tensors *weight --workers 2").outcome.output
-            .replacing(/the machine is busy.*\n.*\n/, with: "")
-            .split(separator: "\n", omittingEmptySubsequences: false).dropLast()
-        #expect(lines.count <= 40)
     }
 
     @Test(arguments: [

@@ -1,3 +1,4 @@
+import Benchmarks
 import Foundation
 import Measurement
 import Testing
@@ -79,8 +80,9 @@ struct BenchTests {
                 + "--algorithm reduce-scatter,all-gather,broadcast,ring-exchange")
         #expect(record.rows.map(\.wrong) == Array(repeating: 0, count: 12))
         for row in record.rows {
+            #expect((row.predictedSeconds != nil) == (clock == "virtual"), "\(row.algorithm)")
             guard let predicted = row.predictedSeconds else { continue }
-            #expect(clock == "virtual" && abs(row.seconds.p50Seconds / predicted - 1) < 1e-9)
+            #expect(abs(row.seconds.p50Seconds / predicted - 1) < 1e-9)
         }
     }
 
@@ -157,7 +159,8 @@ struct BenchTests {
             }
             let rows: [Row]
         }
-        let outcome = try Workspace().relaxed("bench mailboxes -b 64 -e 4K -f 64 -n 1 -w 0 --quiet --json -")
+        let outcome = try Workspace().relaxed(
+            "bench mailboxes -b 64 -e 4K -f 64 -n 1 -w 0 --quiet --json -", on: .idle())
         let rows = try JSONDecoder().decode(Record.self, from: Data(outcome.output.utf8)).rows
         #expect(outcome.code == 0 && rows.count == 13 && rows.allSatisfy { $0.wrong == 0 })
         #expect(outcome.output.contains("latestValueWrites"))

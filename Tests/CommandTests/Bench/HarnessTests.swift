@@ -27,7 +27,7 @@ struct HarnessTests {
     }
 
     @Test func `further rounds go to undecided cases, and end when there are none`() throws {
-        var harness = BenchHarness(rounds: 5, stop: StopRequest())
+        var harness = BenchHarness(rounds: 5, stop: StopRequest(), on: .idle())
         var rounds: [Int] = []
         func measure() throws { try harness.measureFurther({ rounds.isEmpty ? ["a"] : [] }, { rounds.append($1) }) }
         try measure()
@@ -37,10 +37,37 @@ struct HarnessTests {
         #expect(rounds == [5])
     }
 
-    @Test func `a time limit that ends the rounds is named`() throws {
-        var harness = BenchHarness(rounds: 5, mostSeconds: 0, stop: StopRequest())
-        #expect(try harness.measure(["a"], on: nil, label: \.self) { $1 } == [[0]])
-        #expect(harness.warnings == ["the time limit ended the benchmark after 1 of 5 rounds"])
+    /// A harness of five rounds, and a function that advances its clock by some seconds.
+    private func harness(mostSeconds: Double) -> (BenchHarness, (Double) -> Void) {
+        let now = Locked<UInt64>(0)
+        var machine = BenchMachine.idle()
+        machine.now = { now.withLock { $0 } }
+        let harness = BenchHarness(rounds: 5, mostSeconds: mostSeconds, stop: StopRequest(), on: machine)
+        return (harness, { seconds in now.withLock { $0 += UInt64(1e9 * seconds) } })
+    }
+
+    @Test(arguments: [(0.01, 99.0, 15), (0.3, 99, 3), (10, 99, 1), (0.3, 2.2, 2), (10, 55, 0)])
+    func `further rounds end at 20 in all, after their share of the time, or at the limit`(
+        secondsEach: Double, limit: Double, expected: Int
+    ) throws {
+        var (harness, spend) = harness(mostSeconds: limit)
+        harness.addsRounds = true
+        _ = try harness.measure(["a"], on: nil, label: \.self) { _, _ in spend(secondsEach) }
+        var further = 0
+        func undecided() -> [String] { ["a"] }
+        try harness.measureFurther(undecided) { _, _ in
+            further += 1
+            spend(secondsEach)
+        }
+        #expect(further == expected)
+    }
+
+    @Test(arguments: [(0.0, 1), (3.5, 3)])
+    func `a time limit that ends the rounds is named`(limit: Double, rounds: Int) throws {
+        var (harness, spend) = harness(mostSeconds: limit)
+        let found = try harness.measure(["a"], on: nil, label: \.self) { _, _ in spend(1) }
+        #expect(found[0].count == rounds)
+        #expect(harness.warnings == ["the time limit ended the benchmark after \(rounds) of 5 rounds"])
     }
 
     @Test func `the figure of mailboxes has the bandwidth at the median time`() throws {
@@ -65,7 +92,7 @@ struct HarnessTests {
 
     @Test func `contestants take turns, and a stop keeps what was measured`() throws {
         let stop = StopRequest()
-        var (harness, calls) = (BenchHarness(rounds: 5, stop: stop), 0)
+        var (harness, calls) = (BenchHarness(rounds: 5, stop: stop, on: .idle()), 0)
         let found = try harness.measure(["a", "b"], on: nil, label: \.self) { _, _ in
             calls += 1
             if calls == 3 { stop.request() }

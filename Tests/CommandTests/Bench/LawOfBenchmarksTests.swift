@@ -48,15 +48,21 @@ struct LawOfBenchmarksTests {
         return all.filter { !["commandLine", "options", "stageSeconds"].contains($0.key) }
     }
 
+    private func run(_ request: BenchmarkRequest, fastest: String) throws -> BenchmarkResult {
+        try BenchmarkPlan(request).run(stop: StopRequest(), on: .idle { $0.name == fastest ? 1e-9 : 1e-6 })
+    }
+
     // MARK: Front ends
 
-    @Test(arguments: Subject.allCases) func `the command and a program get the same rows and notes`(subject: Subject)
+    @Test(arguments: Subject.allCases) func `the command and a program get the same rows, answer and notes`(
+        subject: Subject
+    )
         throws
     {
         let (line, request) = try job(subject)
-        let outcome = try workspace.relaxed(line + " --json r.json")
-        let result = try request.run()
-        // The machine's load decides about warnings, and its speed about the answer.
+        let machine = BenchMachine.disturbed { 1e-6 * Double($0.name.count) }
+        let outcome = try workspace.relaxed(line + " --json r.json", on: machine)
+        let result = try BenchmarkPlan(request).run(stop: StopRequest(), on: machine)
         func steady(_ json: String) throws -> [String] {
             let record = try object(json)
             let rows = try #require(record["rows"] as? [[String: Any]]).flatMap { row in
@@ -65,10 +71,11 @@ struct LawOfBenchmarksTests {
                         "\(row[$0] ?? "")"
                     }
             }
-            return record.keys.filter { $0 != "warnings" }.sorted() + rows
+            return record.keys.sorted() + rows + ["answer", "warnings"].flatMap { record[$0] as? [String] ?? [] }
         }
         #expect(try steady(workspace.text("r.json")) == steady(result.record()))
         #expect(outcome.errors == result.notes.map { "note: \($0)\n" }.joined().withoutNoteOnNUMA)
+        #expect(result.warnings.count == 2 && outcome.output.hasSuffix(BenchmarkResult.text(of: result.warnings)))
         #expect(result.rows.count == 2 && result.isComplete)
     }
 
@@ -99,7 +106,7 @@ struct LawOfBenchmarksTests {
         request.ownCollectives = [
             "hasty": { _, communicator in try communicator.allReduce(Vector(count: 1), by: .recursiveDoubling) }
         ]
-        let result = try request.run()
+        let result = try run(request, fastest: "hasty")
         #expect(result.answer.count == 1 && !result.answer[0].contains("hasty"), "\(result)")
         #expect(result.warnings.last == "hasty cannot win, because a check found wrong results: 2,048")
         #expect(!result.tables.contains("Highest: hasty"))
@@ -125,7 +132,7 @@ struct LawOfBenchmarksTests {
         request.input = [1]
         request.maxError = 0.5
         request.codecs.append(CodecConfiguration("forgetful") { Forgetful(count: $0) })
-        let result = try request.run()
+        let result = try run(request, fastest: "forgetful")
         let record = try object(result.record())
         #expect(result.rows[2].relativeSquaredError == 0 && result.warnings.last?.hasPrefix("forgetful cannot") == true)
         #expect(!"\(result.answer) \(record["choices"]!) \(record["smallestCodec"]!)".contains("forgetful"))
@@ -220,32 +227,42 @@ struct LawOfBenchmarksTests {
         request.rounds = 1_000
         let plan = try BenchmarkPlan(request)
         // Each case takes 0.2 s.
-        var now: UInt64 = 0
-        let result = try plan.run(stop: StopRequest(), now: { now }, progress: { _, _ in now += 200_000_000 })
-        #expect(now == 800_000_000 && !plan.notes.contains { $0.contains("--max-seconds") })
+        let now = Locked<UInt64>(0)
+        var machine = BenchMachine.idle()
+        machine.now = { now.withLock { $0 } }
+        let result = try plan.run(stop: StopRequest(), on: machine) { _, _ in now.withLock { $0 += 200_000_000 } }
+        #expect(now.withLock { $0 } == 800_000_000 && !plan.notes.contains { $0.contains("--max-seconds") })
         #expect(result.warnings.contains("the time limit ended the benchmark after 2 of 1000 rounds"))
     }
 
-    /// The most memory that a new process holds. Polling can only miss a peak, and never invents one.
+    /// The most memory that a new process has held when it prints its results. It cannot end before that is read, because
+    /// it then writes to a pipe without a reader.
     private func peakBytes(_ line: String) throws -> Int {
-        let process = try workspace.process(line + " --quiet")
+        try #require(mkfifo(workspace.folder.path + "/pipe", 0o600) == 0)
+        let process = try workspace.process(line + " --csv pipe")
+        let output = Pipe()
+        process.standardOutput = output
+        process.standardError = FileHandle.nullDevice
         try process.run()
-        var peak = 0
-        while process.isRunning {
-            let status = try? String(contentsOfFile: "/proc/\(process.processIdentifier)/status", encoding: .utf8)
-            peak = max(peak, status?.firstMatch(of: /VmHWM:\s*(\d+)/).flatMap { Int($0.1) } ?? 0)
-            usleep(2_000)
+        try #require(!output.fileHandleForReading.availableData.isEmpty)
+        defer {
+            kill(process.processIdentifier, SIGKILL)
+            process.waitUntilExit()
         }
-        #expect(process.terminationStatus == 0)
-        return peak << 10
+        let status = try String(contentsOfFile: "/proc/\(process.processIdentifier)/status", encoding: .utf8)
+        let kibibytes = status.firstMatch(of: /VmHWM:\s*(\d+)/).flatMap { Int($0.1) }
+        return try #require(kibibytes) << 10
     }
 
     @Test(arguments: Subject.allCases) func `a limit on memory below the peak is refused`(subject: Subject) throws {
         var (line, request) = try job(subject, bytes: 32 << 20)
         // The program itself takes less than this.
         let own = 48 << 20
-        request.memoryLimitBytes = try peakBytes(line) - own
-        #expect(throws: InputError.self) { try BenchmarkPlan(request) }
+        let limit = try peakBytes(line) - own
+        #expect(limit > 32 << 20)
+        request.memoryLimitBytes = limit
+        let error = #expect(throws: InputError.self) { try BenchmarkPlan(request) }
+        #expect(error?.description.contains("of memory") == true)
         request.memoryLimitBytes = 512 << 20
         _ = try BenchmarkPlan(request)
     }
