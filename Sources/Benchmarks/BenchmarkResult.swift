@@ -35,6 +35,11 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
         }
     }
 
+    /// Some whole lines of the output, and a noun for them, such as `codec`.
+    package typealias Extra = (noun: String, text: String)
+
+    private static let screenLines = 40
+
     /// For each range of sizes, a line that names the fastest contestant, a tie, or undecided leaders. Empty for a single
     /// contestant, and if contestants are missing.
     public package(set) var answer: [String] = []
@@ -50,6 +55,8 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
 
     /// The tables and their legends.
     package var tables = ""
+    /// The parts of the answer and the tables that a full screen may leave out, the least important first.
+    package var extras: [Extra] = []
     /// The record without its header, and its rows.
     package var body: JSONObject = [:]
     package var bodyRows: [JSONObject] = []
@@ -61,8 +68,29 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
 
     package init() {}
 
-    public var description: String {
-        Self.text(of: notes.map { Note($0).description } + answer) + tables + Self.text(of: warnings)
+    public var description: String { notesText + findings + Self.text(of: warnings) }
+
+    private var notesText: String { Self.text(of: notes.map { Note($0).description }) }
+
+    /// The answer and the tables, without as many extras as it takes to share a screen with the notes and warnings. If
+    /// they cannot fit even so, nothing is left out.
+    package var findings: String {
+        let others = notesText + Self.text(of: warnings)
+        func fits(_ text: String) -> Bool {
+            (text + others).utf8.count { $0 == UInt8(ascii: "\n") } <= Self.screenLines
+        }
+        let whole = Self.text(of: answer) + tables
+        if fits(whole) { return whole }
+        var rest = whole
+        for (index, extra) in extras.enumerated() {
+            rest.replace("\n" + extra.text, with: "\n", maxReplacements: 1)
+            let missing = extras[...index].map(\.noun).grouped(by: \.self).map {
+                Quantity.plural($0.count, "more " + $0[0])
+            }
+            let short = rest + "--details shows \(missing.listed("and"))\n"
+            if fits(short) { return short }
+        }
+        return whole
     }
 
     /// The JSON text that `relaxed bench --json` writes. `relaxed report` and `relaxed bench compare` read it.

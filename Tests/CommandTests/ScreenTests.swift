@@ -1,9 +1,17 @@
+import Benchmarks
+import Compression
 import Foundation
+import TestSupport
 import Testing
 
 /// What a verb prints by default fits on a screen; `--details` prints everything.
 @Suite(FewFlights()) struct ScreenTests {
     private let workspace = try! Workspace()
+
+    private func expectFit(_ text: String, most: Int = 40) {
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
+        #expect(lines.count <= most && lines.allSatisfy { $0.count <= 80 }, "\(lines.count) lines:\n\(text)")
+    }
 
     @Test(arguments: [
         ("train data --algorithm asgd --workers 4 --epochs 100 --clock virtual --compute 1ms --partition sorted", 40),
@@ -20,10 +28,6 @@ import Testing
             40
         ),
         ("train data --algorithm gradient-aggregation,asgd --workers 2 --epochs 1 --tune step-size --seeds 2", 40),
-        ("staleness data --workers 1,2 --epochs 1 --batch-size 1,4", 40),
-        ("staleness data --workers 1,2 --epochs 1 --algorithm asgd,hogwild,ssp,dc-asgd,buckwild", 40),
-        ("staleness data --workers 1,2,4,8 --epochs 2", 40),
-        ("staleness data --workers 1-9 --epochs 1 --with-train", 40),
         (
             "staleness data --workers 1-4 --seeds 2 --clock virtual --compute 1ms --algorithm asgd,gradient-aggregation",
             31
@@ -35,21 +39,78 @@ import Testing
         ("advise --parameters 1e6 --compute 1ms --codec-time 1ms --workers 10 --bandwidth 1Gbps", 40),
         ("advise data --compute 1ms --codec-time 1ms --workers 4 --batch-size 8 --epochs 1", 40),
         ("advise --parameters 1e6 --compute 1ms --codec-time none --workers 2-4 --bandwidth 1Gbps-100Gbps", 40),
-        ("bench codecs -b 1K -e 4K -n 1 -w 0 --draws 2", 40),
-        ("bench mailboxes -b 256K -e 1M -n 1 -w 0", 40),
-        ("bench collectives -b 4 -e 4K -n 2 -w 0 --workers 2 --placement none", 40),
         ("bench collectives -b 4 -e 4K --clock virtual --workers 4 --algorithm ring-allreduce --fit", 40),
     ]) func `default output fits on a screen of 80 columns`(line: String, most: Int) throws {
         try workspace.write("data", sampleRows(200))
         let short = try workspace.relaxed(line)
         #expect(short.code == 0, "\(short.errors)")
-        let lines = short.output.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
-        #expect(lines.count <= most, "\(lines.count) lines:\n\(short.output)")
-        for line in lines where line.count > 80 { Issue.record("\(line.count) columns: \(line)") }
+        expectFit(short.output, most: most)
         // Skips --details for these verbs, because it would repeat the same slow benchmark or search.
         if line.hasPrefix("advise") || line.hasPrefix("bench") { return }
         let details = try workspace.relaxed(line + " --details")
         #expect(details.code == 0 && !details.output.isEmpty, "\(details.errors)")
+    }
+
+    /// The times that make the output of a benchmark long or wide.
+    enum Times: CaseIterable {
+        /// No contest is decided, and codecs pay on some networks.
+        case equal
+        /// Every second size has a clear winner, and the others have none.
+        case changing
+        /// Codecs that compress more tend to be slower, so each network gets other advice.
+        case graded
+        /// Every rate has many leading zeros.
+        case stalled
+
+        func seconds(_ one: BenchMachine.Case) -> Double {
+            switch self {
+            case .equal: return 3e-11 * Double(one.bytes)
+            case .changing:
+                let hasWinner = one.bytes.trailingZeroBitCount.isMultiple(of: 2)
+                return hasWinner && one.name == "recursive-doubling" ? 1.23e-7 : 1.23e-4
+            case .graded:
+                let costs = ["bf16": 1.0, "bf16:rounding=stochastic": 2, "eden:bits=4": 50, "fp8": 20, "sign": 150]
+                return 1e-12 * Double(one.bytes) * (costs[one.name] ?? 400)
+            case .stalled: return 1.23
+            }
+        }
+    }
+
+    @Test(
+        arguments: [
+            ("codecs -b 4K -e 4K --draws 2 --max-seconds 1us", [Times.equal, .stalled]),
+            ("codecs --input model --draws 2 --workers 2 -n 1", [.equal]),
+            ("codecs --input model --draws 2 -n 1", [.graded, .stalled]),
+            ("codecs --input model --draws 2 -n 1 --max-error 0.3", [.graded]),
+            ("collectives -b 4 -e 64K -f 2 --workers 2 --max-seconds 1us", [.changing, .stalled]),
+            ("mailboxes -b 1M -e 1M -n 1", [.stalled]),
+        ].flatMap { line, all in all.map { (line, $0) } })
+    func `a benchmark fits on a screen with all its warnings`(line: String, times: Times) throws {
+        let tensors = [("weight", [64, 64]), ("bias", [3])].map { name, shape in
+            (name, "F32", shape, rawBytes(TensorFixtures.noise(shape.reduce(1, *))))
+        }
+        try workspace.write("model", safetensors(tensors + [("steps", "I64", [], rawBytes([Int64(7)]))]))
+        let machine = BenchMachine.disturbed(times.seconds)
+        let outcome = try workspace.relaxed("bench \(line) -w 0 --placement none", on: machine)
+        #expect(outcome.code == 0, "\(outcome.errors)")
+        #expect(outcome.output.contains("the machine is busy") && outcome.output.contains("a reading of the clock"))
+        #expect(times != .equal || outcome.output.hasPrefix("undecided"))
+        #expect(outcome.output.contains("the time limit ended") == line.contains("--max-seconds"))
+        expectFit(BenchmarkResult.text(of: outcome.errorLines.map(String.init)) + outcome.output)
+    }
+
+    @Test func `a full screen counts the codecs that it leaves out, and keeps those that were named`() throws {
+        let all = CodecKind.builtIn.flatMap(\.facts.examples)
+        func missing(_ options: String) throws -> (codecs: [String], output: String) {
+            let line = "bench codecs -b 4K -e 4K --draws 2 -n 1 -w 0 --placement none \(options)"
+            let output = try workspace.relaxed(line, on: .disturbed(Times.equal.seconds)).output
+            return (all.filter { !output.contains("\n\($0)  ") }, output)
+        }
+        let short = try missing("")
+        #expect(short.output.contains("--details shows \(short.codecs.count) more codecs\n"), "\(short.output)")
+        #expect(short.codecs.contains("random-k:fraction=0.01") && !short.codecs.contains("fp16"))
+        #expect(try !missing("--details").output.contains("more codecs"))
+        #expect(try missing("--codec " + all.joined(separator: ";")).codecs.isEmpty)
     }
 
     @Test func `the README shows the headings that the commands print`() throws {

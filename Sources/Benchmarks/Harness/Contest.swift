@@ -117,8 +117,15 @@ package struct Contest {
     package var undecided: [Int] { heatsInAnswer.joined().filter { standings[$0]?.place == .undecided }.sorted() }
 
     /// A line for each field and range of sizes; empty without two contestants.
-    package var lines: [String] {
-        heatsInAnswer.grouped { entries[$0[0]]?.field }.flatMap { heats in
+    package var lines: [String] { linesByField.flatMap(\.self) }
+
+    /// The lines between those of each field's smallest and largest sizes. Noise can give every size a line of its own.
+    package var extras: [BenchmarkResult.Extra] {
+        linesByField.flatMap { $0.dropFirst().dropLast() }.map { ("answer", BenchmarkResult.text(of: [$0])) }
+    }
+
+    private var linesByField: [[String]] {
+        heatsInAnswer.grouped { entries[$0[0]]?.field }.map { heats in
             spans(of: heats).map { Self.line($0, field: entries[heats[0][0]]?.field ?? "") }
         }
     }

@@ -40,8 +40,7 @@ extension VerbCommand {
         let calls = console.parts.sharesOfCalls.sorted { $0.key < $1.key }.map {
             "\($0): \(Quantity.percent($1)) of its time is the call into your program, with the copies of vectors"
         }
-        running?.show(
-            BenchmarkResult.text(of: result.answer) + result.tables + BenchmarkResult.text(of: calls + result.warnings))
+        running?.show(result.findings + BenchmarkResult.text(of: calls + result.warnings))
         output.note(Array(result.notes.dropFirst(plan.notes.count)))
         try output.write(result)
         running?.end()

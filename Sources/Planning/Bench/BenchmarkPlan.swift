@@ -79,6 +79,7 @@ package struct BenchmarkPlan {
         var (rows, result) = try planned.measure(in: &harness)
         result.isComplete = harness.isComplete
         if !result.isComplete { result.answer = [] }
+        if request.isDetailed { result.extras = [] }
         result.rows = rows.map(\.summary)
         result.notes = notes + result.notes
         result.warnings = harness.warnings + result.warnings + Self.wrongResults(in: result.rows)

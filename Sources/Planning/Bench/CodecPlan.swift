@@ -68,6 +68,20 @@ struct CodecPlan {
         }
     }
 
+    /// What a full screen may leave out: first the default codecs with the largest errors, then the remarks on tiny
+    /// tensors, and last the codecs that are advised. `table` ends with a line for each of `totals`.
+    func extras(of table: String, _ totals: [CodecTotal], _ choices: CodecChoices?) -> [BenchmarkResult.Extra] {
+        let remarks = (choices?.vetoes ?? []).map { (noun: "remark", text: BenchmarkResult.text(of: [$0])) }
+        guard request.codecs.isEmpty else { return remarks }
+        let advised = choices?.all.compactMap(\.best?.codec) ?? []
+        let lines = zip(totals, table.split(separator: "\n").suffix(totals.count))
+            .sorted { $0.0.relativeError > $1.0.relativeError }
+        func codecs(isAdvised: Bool) -> [BenchmarkResult.Extra] {
+            lines.filter { advised.contains("\($0.0.configuration)") == isAdvised }.map { ("codec", "\($0.1)\n") }
+        }
+        return codecs(isAdvised: false) + remarks + codecs(isAdvised: true)
+    }
+
     /// The measurement of a codec on one shape. The request overrides the `usual` effort. `share` is the fraction of the
     /// codec's time budget that this measurement gets.
     func sweep(_ configuration: CodecConfiguration, shape: [Int], usual: CodecEffort, share: Double) -> CodecSweep {

@@ -28,6 +28,7 @@ extension CollectivePlan: PlannedBenchmark {
         let contest = Contest(ofCollectives: rows)
         let choices = request.asksForChoice && harness.isComplete ? try ExchangeChoices(rows, halves: halves()) : nil
         result.answer = choices?.answer ?? contest.lines
+        if choices == nil && harness.isComplete { result.extras = contest.extras }
         if let choices, !request.isDetailed {
             let latency = isModel && cost.links == nil ? cost.latencySeconds : nil
             result.tables = choices.text(limit: ErrorLimit(request.maxError), latency: latency)

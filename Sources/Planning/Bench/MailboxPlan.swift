@@ -58,6 +58,7 @@ struct MailboxPlan: PlannedBenchmark {
         let contest = Contest(rows.map(\.contestant))
         var result = BenchmarkResult()
         result.answer = contest.lines
+        if harness.isComplete { result.extras = contest.extras }
         result.tables = "median time of a message, round trip or update between two workers:\n"
         result.tables +=
             single == nil

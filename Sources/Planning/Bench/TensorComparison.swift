@@ -71,9 +71,11 @@ struct TensorComparison: PlannedBenchmark {
         let fields = showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.tensorFields(showsRatio: showsRatio)
         let contest = contest(byCodec)
         result.answer = contest.lines
+        let table = TextTable(totals, fields).rendered(width: nil)
+        result.extras = plan.extras(of: table, totals, choices)
         result.tables =
             heading(totals[0], of: measured, showsWorst: showsWorst, showsRatio: showsRatio)
-            + TextTable(totals, fields).rendered(width: nil) + CodecTotal.copyLine(totals)
+            + table + CodecTotal.copyLine(totals)
         result.tables += choices?.text(of: measured.count == 1 ? "the tensor" : "the tensors") ?? ""
         if plan.request.isDetailed { result.tables += "\n" + TextTable(rows, CodecRow.ofTensors).rendered() }
         result.body = result.body.merging([

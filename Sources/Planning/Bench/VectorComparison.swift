@@ -63,8 +63,10 @@ struct VectorComparison: PlannedBenchmark {
         var result = BenchmarkResult()
         result.answer = contest(shown.map(\.outcome)).lines
         if let bytes = ofLargest.first?.bytes {
+            let table = tables(shown, isDetailed: isDetailed)
+            result.extras = plan.extras(of: table, totals, choices)
             result.tables =
-                heading(bytes: bytes, isDetailed: isDetailed) + tables(shown, isDetailed: isDetailed)
+                heading(bytes: bytes, isDetailed: isDetailed) + table
                 + CodecTotal.copyLine(totals) + (choices?.text(of: "a vector of \(Quantity.bytes(largest))") ?? "")
         }
         result.warnings = inputWarnings

@@ -124,7 +124,8 @@ struct CodecChoices {
             return rates.isEmpty ? nil : "\(word) at \(rates.listed("and"))"
         }
         let remarks = (doubts.isEmpty ? [] : [doubts.joined(separator: "; ")]) + vetoes
-        return BenchmarkResult.text(of: lines) + table.rendered(width: nil) + BenchmarkResult.text(of: remarks)
+        return BenchmarkResult.text(of: lines) + table.rendered(width: Terminal.shortWidth)
+            + BenchmarkResult.text(of: remarks)
             + trainingOptions
     }
 
@@ -152,7 +153,7 @@ struct CodecChoices {
     }
 
     /// A line for each codec that would have been chosen but for its error on tiny tensors.
-    private var vetoes: [String] {
+    var vetoes: [String] {
         var named: Set<String> = []
         return withoutTiny.compactMap { choice in
             guard let best = choice.best, let worst = total(of: choice)?.worst, worst.error > choice.largestError,

@@ -74,6 +74,11 @@ struct CodecRow: BenchRow {
 
     static func gigabytes(_ rate: Double) -> String { Quantity.number(rate / 1e9, digits: 3) }
 
+    /// The same in at most six characters, for the tables that fill 80 columns.
+    static func shortGigabytes(_ rate: Double) -> String {
+        rate < 1e7 ? Quantity.number(rate / 1e9, digits: 1) : gigabytes(rate)
+    }
+
     private static func number(_ name: String, _ value: @escaping @Sendable (Self) -> Double?) -> TableField<Self> {
         .number(name) { value($0).map { Quantity.number($0, digits: 3) } ?? "-" }
     }
@@ -87,8 +92,8 @@ struct CodecRow: BenchRow {
         [
             .text("codec") { $0.outcome.configuration.description },
             .number("ratio") { Quantity.number($0.ratio, digits: 3) },
-            .number("encode") { gigabytes($0.rate($0.speed.encode)) },
-            .number("decode") { gigabytes($0.rate($0.speed.decode)) },
+            .number("encode") { shortGigabytes($0.rate($0.speed.encode)) },
+            .number("decode") { shortGigabytes($0.rate($0.speed.decode)) },
             .number("error", width: 8) { Quantity.number($0.relativeError, digits: 2) },
             .text("bias") { $0.outcome.isUnbiased ? "no" : "yes" },
         ]

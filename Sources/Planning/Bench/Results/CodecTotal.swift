@@ -75,14 +75,18 @@ struct CodecTotal: JSONRecord {
             .text("codec") { $0.configuration.description },
             .number("bits") { Quantity.fixed($0.bitsPerValue, decimals: 2) },
             .number("ratio") { Quantity.number($0.ratio, digits: 3) },
-            .number("encode") { CodecRow.gigabytes($0.rate($0.seconds.encode)) },
-            .number("decode") { CodecRow.gigabytes($0.rate($0.seconds.decode)) },
+            .number("encode") { CodecRow.shortGigabytes($0.rate($0.seconds.encode)) },
+            .number("decode") { CodecRow.shortGigabytes($0.rate($0.seconds.decode)) },
             .number("error") { Quantity.number($0.relativeError, digits: 2) },
         ]
     }
 
     private static var trainingField: TableField<Self> {
-        .number("train") { $0.trainingError.map { Quantity.number($0, digits: $0 < 0.01 ? 1 : 2) } ?? "-" }
+        .number("train") { total in
+            guard let error = total.trainingError else { return "-" }
+            // The column has room for five characters, so 0.0007 becomes 7e-04.
+            return Quantity.number(error, digits: error < 0.01 ? 1 : 2).replacing(/^0\.000(\d)$/) { "\($0.1)e-04" }
+        }
     }
 
     /// The usual columns for tensors. Callers drop the ratio when names are long, because it follows from the bits.
@@ -90,12 +94,15 @@ struct CodecTotal: JSONRecord {
         fields.enumerated().filter { showsRatio || $0.offset != 2 }.map(\.element) + [trainingField]
     }
 
-    /// The columns that show each codec's worst tensor. Long names are cut at the start, to fit into 80 columns.
+    /// The columns that show each codec's worst tensor. Long names are cut at the start, to fit into 80 columns. Long
+    /// names of codecs leave no room for the total error.
     static func errorFields(_ totals: [Self]) -> [TableField<Self>] {
-        let room = max(12, 45 - (totals.map(\.configuration.description.count).max() ?? 0))
+        let longest = totals.map(\.configuration.description.count).max() ?? 0
+        let room = max(12, 45 - longest)
         let usual = fields
-        return [
-            usual[0], usual[1], usual[usual.count - 1], trainingField,
+        let totalError = longest + room <= 45 ? [usual[usual.count - 1]] : []
+        return [usual[0], usual[1]] + totalError + [
+            trainingField,
             .number("worst") { Quantity.number($0.worst.error, digits: 2) },
             .text("in tensor") { total in
                 let name = total.worst.error == 0 ? "" : total.worst.tensor ?? ""
