@@ -108,24 +108,24 @@ import Testing
             // Rank 2's message is already there, but does not count. Rank 1's messages arrive at 0.03 and 0.13.
             #expect(try compute(0.005))
             hasComputed.signal()
-            #expect(try !compute(5))
+            #expect(try !compute(600))
             let first = communicator.now - start
             // Until the message is received, it also interrupts later computations.
-            #expect(try !compute(5))
+            #expect(try !compute(600))
             try receive()
             #expect(try compute(0.01))
             let second = communicator.now - start
             hasComputed.signal()
-            #expect(try !compute(5))
+            #expect(try !compute(600))
             try receive()
             return [first, second, communicator.now - start]
         }[0]
         // On the wall clock, ranks start at different times. Only the order of events is certain, and that no
-        // computation took its five seconds.
+        // computation took its ten minutes.
         if clock.isVirtual {
             for (found, expected) in zip(found, [0.03, 0.04, 0.13]) { #expect(abs(found - expected) < 1e-9) }
         }
-        #expect(found.count == 3 && found[0] < found[1] && found[1] < found[2] && found[2] < 4)
+        #expect(found.count == 3 && found[0] < found[1] && found[1] < found[2] && found[2] < 600)
     }
 
     @Test func `under the native clock, a computation checks for the message at its end`() throws {

@@ -107,22 +107,16 @@ import Testing
     }
 
     @Test func `a quiet peer is heard among busy ones`() throws {
-        // Ranks 1 and 2 send one message after the other, and rank 3 sends only one.
-        #expect(throws: CancellationError.self) {
-            try Fabric(count: 4).run { communicator in
-                if communicator.rank == 0 {
-                    var isThere = false
-                    var rounds = 0
-                    while !isThere && rounds < 200_000 {
-                        try communicator.receiveAny(from: [1, 2, 3]) { peer, _ in isThere = peer == 3 }
-                        rounds += 1
-                    }
-                    #expect(isThere)
-                    throw CancellationError()
-                }
-                repeat { try communicator.send(byteCount: 8, to: 0) { _ in } } while communicator.rank < 3
-                try communicator.barrier()
+        // Ranks 1 and 2 have further messages waiting whenever rank 0 chooses, and rank 3 has only one.
+        let counts = [0, Communicator.messagesUnderWay, Communicator.messagesUnderWay, 1]
+        let senders = try Fabric(count: 4).run { communicator -> [Int] in
+            for _ in 0..<counts[communicator.rank] { try communicator.send(byteCount: 8, to: 0) { _ in } }
+            try communicator.barrier()
+            guard communicator.rank == 0 else { return [] }
+            return try (0..<counts.reduce(0, +)).map { _ in
+                try communicator.receiveAny(from: [1, 2, 3]) { peer, _ in peer }
             }
-        }
+        }[0]
+        #expect(senders.prefix(3).sorted() == [1, 2, 3])
     }
 }

@@ -1,3 +1,4 @@
+import Foundation
 import Glibc
 import Messaging
 import Platform
@@ -50,64 +51,91 @@ import Testing
         return usage.ru_nvcsw
     }
 
+    /// The largest count of sleeps that `body` returns, without those that all threads of the process have had. A signal
+    /// that stops the process adds to every count, so a thread that sleeps throughout serves as the control.
+    private func mostSleeps(_ body: () throws -> [Int]) throws -> Int {
+        let isReady = DispatchSemaphore(value: 0)
+        let mayEnd = DispatchSemaphore(value: 0)
+        let imposed = Locked(0)
+        Thread.detachNewThread {
+            let before = Self.sleeps
+            isReady.signal()
+            mayEnd.wait()
+            imposed.withLock { $0 = max(0, Self.sleeps - before - 1) }
+            isReady.signal()
+        }
+        isReady.wait()
+        let counts = Result { try body() }
+        mayEnd.signal()
+        isReady.wait()
+        return try counts.get().max()! - imposed.withLock { $0 }
+    }
+
     @Test(arguments: Wait.allCases) func `a rank that waits sleeps once, however long it waits`(wait: Wait) throws {
         let count = 12
         let fabric = try Fabric(count: count)
-        let sleeps = try fabric.run { communicator -> Int in
-            let lent = [UInt8](repeating: 1, count: 2_000)
-            return try lent.withUnsafeBytes { bytes in
-                try communicator.barrier()
-                let before = Self.sleeps
-                if communicator.rank == 0 {
-                    Self.pause(milliseconds: 150)
-                    try answer(wait, communicator)
-                    return 0
+        let sleeps = try mostSleeps {
+            try fabric.run { communicator -> Int in
+                let lent = [UInt8](repeating: 1, count: 2_000)
+                return try lent.withUnsafeBytes { bytes in
+                    try communicator.barrier()
+                    let before = Self.sleeps
+                    if communicator.rank == 0 {
+                        Self.pause(milliseconds: 150)
+                        try answer(wait, communicator)
+                        return 0
+                    }
+                    // The ranks arrive one after the other, so that only the last one wakes the others.
+                    if wait == .sharedMemory { Self.pause(milliseconds: UInt32(communicator.rank)) }
+                    try self.wait(wait, communicator, bytes)
+                    let sleeps = Self.sleeps - before
+                    try communicator.completeAll()
+                    return sleeps
                 }
-                // The ranks arrive one after the other, so that only the last one wakes the others.
-                if wait == .sharedMemory { Self.pause(milliseconds: UInt32(communicator.rank)) }
-                try self.wait(wait, communicator, bytes)
-                let sleeps = Self.sleeps - before
-                try communicator.completeAll()
-                return sleeps
             }
         }
         // The wait sleeps once, or twice if the answer comes in two steps, and so does the test's own pause. On a
         // loaded machine ranks arrive in another order, and each may wake those before it. A check every millisecond
         // would sleep 150 times.
-        #expect(sleeps.max()! <= 4 * count, "\(sleeps)")
+        #expect(sleeps <= 4 * count)
     }
 
     @Test func `a thread that waits at a mailbox sleeps once, however long it waits`() throws {
         let ring = try RingMailbox<Int>(capacity: 2)
         let slot = try OneSlotMailbox<Int>()
         let sleeps = Locked<[Int]>([])
-        try WorkerTeam(placement: .unpinned(workers: 2)).run { rank in
-            if rank == 0 {
-                Self.pause(milliseconds: 100)
-                try! ring.waitToClaim().pointee = 5
-                ring.publish()
-                Self.pause(milliseconds: 100)
-                try! slot.send(6)
-                return
+        let most = try mostSleeps {
+            try WorkerTeam(placement: .unpinned(workers: 2)).run { rank in
+                if rank == 0 {
+                    Self.pause(milliseconds: 100)
+                    try! ring.waitToClaim().pointee = 5
+                    ring.publish()
+                    Self.pause(milliseconds: 100)
+                    try! slot.send(6)
+                    return
+                }
+                let before = Self.sleeps
+                _ = try! ring.waitToPeek()
+                _ = try! slot.receive()
+                let found = Self.sleeps - before
+                sleeps.withLock { $0.append(found) }
             }
-            let before = Self.sleeps
-            _ = try! ring.waitToPeek()
-            _ = try! slot.receive()
-            let found = Self.sleeps - before
-            sleeps.withLock { $0.append(found) }
+            return sleeps.withLock { $0 }
         }
-        #expect(sleeps.withLock { $0[0] } <= 8)
+        #expect(most <= 8)
     }
 
     @Test func `a long wait for a point in time is a single sleep`() throws {
         let cost = try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0)
         let fabric = try Fabric(count: 2, clock: .wall(cost))
-        let sleeps = try fabric.run { communicator -> Int in
-            let before = Self.sleeps
-            try communicator.compute(seconds: 0.6) {}
-            return Self.sleeps - before
+        let sleeps = try mostSleeps {
+            try fabric.run { communicator -> Int in
+                let before = Self.sleeps
+                try communicator.compute(seconds: 0.6) {}
+                return Self.sleeps - before
+            }
         }
-        #expect(sleeps.max()! <= 4)
+        #expect(sleeps <= 4)
     }
 
     @Test(arguments: Wait.allCases) func `a failure wakes all ranks that sleep`(wait: Wait) throws {

@@ -60,9 +60,9 @@ import Testing
 
     @Test func `who has released the lock does not take it again before one that waits for it`() throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
-        var orders: [[Int]] = []
         for _ in 0..<20 {
             let lock = FairLock(threads: 2, ticketSpinning: .long, patience: .max)
+            let waited = Atomic<UInt64>(0)
             let isHeld = Atomic(false)
             let shared = Unprotected()
             team.run { rank in
@@ -77,15 +77,17 @@ import Testing
                 shared.turns.append(0)
                 isHeld.store(true, ordering: .releasing)
                 while lock.waiting == 0 { sched_yield() }
+                let start = monotonicNanoseconds()
                 lock.unlock()
                 lock.lock()
+                waited.store(monotonicNanoseconds() - start, ordering: .relaxed)
                 shared.turns.append(0)
                 lock.unlock()
             }
-            orders.append(shared.turns)
+            // A waiting thread that the system has taken off its core is passed over, but only after a long spin.
+            let nanoseconds = waited.load(ordering: .relaxed)
+            #expect(shared.turns == [0, 1, 0] || nanoseconds >= 2_000_000)
         }
-        // A waiting thread that the system has taken off its core for milliseconds is passed over.
-        #expect(orders.count { $0 == [0, 1, 0] } > 10, "\(orders)")
     }
 
     private static func awaitSleepers(_ count: Int, of lock: borrowing FairLock) {

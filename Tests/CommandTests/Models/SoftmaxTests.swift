@@ -22,7 +22,8 @@ struct SoftmaxTests {
         let training = try workspace.relaxed(
             "train train --test test --algorithm hogwild --workers 2 --epochs 20 --step-size 0.3 --model-out model --json -"
         )
-        #expect(training.code == 0 && training.errors.isEmpty)
+        #expect(training.code == 0)
+        #expect(training.errorLines.filter { !$0.hasPrefix("note: 2 workers on 1 CPU") } == [])
         let record: Record = try decode(training.output)
         #expect(record.points.last?.accuracy == 1)
         let prediction = try workspace.relaxed("predict model test --out labels --json -")

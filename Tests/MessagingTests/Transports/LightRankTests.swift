@@ -77,8 +77,8 @@ import Testing
             for _ in 0..<10 {
                 try communicator.compute {
                     guard communicator.rank == 0 else { return }
-                    let start = clock()
-                    while clock() - start < CLOCKS_PER_SEC / 200 {}
+                    let start = threadSeconds()
+                    while threadSeconds() - start < 0.005 {}
                 }
                 // Other ranks run before this one continues.
                 try communicator.compute(seconds: 1e-9) {}

@@ -86,9 +86,14 @@ import Testing
 
     @Test func `the cost of recording is not measured after short runs or after a stop request`() throws {
         let data = try classificationRows(300)
-        for cost in [RecordingCost.never, .whereCheap] {
-            let record = try train(data, workers: 2) { $0.recordingCost = cost }.record
-            #expect(record.staleness.measurementCost == nil)
+        for (cost, seconds) in [(RecordingCost.never, 10), (.whereCheap, 0.01)] {
+            let engine = try linearRun(data, workers: 2) {
+                $0.algorithm = .hogwild
+                $0.recordingCost = cost
+            }.engine
+            #expect(try engine.recordingCost(rowsPerSecond: 1e6, seconds: seconds) == nil)
+            // A timed pass would have changed the model.
+            #expect(engine.run.model.values.allSatisfy { $0 == 0 })
         }
         let stop = StopRequest()
         stop.request()
