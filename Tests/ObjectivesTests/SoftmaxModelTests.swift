@@ -27,6 +27,11 @@ import Testing
         }
     }
 
+    private func softmax(_ text: String) throws -> SoftmaxModel {
+        let model: SoftmaxModel? = if case .softmax(let found) = try read(text) { found } else { nil }
+        return try #require(model, "another kind of model")
+    }
+
     @Test func `a model survives its file, with an intercept and without`() throws {
         for (intercept, parameters) in [
             (false, [1, 2, 3, -4, 0.5, 6e-3]), (true, [1, 2, 3, -4, 0.5, 6e-3, 0, 8, -9]),
@@ -34,12 +39,8 @@ import Testing
             as [(Bool, [Float])]
         {
             let model = SoftmaxModel(labels: [4, -1, 7], features: 2, intercept: intercept, parameters: parameters)
-            guard case .softmax(let found) = try read(model.libLinearText()) else {
-                Issue.record("another kind of model")
-                return
-            }
-            #expect(found == model)
-            if !intercept, case .softmax(let other) = try read(Self.text) { #expect(other == model) }
+            #expect(try softmax(model.libLinearText()) == model)
+            if !intercept { #expect(try softmax(Self.text) == model) }
         }
         let model = SoftmaxModel(labels: [0.5, 1], features: 0, intercept: true, parameters: [1, 2])
         #expect(throws: InputError.self) { try model.libLinearText() }
@@ -50,11 +51,7 @@ import Testing
         let model = SoftmaxModel(labels: [4, 7], features: 2, intercept: true, parameters: [1, 4, -2, -3, 5, 5])
         let text = try model.libLinearText()
         #expect(text.hasSuffix("w\n-1.5 1.5 \n0.5 -0.5 \n0.0 0.0 \n"))
-        guard case .softmax(let again) = try read(text) else {
-            Issue.record("another kind of model")
-            return
-        }
-        #expect(try again.libLinearText() == text)
+        #expect(try softmax(text).libLinearText() == text)
     }
 
     /// LIBLINEAR's solvers 0 to 3 and 5 to 7 with more than two classes.
@@ -63,14 +60,10 @@ import Testing
         ("L2R_L1LOSS_SVC_DUAL", .hinge), ("L1R_L2LOSS_SVC", .hinge), ("L1R_LR", .logistic), ("L2R_LR_DUAL", .logistic),
     ])
     func `a model of several classes may have been learned class by class`(solver: String, loss: LossKind) throws {
-        guard case .softmax(let model) = try read(Self.text.replacing("MCSVM_CS", with: solver)) else {
-            Issue.record("another kind of model")
-            return
-        }
+        let model = try softmax(Self.text.replacing("MCSVM_CS", with: solver))
         #expect(model.labels == [4, -1, 7] && model.parameters == [1, 2, 3, -4, 0.5, 6e-3])
         #expect(model.oneVersusRest == loss)
-        guard case .softmax(let again) = try read(model.libLinearText()) else { return }
-        #expect(again == model)
+        #expect(try softmax(model.libLinearText()) == model)
         #expect(throws: InputError.self) { try read(Self.text.replacing("MCSVM_CS", with: "L2R_L2LOSS_SVR")) }
     }
 

@@ -41,7 +41,9 @@ import Testing
         let problem = given ?? LinearProblem(objective: LinearObjective(l2: l2), train: Self.rows)
         let run = try trainingRun(problem, workers: options.algorithm.facts.isSerial ? 1 : 4, options)
         let record = try run.run().record
-        guard let plan = (run.runner as? RankRunner)?.group.local.plan else { return nil }
+        // This is the only run without ranks: it steps in place, row by row.
+        if algorithm == "minibatch-sgd" && clock == "native" && run.runner is InPlaceRunner { return nil }
+        let plan = try #require(run.runner as? RankRunner).group.local.plan
         return (ModelPasses(plan, run.ranks), record, plan)
     }
 

@@ -32,9 +32,17 @@ import Testing
     @Test(arguments: ["hogwild", "asgd"])
     func `threads on rows that share nothing have no gradient error`(algorithm: String) throws {
         let problem = LinearProblem(objective: LinearObjective(intercept: false), train: try disjointRows(600))
+        var options = TrainingOptions(try Algorithm(parsing: algorithm))
+        options.epochs = 1
+        options.order = .shuffled
+        options.needsStaleness = true
+        options.staleness = .off
+        // The study drops an error of 0 if its threads never overlap. The probe itself has one for any timing.
+        let probe = try GradientProbe(for: RunPlan(problem: problem, workers: 3, options: options))
+        options.attached.gradientProbe = probe
+        _ = try trainingRun(problem, workers: 3, options).run()
         // A worker of asgd that is ahead would visit its rows again, but only after it has written them.
-        // If the threads never overlap, the error is absent.
-        #expect(try studiedError(problem, algorithm, workers: 3)?.value ?? 0 == 0)
+        #expect(try #require(probe.gradientError).value == 0)
     }
 
     @Test(arguments: [false, true]) func `in the control, each worker changes only a model of its own`(isNetwork: Bool)

@@ -16,7 +16,7 @@ import Testing
         "servers=2,atomic=no,pieces=2,pipelined=2", "servers=60",
     ]
 
-    private func check(_ log: [UpdateLogEntry], _ staleness: StalenessSummary, workers: Int, pipelined: Int) {
+    private func check(_ log: [UpdateLogEntry], _ staleness: StalenessSummary, workers: Int, pipelined: Int) throws {
         for (chunk, entries) in Dictionary(grouping: log, by: { $0.chunk }) {
             let own = entries.sorted { $0.writeVersion < $1.writeVersion }
             // Each update has its own position in the order of every window.
@@ -30,7 +30,9 @@ import Testing
                 }
             }
         }
-        guard let matrix = staleness.delayedBy else { return }
+        // A single gradient in flight is never delayed, so the run has no matrix.
+        if workers == 1 && pipelined == 1 { return }
+        let matrix = try #require(staleness.delayedBy)
         #expect(staleness.delayedByCount == UInt64(log.count))
         for worker in 0..<workers {
             let sum = log.filter { $0.worker == worker }.reduce(0) { $0 + $1.writeVersion - $1.readVersion }
@@ -56,7 +58,7 @@ import Testing
             $0.evaluationsPerEpoch = 3
             $0.objective = LinearObjective(l2: l2)
         }
-        check(result.updateLog, result.record.staleness, workers: workers, pipelined: pipelined(settings))
+        try check(result.updateLog, result.record.staleness, workers: workers, pipelined: pipelined(settings))
         let points = result.record.points
         #expect(points[points.count - 1].loss < 0.9 * points[0].loss)
     }
@@ -70,7 +72,7 @@ import Testing
         options.stepSize = StepSize(0.05)
         options.epochs = 1
         let result = try trainingRun(TargetProblem(rows: 300, width: 50), workers: workers, options).run()
-        check(result.updateLog, result.record.staleness, workers: workers, pipelined: pipelined(settings))
+        try check(result.updateLog, result.record.staleness, workers: workers, pipelined: pipelined(settings))
     }
 
     @Test(arguments: ["servers=2", "pipelined=2", "servers=2,pipelined=2", "atomic=no,pieces=3"])
@@ -85,7 +87,7 @@ import Testing
         options.clock.computeSeconds = 1e-3
         options.clock.kind = .wall(try NetworkCost(latencySeconds: 5e-4, secondsPerMegabyte: 1))
         let result = try trainingRun(TargetProblem(rows: 60, width: 50), workers: 3, options).run()
-        check(result.updateLog, result.record.staleness, workers: 3, pipelined: pipelined(settings))
+        try check(result.updateLog, result.record.staleness, workers: 3, pipelined: pipelined(settings))
         let exchange = try #require(result.record.exchange)
         // An update never takes less than the modelled time. How much more it takes depends on the machine.
         #expect(exchange.secondsPerIteration > 0.8 * (try #require(exchange.predictedSecondsPerIteration)))

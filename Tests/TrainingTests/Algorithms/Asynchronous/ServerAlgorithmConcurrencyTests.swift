@@ -140,7 +140,8 @@ import Testing
             #expect(zip(points, points.dropFirst()).allSatisfy { $0.updates < $1.updates })
             // A gradient in flight when the last step is made may still be applied, but no new one starts.
             #expect(recorded.record.updates < 12 + workers)
-            guard let order = recorded.order else { continue }
+            if algorithm == "ad-psgd" { continue }
+            let order = try #require(recorded.order)
             #expect(try result(replaying: order).record.points.map(\.loss) == points.map(\.loss))
         }
     }

@@ -48,7 +48,8 @@ import Testing
                 $0.exchange.collective = collective
             }
             #expect(try plainLoop(model, workers: workers, batchSize: 2).last!.distance(to: result.parameters) < 1e-5)
-            guard clock == "virtual", let exchange = result.record.exchange else { continue }
+            guard clock == "virtual" else { continue }
+            let exchange = try #require(result.record.exchange)
             let predicted = try #require(exchange.predictedSecondsPerIteration)
             #expect(abs(predicted / exchange.secondsPerIteration - 1) < 1e-6)
         }

@@ -211,15 +211,15 @@ import Testing
                 let stop = StopRequest()
                 let problem = ObservedProblem(TargetProblem(rows: 5 * 400, width: 4))
                 let training = try run(problem, algorithm, workers: 5, clock: .native, stop: stop)
-                // The server may ignore any single worker, so all workers get a faulty gradient.
+                // The server may ignore any single worker, so all workers get the request or a faulty gradient.
                 if isRequest {
-                    problem.observers[1].beforeGradient = { if $0 == seed { stop.request() } }
+                    for observer in problem.observers { observer.beforeGradient = { if $0 == seed { stop.request() } } }
                 } else {
                     for observer in problem.observers { observer.faultyGradient = seed }
                 }
                 let record = try training.run().record
                 #expect(Set(training.ranks.map(\.ended)).count == 1)
-                #expect(record.status == (isRequest ? .interrupted : .diverged) || record.updates == 200)
+                #expect(record.status == (isRequest ? .interrupted : .diverged))
             }
         }
     }
