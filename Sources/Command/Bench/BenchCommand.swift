@@ -32,15 +32,15 @@ extension VerbCommand {
         let stop = given.processes == nil ? console.stopRequest() : StopRequest()
         let running = output.running()
         var line = ProgressLine(isQuiet: output.isQuiet)
-        let result = try plan.run(stop: stop, progress: { line.update(.init(label: $0, fraction: $1)) })
+        let result = try plan.run(
+            stop: stop, on: console.benchMachine, progress: { line.update(.init(label: $0, fraction: $1)) })
         line.clear()
         if Processes.isFollower { return }
 
         let calls = console.parts.sharesOfCalls.sorted { $0.key < $1.key }.map {
             "\($0): \(Quantity.percent($1)) of its time is the call into your program, with the copies of vectors"
         }
-        running?.show(
-            BenchmarkResult.text(of: result.answer) + result.tables + BenchmarkResult.text(of: calls + result.warnings))
+        running?.show(result.findings + BenchmarkResult.text(of: calls + result.warnings))
         output.note(Array(result.notes.dropFirst(plan.notes.count)))
         try output.write(result)
         running?.end()
