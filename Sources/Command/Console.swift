@@ -1,6 +1,7 @@
 // Defines what a command needs from the process that runs it. The thread that runs the command uses this code.
 
 import Benchmarks
+import Experiments
 import Measurement
 import Platform
 import Reporting
@@ -28,10 +29,13 @@ protocol Console: Sendable {
     func outlivesReader(_ continues: Bool)
     /// The machine on which benchmarks run. Default: the real one.
     var benchMachine: BenchMachine { get }
+    /// The clock that measures a study's budget. Default: the real one.
+    var budgetClock: BudgetClock { get }
 }
 
 extension Console {
     var benchMachine: BenchMachine { BenchMachine() }
+    var budgetClock: BudgetClock { realClock }
 
     func note(_ note: Note) { say(note.description.printable + "\n") }
 

@@ -1,6 +1,7 @@
 // Defines the typed request that the command passes to the planning. The main thread uses this code.
 
 package import Datasets
+package import Experiments
 import Measurement
 package import Messaging
 package import Platform
@@ -44,7 +45,7 @@ package struct VariantRequest {
     package var budget: Double?
     package var pairs: Int?
     /// The clock of the budget, and the memory that the process can still use. Tests supply their own.
-    package var now = Deadline.realClock
+    package var now: BudgetClock = realClock
     package var freeBytes: () -> Int? = { availableMemoryBytes() }
     /// False if a study neither shows nor saves the gradient error and the control runs.
     package var needsControls = true

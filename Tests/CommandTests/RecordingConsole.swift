@@ -10,6 +10,7 @@ import Training
 final class RecordingConsole: Console {
     let commandLine: [String]
     let benchMachine: BenchMachine
+    let budgetClock = steppingClock(by: 1e-3)
     private let output = Locked("")
     private let errors = Locked("")
     /// The folder of the file that stands for standard output.

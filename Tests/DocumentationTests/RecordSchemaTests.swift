@@ -43,6 +43,8 @@ import Training
         let pairs: [RunRecord.Pair]?
         let undisturbedRowsPerSecond, loadOfOthers: Double?
         let race: RaceResult?
+        let rival: RivalResult?
+        let lossTables: [LossTable]?
         let delaysOfRepeats: [[UInt64]]?
         let unfinished: String?
         let delayUnit: String?
@@ -84,7 +86,7 @@ import Training
         let findings: [String]?
         let costs: [SeriesCost]?
         let speedUps: [SeriesSpeedUp]?
-        let study: [StudyRow]?
+        let study, rivals: [StudyRow]?
         let bestSteps: [SeriesBestSteps]?
     }
     private struct Places: Decodable {

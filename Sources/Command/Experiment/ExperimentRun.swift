@@ -107,7 +107,8 @@ final class ExperimentRun {
             line.clear()
             while shown < experiment.runs.count, skipsMissing || experiment.records[shown] != nil {
                 if let record = experiment.records[shown] {
-                    say(record.notes)
+                    // A study changes the notes of finished runs until it ends.
+                    if experiment.shareOfBudget == nil { say(record.notes) }
                     show(record)
                 }
                 shown += 1
@@ -154,7 +155,6 @@ final class ExperimentRun {
             throw error
         }
         showNext(skipsMissing: true)
-        // A study adds notes to runs that were shown before.
         say(records.flatMap(\.notes))
     }
 

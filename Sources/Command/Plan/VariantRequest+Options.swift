@@ -29,6 +29,7 @@ extension VariantRequest {
         batchSize = given.batchSize
         epochs = given.epochs
         budget = given.budget
+        now = console.budgetClock
         pairs = given.pairs
         jobs = given.jobs
         needsControls = output.isDetailed || given.json != nil || console.host != nil

@@ -42,21 +42,27 @@ struct StalenessDisplay {
     /// Shows the report after all runs. `notes` is the number of screen lines that notes have already used.
     func end(_ records: [RunRecord], notes: Int) {
         guard let running, let first = records.first else { return }
-        let report = StudyReport(records)
         if isDetailed {
+            let report = StudyReport(records)
             running.show("\n" + ComparisonTable(.shared, first: first).rendered(records) + "\n")
             running.show(report.table { _ in true } + report.details + StagesTable.text())
         } else {
-            let counts = Set(records.map(\.settings.workers)).sorted()
-            let shown = Set(Self.spread(over: counts) + namedCounts + report.bestWorkerCounts)
-            running.show(report.table(shown.contains))
-            let used = notes + running.lines + 1
-            let wanted = counts.count <= Self.mostCounts ? Self.linesOfSmallStudy : Self.screenLines
-            running.show(report.conclusions(in: Self.screenLines - used, wantedRoom: wanted - used))
-            let hidden = !shown.isSuperset(of: counts) ? "all \(counts.count) worker counts" : "all findings"
-            let saving = writesRecord ? "" : "; \(Options.output.json) saves all results"
-            running.show("\(Options.output.details) shows \(hidden)\(saving)\n")
+            running.show(Self.screen(records, named: namedCounts, notes: notes, writesRecord: writesRecord))
         }
         running.end()
+    }
+
+    /// The output without `--details`.
+    static func screen(_ records: [RunRecord], named: [Int], notes: Int, writesRecord: Bool) -> String {
+        let report = StudyReport(records)
+        let counts = Set(records.map(\.settings.workers)).sorted()
+        let shown = Set(spread(over: counts) + named + report.bestWorkerCounts)
+        let table = report.table(shown.contains)
+        let used = notes + table.count(where: \.isNewline) + 1
+        let wanted = counts.count <= mostCounts ? linesOfSmallStudy : screenLines
+        let hidden = !shown.isSuperset(of: counts) ? "all \(counts.count) worker counts" : "all findings"
+        let saving = writesRecord ? "" : "; \(Options.output.json) saves all results"
+        return table + report.conclusions(in: screenLines - used, wantedRoom: wanted - used)
+            + "\(Options.output.details) shows \(hidden)\(saving)\n"
     }
 }

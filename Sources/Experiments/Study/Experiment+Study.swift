@@ -12,12 +12,11 @@ package struct StudyPlan {
     /// One for each series of the experiment, followed by the other lines.
     package var entries: [StudyEntry]
     let budget: Double
-    let clock: Deadline.Clock
+    let clock: BudgetClock
     /// Whether the study has the defaults of an earlier version.
     let isOfEarlierVersion: Bool
 
-    package init(_ entries: [StudyEntry], budget: Double, on clock: @escaping Deadline.Clock, isOfEarlierVersion: Bool)
-    {
+    package init(_ entries: [StudyEntry], budget: Double, on clock: @escaping BudgetClock, isOfEarlierVersion: Bool) {
         self.entries = entries
         self.budget = budget
         self.clock = clock

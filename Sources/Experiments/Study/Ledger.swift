@@ -1,7 +1,12 @@
 // Keeps the time of a study: what its work will take, and what the budget still allows. One thread uses this code.
 
 import Measurement
-import Training
+import Platform
+
+/// Returns the seconds since any fixed moment. Tests supply a clock of their own.
+package typealias BudgetClock = @Sendable () -> Double
+
+package let realClock: BudgetClock = { Double(monotonicNanoseconds()) / 1e9 }
 
 /// The only part of a study that reads a clock.
 ///
@@ -18,7 +23,7 @@ final class Ledger {
     let budget: Double
     private let lines: [StudyLine]
     private unowned let trials: any StudyTrials
-    private let now: Deadline.Clock
+    private let now: BudgetClock
     private let start: Double
     private var end: Double
     private var endOfStage = Double.infinity
@@ -26,7 +31,7 @@ final class Ledger {
     private var pacesOfRuns: [Int: Pace] = [:]
     private var pacesOfTrials: [RunIdentity: Pace] = [:]
 
-    init(budget: Double, for lines: [StudyLine], _ trials: any StudyTrials, on clock: @escaping Deadline.Clock) {
+    init(budget: Double, for lines: [StudyLine], _ trials: any StudyTrials, on clock: @escaping BudgetClock) {
         self.budget = budget
         self.lines = lines
         self.trials = trials

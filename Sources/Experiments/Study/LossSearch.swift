@@ -84,7 +84,7 @@ final class LossSearch {
     func plannedSeeds(of line: Int, rows: Double) -> Int {
         let trial = work(of: line, rows: rows)
         let seeds = min(Self.workOfCell / trial, max(8, 4 * work(of: line, rows: lines[line].lengths[0].rows) / trial))
-        return max(Self.fewestSeeds, Int(min(Double(TargetCrossing.mostSeeds), seeds)))
+        return [TargetCrossing.mostSeeds, 16, 8, 5].first { Double($0) <= seeds } ?? Self.fewestSeeds
     }
 
     // MARK: Step sizes

@@ -13,7 +13,7 @@ final class Race {
         var tolerated: ToleratedDelay?
         /// Where the latest searches have ended. The next ones begin there.
         var placeOfRows, placeOfDelay: LossTable.Place?
-        /// The result of the first search for the rows, and the seeds that follow from it.
+        /// The result of the first search for the rows.
         var firstRows: Double?
         var plannedSeeds = TargetCrossing.mostSeeds
         var omission: String?
@@ -23,6 +23,7 @@ final class Race {
     private static let farMoreWork = 8.0
     /// No search goes beyond this multiple of the planned length.
     private static let mostLengths = 16.0
+    private static let secondsOfTiming = 0.05
 
     /// The lines to search for, with their single workers.
     let entrants: [Int]
@@ -60,7 +61,7 @@ final class Race {
         result.ownSpeeds = entries[line].speeds
         result.singleSpeeds = single.speeds
         result.isTuned = !lines[line].hasGivenStep
-        result.toleratedDelay = single.tolerated
+        result.toleratedDelay = lines[line].longestDelay > 0 ? single.tolerated : nil
         result.omission = result.own == nil ? entries[line].omission ?? reason : nil
         return result
     }
@@ -82,23 +83,26 @@ final class Race {
         for round in 0..<rounds {
             for index in entrants where entries[index].speeds.count == round && (round == 0 || !lines[index].isModelled)
             {
-                let rows = search.rows[index]
                 if lines[index].isModelled, let known = search.trials.progress(of: index).rowsPerSecond {
                     entries[index].speeds = [known]
                     continue
                 }
                 try unlessOut(index) {
-                    var limit: Double? {
-                        let least = ledger.secondsOfTraining(index, rows: 64 * lines[index].fewestRows)
-                        let usual = min(0.1, ledger.budget / Double(60 * entrants.count))
-                        return lines[index].isModelled ? nil : max(least, usual)
-                    }
-                    try ledger.allow(min(ledger.secondsOfRun(index, rows: rows), limit ?? .infinity))
-                    let timed = try search.trials.time(index, rows: rows, seconds: limit)
-                    if timed.seconds > 0 { entries[index].speeds.append(timed.rows / timed.seconds) }
+                    try ledger.allow(ledger.secondsOfRun(index, rows: timedRows(of: index)))
+                    let timed = timedRows(of: index)
+                    let seconds = timed < search.rows[index] ? ledger.secondsOfTraining(index, rows: timed) : nil
+                    let end = try search.trials.time(index, rows: timed, seconds: seconds)
+                    if end.seconds > 0 { entries[index].speeds.append(end.rows / end.seconds) }
                 }
             }
         }
+    }
+
+    private func timedRows(of index: Int) -> Double {
+        if lines[index].isModelled { return search.rows[index] }
+        let seconds = min(Self.secondsOfTiming, search.ledger.budget / Double(60 * entrants.count))
+        let rows = seconds / search.ledger.secondsOfTraining(index, rows: 1)
+        return min(search.rows[index], max(rows, 64 * lines[index].fewestRows))
     }
 
     /// The speed in the first rounds. Later ones depend on the budget, so they must not steer a search.
@@ -163,11 +167,9 @@ final class Race {
             return (rung.reaches ? next.rows >= line.fewestRows : mayLengthen) ? next : nil
         }
         if last.reaches || !isFirst { keep(last, crossing) }
-        if isFirst {
-            entries[index].plannedSeeds =
-                last.missesWithAllSeeds ? seeds : search.plannedSeeds(of: index, rows: last.best.rows)
-            entries[index].firstRows = last.reaches ? entries[index].rows?.meanRows : nil
-        }
+        if isFirst && last.reaches { entries[index].firstRows = entries[index].rows?.meanRows }
+        let planned = last.missesWithAllSeeds ? seeds : search.plannedSeeds(of: index, rows: last.best.rows)
+        entries[index].plannedSeeds = max(seeds, planned)
         entries[index].placeOfRows = last.best
         if entries[index].rows == nil && entries[index].plannedSeeds == seeds {
             throw Target.Missing(description: "most of its trials missed the target")
@@ -198,12 +200,15 @@ final class Race {
         // With a longer delay, much of the trial would not see it.
         let longest = min(line.longestDelay, UInt64(rows / line.fewestRows / 2))
         guard longest >= 2 else { return }
-        let guess = UInt64(exp2(log2(max(1, Double(longest) / 32)).rounded(.down)))
-        var start = entries[index].placeOfDelay ?? LossTable.Place(rows: rows, stepSize: own.stepSize / 4, tau: guess)
+        // The tolerated tau grows about like the square root of the updates.
+        let guess = UInt64(exp2((log2(Double(longest)) / 2).rounded()))
+        var start = entries[index].placeOfDelay ?? LossTable.Place(rows: rows, stepSize: own.stepSize / 2, tau: guess)
         start.rows = rows
         try unlessOut(index) {
             let seeds = min(seeds, entries[index].plannedSeeds)
-            let (last, crossing) = try target.enclose(for: index, from: start, seeds: seeds, search) { rung in
+            let fresh = LossTable.Place(rows: rows, stepSize: start.stepSize)
+            let eased = target.eased(for: try target.rung(of: index, near: fresh, seeds: seeds, search))
+            let (last, crossing) = try eased.enclose(for: index, from: start, seeds: seeds, search) { rung in
                 var next = rung.best
                 next.tau = next.tau.map { rung.reaches ? 2 * $0 : $0 / 2 }
                 return (1...longest).contains(next.tau ?? 0) ? next : nil

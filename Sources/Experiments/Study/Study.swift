@@ -2,7 +2,6 @@
 
 import Measurement
 import Platform
-import Training
 
 /// The owner of a study. All training goes through `StudyTrials`, and all time through the `Ledger`.
 final class Study {
@@ -21,7 +20,7 @@ final class Study {
     private var savedAt = 0.0
 
     /// Times the lines briefly, and chooses the lengths of their runs.
-    init(_ lines: [StudyLine], _ trials: any StudyTrials, budget: Double, on clock: @escaping Deadline.Clock) {
+    init(_ lines: [StudyLine], _ trials: any StudyTrials, budget: Double, on clock: @escaping BudgetClock) {
         self.lines = lines
         self.trials = trials
         ledger = Ledger(budget: budget, for: lines, trials, on: clock)
@@ -49,7 +48,7 @@ final class Study {
         try ledger.stage(share: 1) {
             try attempt { try race.time(rounds: LossSearch.fewestSeeds) }
             try makeSearches(seeds: [LossSearch.fewestSeeds, 8, 32], ofDelays: [LossSearch.fewestSeeds, 8])
-            try attempt { try race.time(rounds: 8) }
+            try attempt { try race.time(rounds: 6) }
             if ledger.hasRefused { lacking.append("trials") }
 
             try makePairs(upTo: 2, areGiven: false)

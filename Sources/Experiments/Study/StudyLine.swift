@@ -92,7 +92,7 @@ protocol StudyTrials: AnyObject {
 
     /// Makes complete runs. With `delays`, one thread replays them. A loss that is not finite has diverged.
     func make(_ trials: [Trial], of line: Int, delays: [[UInt64]]?) throws -> [(rows: Double, loss: Double)]
-    /// Trains as the long runs do, for at most `rows` and `seconds`. The returned seconds are on the line's clock.
+    /// Trains as the long runs do, on about `rows`. These are expected to take `seconds`, if that is known.
     func time(_ line: Int, rows: Double, seconds: Double?) throws -> (
         rows: Double, seconds: Double, delays: [[UInt64]]?
     )

@@ -19,6 +19,7 @@ struct Target {
     private let start: Double
     /// The distance from the target to a loss slightly below the best.
     private let scale: Double
+    private var allowedGap = 0.0
 
     /// `singles` are the lines of one worker that set the target.
     init(of singles: [Int], _ search: LossSearch) throws {
@@ -50,15 +51,27 @@ struct Target {
 
     /// The logarithm of the distance to a loss slightly below the best, which is 0 at the target. This distance falls
     /// about like a power of the rows. A trial that has diverged counts as one that has learnt nothing.
-    private func gap(of loss: Double) -> Double { log(max(0.1, 1 + (min(loss, start) - record.loss) / scale)) }
+    private func gap(of loss: Double) -> Double {
+        log(max(0.1, 1 + (min(loss, start) - record.loss) / scale)) - allowedGap
+    }
+
+    /// The target for delayed trials, if `fresh` has twice the rows needed and no delays. Doubling the rows lowers the
+    /// gap by at least 0.25. If `fresh` shows less, its seeds are unlucky, and the delayed trials share that luck.
+    func eased(for fresh: Rung) -> Target {
+        var eased = self
+        eased.allowedGap = max(0, fresh.gap + 0.25)
+        return eased
+    }
 
     /// The trials of one length and delay, at their best step size and its neighbours.
     struct Rung {
         let best: LossTable.Place
         let side: TargetCrossing.Side
-        let reaches: Bool
+        /// The lowest median.
+        let gap: Double
         let hasLearnt: Bool
 
+        var reaches: Bool { gap <= 0 }
         var missesWithAllSeeds: Bool { side.gaps.joined().allSatisfy { $0 > 0 } }
     }
 
@@ -68,7 +81,7 @@ struct Target {
         let lowest = gaps.compactMap(\.midpointMedian).min() ?? 0
         let used = search[line][places[0]].usedRows
         let position = place.tau.map { Double($0) } ?? (used > 0 ? used : place.rows)
-        return Rung(best: places[0], side: (position, gaps), reaches: lowest <= 0, hasLearnt: lowest < gap(of: start))
+        return Rung(best: places[0], side: (position, gaps), gap: lowest, hasLearnt: lowest < gap(of: start))
     }
 
     /// Moves from rung to rung, until one misses the target and its neighbour reaches it. `next` returns a harder place

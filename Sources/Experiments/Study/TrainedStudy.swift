@@ -115,9 +115,12 @@ final class TrainedStudy: StudyTrials {
     func time(_ line: Int, rows: Double, seconds: Double?) throws -> (
         rows: Double, seconds: Double, delays: [[UInt64]]?
     ) {
-        let own = Contestant(try run(of: line))
-        var options = own.timed(rows: rows)
-        options.maxSeconds = seconds
+        let run = try run(of: line)
+        let own = Contestant(run)
+        // In shared memory, the planned length decides how tau is recorded. Ranks would be slowed by a time limit.
+        let limit = run.needs.isInPlace ? seconds : nil
+        var options = own.timed(rows: limit == nil ? rows : run.usualRows)
+        options.maxSeconds = limit
         let result = try Stage.controls.time { try train([options], own, evaluating: [])[0] }
         return (result.rows, result.seconds, result.delays)
     }

@@ -2,7 +2,7 @@
 // for it.
 
 public import DataRows
-internal import Experiments
+package import Experiments
 internal import Measurement
 internal import Messaging
 public import Platform
@@ -52,7 +52,7 @@ public struct StalenessRequest: Sendable {
     /// The options of the command that makes the same study, for the record.
     var commandOptions: [String: String]?
     /// See `VariantRequest.now`.
-    package var now = Deadline.realClock
+    package var now: BudgetClock = realClock
     package var freeBytes: @Sendable () -> Int? = { availableMemoryBytes() }
 
     public init(_ data: DataPlan) { self.data = data }

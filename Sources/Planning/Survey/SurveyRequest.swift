@@ -1,6 +1,7 @@
 // Runs the survey of a machine, for a Swift program and for `relaxed survey`. The caller's thread waits for it.
 
 import Benchmarks
+package import Experiments
 package import Measurement
 import Messaging
 import Platform
@@ -27,7 +28,7 @@ public struct SurveyRequest: Sendable {
     /// The names of the options that take no value.
     package var flags: Set<String> = []
     /// See `VariantRequest.now`.
-    package var now = Deadline.realClock
+    package var now: BudgetClock = realClock
 
     /// The share of the budget that is left for the record and the page.
     private static let reserve = 0.15

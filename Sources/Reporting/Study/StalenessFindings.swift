@@ -30,7 +30,7 @@ package struct StalenessFindings {
     /// All findings.
     package var sentences: [String] { bestSteps.map(\.text) + prices.map(\.text) + explanations + onRaces }
 
-    private var onRaces: [String] { races.map(\.text) + omissions }
+    var onRaces: [String] { races.map(\.text) + omissions }
 
     /// The answer to the study's question. It gives each algorithm's price only at its largest N, because the table has
     /// the others. A list of step sizes is summed up by the best ones.
@@ -44,6 +44,9 @@ package struct StalenessFindings {
         return races.suffix(isShortest ? 1 : races.count).map(\.text) + omissions + steps.map(\.text)
             + [highest?.brief].compactMap(\.self)
     }
+
+    /// Whether all prices are known to be below 1 percent.
+    var arePricesSmall: Bool { largestPrices.allSatisfy { $0.series.price?.ratio.interval?.upperBound ?? 2 < 1.01 } }
 
     private var largestPrices: [PriceVerdict] {
         let summedUp = Set(bestSteps.flatMap(\.series).map(\.name))

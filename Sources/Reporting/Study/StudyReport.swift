@@ -101,8 +101,12 @@ package struct StudyReport {
             return histograms[2] + answers[lineCount(answers[0]) <= 20 ? 0 : 1]
         }
         let whole = histograms.map { $0 + answers[0] }
-        let choices = whole.reversed().prefix(1) + answers.dropFirst().map { histograms[2] + $0 } + answers
-        return whole.first { lineCount($0) <= wantedRoom } ?? choices.first { lineCount($0) <= room } ?? answers[1]
+        let last = findings.races.count == 1 ? Self.text(findings.races.map(\.text)) : answers[1]
+        // The default study gives up a small price first, and then its histogram.
+        let small = (findings.arePricesSmall ? [histograms[2] + Self.text(findings.onRaces)] : []) + [answers[0], last]
+        let wanted = whole + (rivals.count == 1 && wantedRoom < room ? small : [])
+        let choices = [whole[2], histograms[2] + answers[1]] + answers
+        return wanted.first { lineCount($0) <= wantedRoom } ?? choices.first { lineCount($0) <= room } ?? last
     }
 
     /// The trials at the target, the prices, the distributions, the percentiles of tau, the control runs and all findings.

@@ -41,7 +41,7 @@ struct StudyTable {
 
     private var ofDelays: [Column] {
         [
-            Column(header: "mean tau", meaning: "updates that a gradient missed") { one in
+            Column(header: "mean tau", meaning: "missed updates") { one in
                 one.meanTau.map { Quantity.short($0.value, error: $0.standardError ?? 0) }
             },
             Column(header: "p99", isOptional: true) { $0.p99Tau.map { Quantity.grouped($0) } },
@@ -74,7 +74,7 @@ struct StudyTable {
             Column(header: "rows needed", meaning: "to reach \(target), relative to \(single)\(method)") {
                 cell($0, $0.arrival?.rowsNeeded, bound: "> ")
             },
-            Column(header: "sooner", meaning: "its time divided by this line's") {
+            Column(header: "sooner", meaning: "its time over this line's") {
                 cell($0, $0.arrival?.sooner, bound: "< ")
             },
         ]

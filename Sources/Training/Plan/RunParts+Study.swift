@@ -105,7 +105,7 @@ extension RunPlan {
 }
 
 extension TrainingOptions {
-    /// The same algorithm with the private copies that are estimated to be the fastest for the workers of `placement`.
+    /// The same algorithm with the most promising private copies for the workers of `placement`.
     /// Nil unless these workers share one model, and could have copies of it.
     package func algorithmWithCopies(of problem: any MinibatchProblem, on placement: Placement) -> Algorithm? {
         let plan = try? RunParts.check(problem, workers: placement.workers.count, self)

@@ -37,13 +37,17 @@ struct LinearReplay {
 
     /// The final model; nil if a gradient was not finite. Throws `CancellationError` if a stop is requested.
     func parameters(stop: StopRequest) throws -> [Float]? {
+        var order = QuickShuffle(count: problem.rowCount, seed: run.options.seed)
+        return try parameters(stop: stop) { order.next() }
+    }
+
+    @inline(__always) func parameters(stop: StopRequest, nextRow: () -> Int) throws -> [Float]? {
         let x = try Vector(count: problem.parameterCount)
         x.begin(at: try run.startParameters())
         let slots = 1 + min(law.largest, steps) + Self.lookAhead
         let rows = try LinearRowGradients(problem, x: x, slots: slots)
-        let sampler = try run.sampler(nil, worker: 0)
         let delays = (0..<min(steps, Self.drawnDelays)).map { law.delay(UInt64($0), seed: run.options.seed) }
-        var announced = (0..<Self.lookAhead).map { _ in sampler.nextRow() }
+        var announced = (0..<Self.lookAhead).map { _ in nextRow() }
         let fall = firstStep / Double(steps)
         var pending = PendingSteps(count: slots)
         var chosen = 0
@@ -51,7 +55,7 @@ struct LinearReplay {
             while chosen < min(steps, t + slots) {
                 let place = chosen % Self.lookAhead
                 rows.put(announced[place], into: pending.last)
-                announced[place] = sampler.nextRow()
+                announced[place] = nextRow()
                 rows.announce(announced[place])
                 pending.add(delay: min(chosen, delays[chosen % Self.drawnDelays]))
                 chosen += 1
@@ -64,5 +68,28 @@ struct LinearReplay {
             if t.isMultiple(of: Self.stepsPerStopCheck) && stop.isRequested { throw CancellationError() }
         }
         return x.elements
+    }
+}
+
+/// Takes each row once in each epoch, and shuffles only as far as it is asked. The usual shuffle would take a third of a
+/// replay's time.
+struct QuickShuffle {
+    private var rows: [UInt32]
+    private var taken = 0
+    private var state: UInt64
+
+    init(count: Int, seed: UInt64) {
+        var stream = RandomStream(seed: seed, for: .rowOrder, rank: 0, step: 0)
+        rows = Array(0..<UInt32(count))
+        state = stream.next()
+    }
+
+    @inline(__always) mutating func next() -> Int {
+        if taken == rows.count { taken = 0 }
+        // Knuth's linear congruential generator. The product uses its high bits, which are the good ones.
+        state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
+        rows.swapAt(taken, taken + Int(state.multipliedFullWidth(by: UInt64(rows.count - taken)).high))
+        taken += 1
+        return Int(rows[taken - 1])
     }
 }

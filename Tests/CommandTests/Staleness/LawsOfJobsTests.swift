@@ -24,18 +24,8 @@ import Training
         request.epochs = 2
         request.options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 8e-8))
         request.options.clock.computeSeconds = 1e-3
+        request.now = steppingClock(by: 1e-3)
         return request
-    }
-
-    /// A clock that advances by `seconds` whenever it is read.
-    private func clock(advancing seconds: Double) -> Deadline.Clock {
-        let now = Locked(0.0)
-        return {
-            now.withLock {
-                $0 += seconds
-                return $0
-            }
-        }
     }
 
     // MARK: Front ends
@@ -94,10 +84,10 @@ import Training
     }
 
     /// The clock requests the stop, so each case stops at another place of the study.
-    @Test(arguments: [3, 10, 30, 100]) func `a study that is stopped says so in each output`(readings: Int) throws {
+    @Test(arguments: [3, 30, 100, 300]) func `a study that is stopped says so in each output`(readings: Int) throws {
         var request = try request("asgd,gradient-aggregation")
         let stop = StopRequest()
-        let ticks = clock(advancing: 1e-6)
+        let ticks = steppingClock(by: 1e-6)
         request.now = {
             let now = ticks()
             if now > 1e-6 * Double(readings) { stop.request() }
@@ -105,8 +95,31 @@ import Training
         }
         let study = try request.run(stop: stop)
         try #require(stop.isRequested)
-        #expect("\(study)".contains(study.records.isEmpty ? "nothing was run" : "interrupted"), "\(study)")
+        #expect("\(study)".contains("interrupted") && !study.records.isEmpty, "\(study)")
         #expect(study.records.allSatisfy { $0.unfinished?.contains("interrupted") == true })
+    }
+
+    @Test(arguments: [30, 90, 150, 250]) func `a stopped study that is resumed ends like an undisturbed one`(
+        readings: Int
+    ) throws {
+        var request = try request("asgd")
+        request.pairs = 3
+        let whole = try request.run()
+        let stop = StopRequest()
+        let ticks = steppingClock(by: 1e-3)
+        request.now = {
+            let now = ticks()
+            if now > 1e-3 * Double(readings) { stop.request() }
+            return now
+        }
+        try request.run(stop: stop).write(to: workspace.folder.path + "/record")
+        try #require(stop.isRequested)
+        let outcome = try workspace.relaxed(
+            "staleness data --algorithm asgd --workers 1,4 --epochs 2 --pairs 3 \(virtual) --json record --resume")
+        try #require(outcome.code == 0, "\(outcome.errors)")
+        let resumed = try RunRecords.runs(in: workspace.folder.path + "/record")
+        #expect(resumed.map(\.race) == whole.records.map(\.race) && resumed.map(\.pairs) == whole.records.map(\.pairs))
+        #expect(resumed.map(\.lossTables) == whole.records.map(\.lossTables) && !outcome.output.contains("interrupted"))
     }
 
     @Test func `a complete study lacks nothing`() throws {
@@ -122,10 +135,8 @@ import Training
         process.standardError = FileHandle.nullDevice
         try process.runUntilItWorks(then: signal)
         #expect(process.terminationStatus != 0)
-        // A signal during the planning leaves no run, and so no record.
-        guard try workspace.files().contains("record") else { return }
         let runs = try StoredRun.all(in: workspace.text("record"))
-        #expect(runs.allSatisfy { $0.text("unfinished").contains("of 4 runs are missing") })
+        #expect(runs.count == 1 && runs[0].text("unfinished").contains("3 of 4 runs are missing"))
     }
 
     // MARK: Budgets
@@ -134,9 +145,9 @@ import Training
     @Test(arguments: ["asgd", "gradient-aggregation"])
     func `a virtual study drops searches and repeats for its budget, but changes no run`(algorithm: String) throws {
         var request = try request(algorithm)
-        request.now = clock(advancing: 1e-9)
+        request.now = steppingClock(by: 1e-9)
         let whole = try request.run()
-        request.now = clock(advancing: 20)
+        request.now = steppingClock(by: 20)
         let hurried = try request.run()
         #expect(hurried.records.map { $0.points.map(\.loss) } == whole.records.map { $0.points.map(\.loss) })
         #expect(whole.rows[1].sooner != nil && hurried.rows[1].sooner == nil)
@@ -148,7 +159,7 @@ import Training
         var request = try request("asgd")
         request.pairs = 2
         request.budgetSeconds = 1e-4
-        request.now = clock(advancing: 1)
+        request.now = steppingClock(by: 1)
         var notes: [String] = []
         _ = try StalenessRequest.run([request]) { notes = $0 }
         #expect(notes.contains { $0.contains("longer than its --budget") }, "\(notes)")

@@ -4,7 +4,10 @@ import Testing
 
 /// Tests the rows that N workers need, and how much sooner they arrive.
 @Suite struct SoonerTests {
-    private struct File: Decodable { let study: [StudyRow] }
+    private struct File: Decodable {
+        let study: [StudyRow]
+        let rivals: [StudyRow]?
+    }
 
     private let workspace = try! Workspace()
     private let virtual = "--clock virtual --compute 1ms --latency 0 --bandwidth 100000Gbps --budget 1000s"
@@ -58,7 +61,7 @@ import Testing
     @Test func `a search without time gives no verdict`() throws {
         let line = "data --algorithm asgd --workers 1,8 --epochs 1"
         let (text, rows) = try study(line, clock: "--clock virtual --compute 1ms --budget 1ms")
-        #expect(rows[1].sooner == nil && text.contains("--budget left no time") && !text.contains("do not pay"))
+        #expect(rows[1].sooner == nil && text.contains("--budget left no time") && !text.contains("first"))
     }
 
     @Test func `all algorithms of a table have one baseline and one target`() throws {
@@ -100,10 +103,58 @@ import Testing
     @Test func `the tolerated tau is where the rows needed double`() throws {
         let first = try study("data --algorithm asgd --workers 1,2 --epochs 4 --pairs 2")
         let tau = try #require(first.rows[0].toleratedTau)
-        #expect(first.text.contains("Simulated delays"))
+        #expect(first.text.contains("At batch size 1, simulated delays") && !first.text.contains("has that tau"))
         let counts = [Int(tau / 3), Int(3 * tau)].map { "\($0 + 1)" }.joined(separator: ",")
         let rows = try study("data --algorithm asgd --workers \(counts) --epochs 4 --pairs 2").rows
         #expect(try #require(rows[0].rowsNeeded) < 2 && #require(rows[1].rowsNeeded ?? rows[1].rowsNeededAtLeast) > 2)
+    }
+
+    @Test func `each batch size has its own tolerated tau`() throws {
+        let (text, rows) = try study("data --algorithm asgd --workers 1,32 --batch-size 1,8 --epochs 4 --pairs 1")
+        let taus = try [1, 3].map { try #require(rows[$0].toleratedTau) }
+        #expect(taus[0] > 3 * taus[1])
+        let best = rows[1].sooner ?? 0 > rows[3].sooner ?? 0 ? 1 : 8
+        #expect(text.contains("At batch size \(best), simulated delays"), "\(text)")
+    }
+
+    @Test func `the test rows judge, and train repeats what the details give`() throws {
+        try workspace.write("test", sampleRows(300))
+        let (text, rows) = try study("data --test test --algorithm asgd --workers 1,16 --pairs 1 --details")
+        let target = try #require(rows[0].targetLoss)
+        for (row, run) in zip(rows, try runs()) {
+            let length = Int(try #require(row.rowsToTarget).rounded())
+            let step = try #require(run["race.own.stepSize", as: Double.self])
+            #expect(
+                row.targetRows == "test"
+                    && text.contains(
+                        " \(row.workers) \(Quantity.grouped(length)) \(Quantity.shortest(step, digits: 4)) ")
+            )
+            let medians = try [length / 3, 3 * length].map { rows in
+                let line =
+                    "train data --test test --algorithm asgd --workers \(row.workers) --steps \(rows / row.workers)"
+                return try workspace.runs(
+                    "\(line) --step-size \(step)*linear --order shuffled --seeds 5 "
+                        + virtual.replacing("--budget 1000s", with: "")
+                ).compactMap { $0.lastPoint["loss"] as? Double }.sorted()[2]
+            }
+            #expect(medians[0] > target && medians[1] < target)
+        }
+    }
+
+    @Test func `a rival has a line, unless the algorithms are named`() throws {
+        let (text, rows) = try study("data --workers 1,2,4 --epochs 1 --batch-size 2 --pairs 1")
+        let rival = try #require(try decode(File.self, workspace.text("record")).rivals?.first)
+        #expect(try rows.map(\.algorithm) == ["asgd", "asgd", "asgd"] && runs().count == 3)
+        #expect(rival.workers == 4 && abs((rival.speedUp ?? 0) - 4) < 0.01 && rival.sooner != nil)
+        #expect(rival.meanTau == nil && rival.loss == nil && text.contains("rival: gradient-aggregation, batch size 2"))
+        #expect(try !study("data --algorithm asgd --workers 1,4 --epochs 1 --pairs 1").text.contains("rival"))
+    }
+
+    @Test(arguments: [("", 32), ("--step-size 0.1", 1), ("--batch-size 4", 4)])
+    func `a dense network takes minibatches by default`(options: String, size: Int) throws {
+        try workspace.write("table.csv", tableRows(128))
+        _ = try study("table.csv --label price --hidden 4 --workers 1 --epochs 1 \(options)", clock: "")
+        #expect(try runs().map { $0["settings.batchSize"] } == [size, size])
     }
 
     /// This network is so slow that nearly all workers wait, and tau stays small.
@@ -136,7 +187,7 @@ import Testing
     @Test func `a study of an old version resumes with its own defaults`() throws {
         let line = "data --algorithm asgd --workers 1,2 --epochs 1 --pairs 2"
         _ = try study("\(line) --step-size auto")
-        let old = try workspace.text("record").replacing(#/"version" ?: "0\.7\.0"/#, with: #""version": "0.6.0""#)
+        let old = try workspace.text("record").replacing(#/"version" ?: "0\.8\.0"/#, with: #""version": "0.6.0""#)
         try workspace.write("old", old)
         let losses = try runs().map { $0.lastPoint["loss"] as? Double }
         _ = try study("\(line) --defaults-of old")

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// How `--budget` shortens a study. No machine can make these runs within a millisecond.
+/// How `--budget` shortens a study. The tests' clock advances by a millisecond whenever it is read.
 @Suite struct StalenessBudgetTests {
     private let workspace = try! Workspace()
     private let study = "staleness data --algorithm asgd --workers 1,2 --step-size 0.1"
@@ -10,16 +10,26 @@ import Testing
 
     @Test func `a small budget shortens the default length, and says so`() throws {
         let outcome = try workspace.relaxed("\(study) --budget 1ms --json record")
-        #expect(outcome.errors.contains("to fit --budget, each run trains for at most"))
+        #expect(outcome.errors.contains("to fit --budget, runs of asgd are shortened"))
         #expect(try StoredRun.all(in: workspace.text("record")).map { $0["settings.epochs"] } == [1, 1])
     }
 
-    @Test func `runs that cannot make a whole epoch train on equally many rows`() throws {
+    @Test(arguments: ["asgd", "hogwild", "local-sgd", "dsgd"]) func `a line is as long as its heading says`(
+        algorithm: String
+    ) throws {
         try workspace.write("data", sampleRows(8_192))
-        let line = "staleness data --workers 1,2 --step-size 0.1 --budget 1ms --json record"
-        #expect(try workspace.relaxed(line).output.ranges(of: "1/4 of an epoch").count == 2)
-        let samples = try StoredRun.all(in: workspace.text("record")).map { $0["samples"] ?? 0 }
-        #expect(samples.count == 4 && samples.allSatisfy { (2_048...2_052).contains($0) }, "\(samples)")
+        let line = "staleness data --algorithm \(algorithm) --workers 1,2 --step-size 0.1 --budget 1ms --json record"
+        let text = try workspace.relaxed(line).output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        let parts = text.matches(of: #/cut to 1/(\d+) of an epoch/#).compactMap { Int($0.1) }
+        let runs = try StoredRun.all(in: workspace.text("record"))
+        try #require(parts.count == 2 && text.contains("from N = 2"), "\(text)")
+        #expect(zip(runs, parts).allSatisfy { (0...4).contains(($0["samples"] ?? 0) - 8_192 / $1) })
+        #expect(runs[1]["speedUp.inRowsPerSecond", as: Double.self] != nil && !text.contains("price"))
+    }
+
+    @Test func `a line without time to tune is compared with nothing`() throws {
+        let outcome = try workspace.relaxed("staleness data --algorithm asgd --workers 1,2 --epochs 1 --budget 1ms")
+        #expect(outcome.output.ranges(of: "untuned").count == 2 && !outcome.output.contains("price"))
     }
 
     @Test func `the user's epochs and pairs are not shortened`() throws {
@@ -28,24 +38,15 @@ import Testing
         #expect((runs[1].json["pairs"] as? [Any])?.count == 3)
     }
 
-    /// If the machine pauses during the timing trial, the study announces a long time, in which all pairs may fit.
-    @Test func `fewer pairs are announced`() throws {
-        let (short, long) = (try pairs(within: "1ms"), try pairs(within: "100000s"))
-        #expect(long.count > 2 && !long.areAnnounced && short.areAnnounced == (short.count < long.count))
-    }
-
-    private func pairs(within budget: String) throws -> (count: Int, areAnnounced: Bool) {
-        let outcome = try workspace.relaxed("\(study) --budget \(budget) --epochs 1 --json record")
-        let pairs = try #require(try StoredRun.all(in: workspace.text("record"))[1].json["pairs"] as? [Any])
-        return (pairs.count, outcome.errors.contains("--budget left time for fewer repeats than planned"))
-    }
-
-    @Test func `a resumed study says that it makes no more pairs`() throws {
-        let line = "\(study) --epochs 1 --json record"
-        _ = try workspace.relaxed("\(line) --pairs 2")
-        let note = "resumed runs keep their repeats"
-        #expect(try !workspace.relaxed("\(line) --pairs 2 --resume").errors.contains(note))
-        #expect(try workspace.relaxed("\(line) --pairs 3 --resume").errors.contains(note))
+    @Test func `missing repeats are announced, and a resumed study adds them`() throws {
+        for (options, count) in [("--budget 1ms", 0), ("--pairs 2", 2), ("", 8)] {
+            let outcome = try workspace.relaxed("\(study) \(options) --epochs 1 --json record --resume")
+            let run = try StoredRun.all(in: workspace.text("record"))[1]
+            #expect(((run.json["pairs"] as? [Any])?.count ?? 0) == count)
+            for text in [outcome.errors, try workspace.text("record")] {
+                #expect(text.contains("--budget left time for fewer trials and repeats than planned") == (count == 0))
+            }
+        }
     }
 
     @Test func `a resumed study keeps its length`() throws {

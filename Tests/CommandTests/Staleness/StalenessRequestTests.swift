@@ -17,6 +17,7 @@ struct StalenessRequestTests {
         var request = StalenessRequest(DataPlan(path: workspace.folder.path + "/rows"))
         request.algorithms = try Algorithm.list(parsing: "asgd")
         (request.workers, request.epochs, request.pairs, request.stepSize) = ([2, 1], 2, 2, StepSize(0.1))
+        request.now = steppingClock(by: 1e-3)
         let study = try request.run()
         let line = "staleness rows --algorithm asgd --workers 1 --epochs 2 --step-size 0.1 --json -"
         let alone = try decode(RecordList.self, workspace.relaxed(line).output).runs[0]
@@ -56,6 +57,7 @@ struct StalenessRequestTests {
         request.epochs = 1
         request.pairs = 2
         request.stepSize = StepSize(1)
+        request.now = steppingClock(by: 1e-3)
         let found = try request.run().rows
         #expect(found.map(\.repeats) == [2, 2] && found.allSatisfy { abs($0.stalenessCostPercent ?? 1) < 1e-4 })
         #expect(try abs(#require(found[1].pricePercent)) < 1e-4 && #require(found[1].loss) < 0.5)

@@ -106,42 +106,6 @@ import Testing
     }
 
     @Test(arguments: [
-        (
-            [1.9, 2, 2.1], [9.9, 10, 10.1],
-            "X has 2.00 ± 0.06 times the rows per second, but it ends at loss 10.00 ± 0.06 against 1.000."
-        ),
-        (
-            [1.9, 2, 2.1], [1.02, 1.02, 1.02],
-            "X has 2.00 ± 0.06 times the rows per second, but it ends at loss 1.02 against 1.000."
-        ),
-        (
-            [1.9, 2, 2.1], [],
-            "X has 2.00 ± 0.06 times the rows per second, but its trials were too short to compare the loss."
-        ),
-        ([0.5, 2, 8], [1, 1, 1], "X has 2 ± 2 times the rows per second, but that is undecided."),
-        ([0.75, 0.76, 0.77], [1, 1, 1], "X has 0.760 ± 0.006 times the rows per second, but that is undecided."),
-    ]) func `a remedy must be clearly faster than its control, and reach its loss`(
-        gains: [Double], losses: [Double], text: String
-    ) throws {
-        let run = try hogwild([[10, 10, 10, 100]]) { $0.remedy = remedy(gains, losses: losses.isEmpty ? nil : losses) }
-        let findings = StalenessFindings([run])
-        #expect(findings.answer.isEmpty)
-        #expect(findings.sentences[1] == "No remedy: " + text.replacing("X", with: "hogwild:layout=frequent"))
-    }
-
-    /// One worker takes 1.1 microseconds for an update, and the remedy makes a million in a second.
-    @Test func `a remedy has its speed over one worker`() throws {
-        let run = try hogwild([[1_100, 1_100, 1_100, 9_600]]) {
-            $0.remedy = remedy([2.3, 2.4, 2.5], losses: [1, 1.01, 1])
-        }
-        #expect(
-            StalenessFindings([run]).answer == [
-                "Remedy: hogwild:layout=frequent reaches the same loss 2.4 times sooner than hogwild at N = 4. "
-                    + "Its speed-up is 1.1."
-            ])
-    }
-
-    @Test(arguments: [
         (130.0, "80% sharing the model, 20% computing."),
         (500, "80% not explained by the controls, 16% sharing the model."),
     ])

@@ -17,9 +17,20 @@ import Testing
             $0.stepSize = StepSize(0.1, annealing: .linear())
             options = $0
         }.parameters
-        let replay = try #require(LinearReplay(RunPlan(problem: model.problem, workers: 1, options: options)))
-        let found = try #require(try replay.parameters(stop: StopRequest()))
+        let run = RunPlan(problem: model.problem, workers: 1, options: options)
+        let sampler = try run.sampler(nil, worker: 0)
+        let parameters = try LinearReplay(run)?.parameters(stop: StopRequest()) { sampler.nextRow() }
+        let found = try #require(parameters)
         #expect(found.count == expected.count && zip(found, expected).allSatisfy { abs($0 - $1) < 1e-5 })
         #expect(found.contains { abs($0) > 0.01 })
+    }
+
+    @Test func `each epoch has each row once, and all orders are equally likely`() {
+        var counts: [[Int]: Int] = [:]
+        for seed in 0..<UInt64(300) {
+            var order = QuickShuffle(count: 3, seed: seed)
+            for _ in 0..<4 { counts[(0..<3).map { _ in order.next() }, default: 0] += 1 }
+        }
+        #expect(counts.count == 6 && counts.allSatisfy { $0.sorted() == [0, 1, 2] && abs($1 - 200) < 50 })
     }
 }

@@ -77,7 +77,7 @@ import Testing
         var run = try trainingRun(problem, workers: 2, options).run().record
         // Claim a very long run, so that no pass of the study reaches its time limit, however busy the machine is.
         run.seconds = 1e6
-        let study = try StalenessStudy(problem, workers: 2, options, team: team(2), ranks: nil, stop: StopRequest())
+        let study = try RunExplainer(problem, workers: 2, options, team: team(2), ranks: nil, stop: StopRequest())
         var record = run
         var scope = StudyScope()
         scope.explainsRun = true

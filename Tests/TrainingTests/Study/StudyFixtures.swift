@@ -38,11 +38,10 @@ func studied(
     options.order = .shuffled
     options.stepSize = StepSize(0.1, decay: 0.5)
     options.needsStaleness = true
-    options.attached.appliedOrder = scope.pairCount == 0 ? nil : AppliedOrder()
     try change(&options)
     var record = try trainingRun(problem, workers: workers, options).run().record
     let ranks = try TrainingRun.rankCount(problem: problem, workers: workers, options: options)
-    try StalenessStudy(
+    try RunExplainer(
         problem, workers: workers, options, team: team(workers), ranks: ranks.map(team), stop: StopRequest()
     )
     .explain(&record, scope)

@@ -87,17 +87,6 @@ import Testing
         #expect(record.pairs.count == 8 && record.delaysOfRepeats.last == [9, 8 * (120 - 9)])
     }
 
-    @Test(arguments: [false, true]) func `a spent budget leaves two pairs, unless their number was given`(isGiven: Bool)
-        throws
-    {
-        var scope = StudyScope()
-        scope.pairCount = 5
-        scope.deadline = Deadline(in: 0)
-        scope.hasGivenPairs = isGiven
-        let record = try studied(PlainLinearModel(.logistic).problem, "delayed-sgd", workers: 1, scope) { _ in }
-        #expect(record.pairs.count == (isGiven ? 5 : 2))
-    }
-
     /// A gradient that the twin took from the wrong minibatch would change other weights than the run's.
     @Test(arguments: ["ringmaster-asgd:bound=3", "ssp:bound=1", "dc-asgd:lambda=1e-9"], [1, 2])
     func `the twins of remedies use the rows that their runs applied`(algorithm: String, batchSize: Int) throws {

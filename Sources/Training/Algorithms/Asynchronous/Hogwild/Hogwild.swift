@@ -132,12 +132,11 @@ extension Hogwild: GradientComparing, SharingOneModel {
         return remedies
     }
 
+    /// Replicas can be a little faster than copies of the frequent features, but they need more rows.
     func withCopies(for run: RunPlan, on placement: Placement) -> Algorithm? {
         guard let problem = run.capabilities.inPlace else { return nil }
         let estimate = LayoutEstimate(run, problem, CoreDistances(placement))
-        let promising = (estimate?.candidates(workers: run.workers) ?? []).filter { $0.layout != .shared }
-        let layouts = [
-            Shortlist.winner(promising)?.layout,
+        let layouts: [HogwildLayout?] = [
             estimate?.frequentFeatures(workers: run.workers) == nil ? nil : .frequent,
             LayoutEstimate.suitsReplicas(problem, workers: run.workers) ? .perCore : nil,
         ]

@@ -1,0 +1,133 @@
+import Glibc
+import Measurement
+import Testing
+
+@testable import Experiments
+
+/// A budget buys precision, and changes no comparison.
+@Suite struct LawOfBudgetsTests {
+    /// Checks that each value is right, and returns the names of the answers.
+    private func answers(of trials: ScriptedTrials, _ comment: Comment) throws -> Set<String> {
+        let record = trials.record
+        var names: Set<String> = []
+        for (index, line) in trials.script.enumerated() {
+            let length = try #require(record.lengths[index], comment)
+            if let step = record.steps[index] {
+                names.insert("loss \(index)")
+                #expect(step == ScriptedTrials.bestStep(rows: length, tau: line.tau), comment)
+            }
+            if record.pairs[index] != nil {
+                names.insert("price \(index)")
+                #expect(record.steps[index] != nil, comment)
+                #expect(record.baselineSteps[index] == ScriptedTrials.bestStep(rows: length, tau: 0), comment)
+            }
+            let race = try #require(record.races[index], comment)
+            #expect((race.own == nil) == (race.omission == RaceResult.noTime), comment)
+            guard let own = race.own, let target = race.target, let ofTarget = record.lengths[0] else { continue }
+            #expect(abs(target.loss - (0.05 + 0.95 * (0.2 + 800 / ofTarget))) < 1e-9, comment)
+            #expect((target.isShortened == true) == (ofTarget < 4 * ScriptedTrials.epochRows), comment)
+            #expect(own.seeds ?? 0 >= 3 && race.ownSpeeds?.count ?? 0 >= 3, comment)
+            let share = own.meanRows / ScriptedTrials.rows(to: target.loss, tau: line.tau)
+            // Interpolating is less exact if a short run has set the target.
+            let tolerance = target.isShortened == true ? 0.15 : 0.02
+            #expect(own.isLowerBound ? share < 1 : abs(share - 1) < tolerance, comment)
+            if !own.isLowerBound { names.insert("sooner \(index)") }
+            if let tolerated = race.toleratedDelay {
+                names.insert("tau \(index)")
+                #expect(abs(tolerated.tau / ScriptedTrials.toleratedTau - 1) < 3 * tolerance, comment)
+            }
+        }
+        return names
+    }
+
+    @Test(arguments: [2, 128]) func `each value is right or absent, and a larger budget loses none`(cores: Int) throws {
+        var found: [Set<String>] = []
+        for budget in (0...16).map({ pow(1_000, Double($0) / 16) }) {
+            let trials = ScriptedTrials(cores: cores)
+            let hasWarned = try trials.study(budget: budget)
+            #expect(hasWarned || trials.seconds <= 1.3 * budget, "\(budget)")
+            let names = try answers(of: trials, "\(budget) s")
+            #expect(found.last?.subtracting(names) ?? [] == [], "\(budget) s")
+            found.append(names)
+            if budget > 999 { #expect(trials.record.lacking.isEmpty && trials.seconds < 0.9 * budget) }
+        }
+        #expect(Set(found).count >= 4 && found.last?.count == (cores == 2 ? 12 : 20))
+    }
+
+    @Test(arguments: [2, 128], [20.0, 1e6]) func `a study can be stopped and resumed at every stage`(
+        cores: Int, budget: Double
+    )
+        throws
+    {
+        let whole = ScriptedTrials(cores: cores)
+        try whole.study(budget: budget)
+        let expected = try answers(of: whole, "undisturbed")
+        let calls = whole.calls
+        let stops = Set(calls.flatMap { [calls.firstIndex(of: $0), calls.lastIndex(of: $0)] }).compactMap(\.self)
+        #expect(Set(calls).count == (budget < 100 ? 5 : 7))
+        for stop in stops + [(calls.firstIndex(of: "run") ?? 0) - 5] {
+            let stopped = ScriptedTrials(cores: cores)
+            stopped.stoppingCall = stop + 1
+            try stopped.study(budget: budget)
+            let resumed = ScriptedTrials(cores: cores)
+            resumed.record = stopped.record
+            try resumed.study(budget: budget)
+            #expect(try answers(of: resumed, "\(calls[stop])").isSuperset(of: expected))
+            #expect(resumed.record.lengths == whole.record.lengths)
+            guard budget > 100 else { continue }
+            #expect(resumed.record == whole.record, "\(calls[stop])")
+            #expect(stopped.seconds + resumed.seconds < 1.05 * whole.seconds, "\(calls[stop])")
+        }
+    }
+
+    @Test func `a larger budget extends a study, and a smaller one keeps it`() throws {
+        let trials = ScriptedTrials(cores: 2)
+        try trials.study(budget: 20)
+        let first = trials.record
+        try trials.study(budget: 1e-9)
+        #expect(trials.record == first && first.lacking == ["trials", "repeats"])
+        try trials.study()
+        #expect(trials.record.lacking.isEmpty && trials.record.lengths == first.lengths)
+        let calls = trials.calls.count
+        try trials.study()
+        #expect(trials.calls.count == calls)
+    }
+
+    @Test func `the answer comes before the tolerated tau, more seeds and prices`() throws {
+        let trials = ScriptedTrials(cores: 2)
+        try trials.study()
+        let firsts = ["run", "timing", "tolerance", "more seeds", "pairs", "controls"].compactMap(
+            trials.calls.firstIndex)
+        #expect(firsts.count == 6 && firsts == firsts.sorted())
+        #expect(try #require(trials.calls.lastIndex(of: "trials")) < firsts[2])
+    }
+
+    @Test func `a slow line is cut alone`() throws {
+        let trials = ScriptedTrials(cores: 2)
+        try trials.study(budget: 30)
+        let epochs = (0..<4).map { (trials.record.lengths[$0] ?? 0) / ScriptedTrials.epochRows }
+        #expect(epochs[0] == 4 && epochs[1] == 4 && epochs[2] < 1 && epochs[3] < 1)
+        #expect(
+            trials.record.races[1]?.own?.isLowerBound == false && trials.record.races[1]?.target?.isShortened == nil)
+    }
+
+    @Test func `one pause of the machine shortens no line`() throws {
+        for call in 1...16 {
+            let trials = ScriptedTrials([[1, 2].map { .init(workers: $0, secondsPerRow: 1e-6) }])
+            trials.pausingCall = call
+            try trials.study(budget: 200)
+            #expect(
+                Set(trials.record.lengths.values) == [4 * ScriptedTrials.epochRows] && trials.record.lacking.isEmpty)
+        }
+    }
+
+    @Test(arguments: [false, true]) func `without time, only given pairs are made, and they are tuned`(areGiven: Bool)
+        throws
+    {
+        let trials = ScriptedTrials(cores: 2)
+        trials.lines[1].hasGivenPairs = areGiven
+        #expect(try trials.study(budget: 1e-3))
+        #expect(try answers(of: trials, "no time") == (areGiven ? ["loss 1", "price 1"] : []))
+        #expect(trials.record.pairs[1] == (areGiven ? 4 : nil))
+    }
+}

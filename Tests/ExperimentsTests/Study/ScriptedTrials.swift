@@ -1,0 +1,174 @@
+import Glibc
+import Measurement
+import Platform
+import TestSupport
+
+@testable import Experiments
+
+/// Trials whose losses follow a formula, and whose time passes only on their own clock.
+///
+/// A constant has the loss 1. At its best step size, a trial ends at 0.2 + 800 (1 + tau / 50) / rows. So delays of tau
+/// need 1 + tau / 50 times the rows, and the tolerated tau is 50.
+final class ScriptedTrials: StudyTrials {
+    struct Line {
+        var workers: Int
+        var secondsPerRow: Double
+        var passOverRows = 0.0
+        var tau: Double { Double(workers - 1) }
+    }
+
+    /// All that a record file would hold.
+    struct Record: Equatable {
+        var lengths: [Int: Double] = [:]
+        var steps: [Int: Double] = [:]
+        var pairs: [Int: Int] = [:]
+        var baselineSteps: [Int: Double] = [:]
+        var controls: Set<Int> = []
+        var races: [RaceResult?] = []
+        var tables: [LossTable] = []
+        var lacking: [String] = []
+    }
+
+    static let epochRows = 65_536.0
+    static let toleratedTau = 50.0
+
+    let script: [Line]
+    var lines: [StudyLine] = []
+    var record = Record()
+    /// Changes the loss of a trial.
+    var disturb: (_ loss: Double, Trial, _ line: Int) -> Double = { loss, _, _ in loss }
+    /// The call at which a stop is requested, and the one during which the machine pauses for a minute.
+    var stoppingCall = Int.max
+    var pausingCall = Int.max
+    /// The kind of each call so far.
+    private(set) var calls: [String] = []
+    private let clock = Locked(0.0)
+    private var rows: [Double] = []
+
+    /// Each algorithm has a line for each N. It begins with one worker.
+    init(_ algorithms: [[Line]], cores: Int = 2) {
+        script = algorithms.flatMap(\.self)
+        for own in algorithms {
+            let single = lines.count
+            for one in own {
+                var line = StudyLine(single: single, race: RunIdentity())
+                line.identity[.algorithm] = "\(lines.count)"
+                line.epochRows = Self.epochRows
+                line.fewestRows = Double(one.workers)
+                line.lengths = (0...6).map { (nil, 4 * Self.epochRows / exp2(Double($0))) }
+                line.isTuned = true
+                line.pairCount = one.workers > 1 ? 4 : 0
+                line.hasControls = one.workers == own.last?.workers
+                line.hasDelays = one.workers > 1
+                line.longestDelay = one.passOverRows == 0 ? 1 << 20 : 0
+                line.width = one.workers == 1 ? cores : 1
+                line.work.perTrial = 2e7
+                line.constantLoss = 1
+                lines.append(line)
+            }
+        }
+    }
+
+    /// A quick algorithm, and one that passes over its whole model in each step.
+    convenience init(cores: Int) {
+        let counts = cores == 2 ? [1, 2] : [1, 8, 32, 128]
+        let quick = counts.map { Line(workers: $0, secondsPerRow: 1e-6 / Double($0).squareRoot()) }
+        self.init([quick, [1, cores].map { Line(workers: $0, secondsPerRow: 4e-5, passOverRows: 39) }], cores: cores)
+    }
+
+    var seconds: Double { clock.withLock { $0 } }
+
+    /// Makes the study, or resumes that of `record`. Returns whether it has said that it would exceed the budget.
+    @discardableResult func study(budget: Double = 1e6) throws -> Bool {
+        for (line, rows) in record.lengths { lines[line].storedLength = (nil, rows) }
+        let study = Study(lines, self, budget: budget) { [clock] in clock.withLock { $0 } }
+        let hasWarned = study.secondsOverBudget != nil
+        rows = study.lengths.lengths.map(\.rows)
+        try study.make()
+        return hasWarned
+    }
+
+    static func bestStep(rows: Double, tau: Double) -> Double {
+        exp2(log2(4 / (rows * (1 + tau)).squareRoot()).rounded())
+    }
+
+    static func rows(to loss: Double, tau: Double) -> Double { 800 * (1 + tau / toleratedTau) / (loss - 0.2) }
+
+    /// A number between 0 and 1 that depends only on its arguments.
+    static func luck(_ numbers: Int...) -> Double {
+        var random = SplitMix(seed: numbers.reduce(0) { 1_000_003 &* $0 &+ UInt64($1) })
+        return Double.random(in: 0..<1, using: &random)
+    }
+
+    private func spend(_ kind: String, runs: Double, of line: Int, rows: Double) throws {
+        calls.append(kind)
+        if isStopped { throw CancellationError() }
+        let pause = calls.count == pausingCall ? 60.0 : 0
+        clock.withLock { $0 += pause + runs * (1e-4 + rows * script[line].secondsPerRow) }
+    }
+
+    // MARK: StudyTrials
+
+    var isStopped: Bool { calls.count >= stoppingCall }
+    var tables: [LossTable] { record.tables }
+    func stored(of line: Int) -> RaceResult? { record.races.isEmpty ? nil : record.races[line] }
+    func givenStep(of line: Int) -> Double { 0.03 }
+
+    func progress(of line: Int) -> LineProgress {
+        let hasRun = record.lengths[line] != nil
+        return LineProgress(
+            awaitsStep: !hasRun, isTuned: record.steps[line] != nil,
+            passOverRows: hasRun ? script[line].passOverRows : 0,
+            pairCount: hasRun ? record.pairs[line] ?? 0 : nil, lacksControls: hasRun && !record.controls.contains(line))
+    }
+
+    func make(_ trials: [Trial], of line: Int, delays: [[UInt64]]?) throws -> [(rows: Double, loss: Double)] {
+        let kind = delays != nil ? "tolerance" : trials.contains { $0.seed > 2 } ? "more seeds" : "trials"
+        let turns = (Double(trials.count) / Double(lines[line].width)).rounded(.up)
+        try spend(kind, runs: turns, of: line, rows: trials[0].place.rows)
+        let tau = delays.map { Double($0[0][0]) } ?? script[line].tau
+        return trials.map { trial in
+            let rows = trial.place.rows
+            let error = log2(trial.place.stepSize / Self.bestStep(rows: rows, tau: tau))
+            let loss = 0.2 + 800 * (1 + tau / Self.toleratedTau) / rows * (1 + 0.2 * error * error)
+            return (rows, disturb(error > 3 ? .infinity : loss, trial, line))
+        }
+    }
+
+    func time(_ line: Int, rows: Double, seconds: Double?) throws -> (
+        rows: Double, seconds: Double, delays: [[UInt64]]?
+    ) {
+        let pace = script[line].secondsPerRow
+        try spend("timing", runs: 1, of: line, rows: min(rows, (seconds ?? .infinity) / pace))
+        return (1, pace, nil)
+    }
+
+    func makeRuns(tunings: [Int: StepSizeTuning]) {
+        for line in lines.indices where record.lengths[line] == nil && lines[line].runCount > 0 {
+            guard (try? spend("run", runs: 1, of: line, rows: rows[line])) != nil else { return }
+            record.lengths[line] = rows[line]
+            record.steps[line] = tunings[line]?.stepSize
+        }
+    }
+
+    func makePairs(_ orders: [(line: Int, count: Int, stepSize: Double?)]) throws {
+        for (line, count, stepSize) in orders {
+            let added = Double(count - (record.pairs[line] ?? 0))
+            try spend("pairs", runs: added, of: line, rows: rows[line])
+            try spend("pairs", runs: 2 * added, of: lines[line].single, rows: rows[line])
+            record.pairs[line] = count
+            record.baselineSteps[line] = stepSize
+        }
+    }
+
+    func makeControls(of line: Int, seconds: Double) throws {
+        try spend("controls", runs: 3, of: line, rows: min(rows[line], Self.epochRows))
+        record.controls.insert(line)
+    }
+
+    func save(_ races: [RaceResult?], _ tables: [LossTable], lacking: [String]) {
+        record.races = races
+        record.tables = tables
+        record.lacking = lacking
+    }
+}

@@ -1,0 +1,104 @@
+import Glibc
+import Measurement
+import Testing
+
+@testable import Experiments
+
+/// The searches of a study, on trials with scripted luck.
+@Suite struct StudySearchTests {
+    private let trials = Self.twoLines()
+    private let longRows = 4 * ScriptedTrials.epochRows
+
+    private static func twoLines() -> ScriptedTrials {
+        ScriptedTrials([[1, 51].map { .init(workers: $0, secondsPerRow: 1e-6 / Double($0)) }])
+    }
+
+    private func rowsNeeded(_ trials: ScriptedTrials) throws -> Double {
+        let race = try #require(trials.record.races[1])
+        return try #require(race.own).meanRows / #require(race.single).meanRows
+    }
+
+    @Test(arguments: 0..<3, [0.0, .infinity]) func `one lucky or unlucky seed changes no rows needed`(
+        seed: Int, odd: Double
+    ) throws {
+        trials.disturb = { loss, trial, line in
+            line == 1 && trial.seed == seed && trial.place.stepSize > 1e-3 ? odd : loss
+        }
+        try trials.study()
+        #expect(try abs(rowsNeeded(trials) - 2) < 0.05)
+    }
+
+    @Test(arguments: [0, 2, 7], [0.9, .infinity]) func `long runs take a step at which no seed diverged`(
+        seed: Int, end: Double
+    ) throws {
+        let best = ScriptedTrials.bestStep(rows: longRows, tau: 0)
+        trials.disturb = { [longRows] loss, trial, _ in
+            let step = trial.place.stepSize
+            return trial.place.rows == longRows && (step > best || step == best && trial.seed == seed) ? end : loss
+        }
+        try trials.study()
+        #expect(trials.record.steps[0] == best / 2)
+    }
+
+    @Test func `resampling the seeds gives the spread between studies`() throws {
+        var found: [Double] = []
+        var errors: [Double] = []
+        for study in 0..<24 {
+            let trials = Self.twoLines()
+            trials.lines[0].longestDelay = 0
+            trials.disturb = { loss, trial, line in
+                0.2 + (loss - 0.2)
+                    * exp(0.6 * ScriptedTrials.luck(study, line, trial.seed, Int(trial.place.rows)) - 0.3)
+            }
+            try trials.study()
+            let own = try #require(trials.record.races[1]?.own)
+            found.append(own.meanRows)
+            errors.append(try deviation(#require(own.resampledRows)))
+        }
+        #expect(try abs(log(Double.mean(of: errors) / deviation(found))) < log(1.4))
+    }
+
+    private func deviation(_ values: [Double]) throws -> Double {
+        try #require(MeanRatio(values)?.logarithm.standardError) * Double(values.count).squareRoot()
+    }
+
+    @Test(arguments: [(1e3, 32), (2e7, 8), (1e9, 3)]) func `counted work fixes the seeds`(work: Double, seeds: Int)
+        throws
+    {
+        trials.lines[0].work.perTrial = work
+        try trials.study()
+        #expect(trials.record.races[0]?.own?.seeds == seeds)
+    }
+
+    @Test func `only the cells near the best step and the target get all seeds`() throws {
+        try trials.study()
+        let places = trials.record.tables[1].cells.filter { $0.losses.count > 3 }.map(\.place)
+        #expect(places.count == 6 && Set(places.map(\.rows)) == [32_768, 65_536])
+    }
+
+    @Test func `a line that never arrives gets a bound`() throws {
+        trials.disturb = { loss, _, line in loss + 0.1 * Double(line) }
+        try trials.study()
+        let own = try #require(trials.record.races[1]?.own)
+        #expect(try own.isLowerBound && own.seeds == 3 && rowsNeeded(trials) > 51)
+    }
+
+    @Test(arguments: [100.0, 1e4]) func `a high first loss does not make an own model's target easy`(first: Double)
+        throws
+    {
+        for line in 0...1 { trials.lines[line].constantLoss = nil }
+        trials.disturb = { loss, trial, _ in trial.place.stepSize < 1e-20 ? first : loss }
+        try trials.study()
+        #expect(trials.record.races[0]?.target?.loss == 0.2 + 800 / (longRows / 32))
+    }
+
+    @Test(arguments: [(0.0, 0.1), (39, 0)]) func `a single worker with far more work does not set the target`(
+        passes: Double, gain: Double
+    ) throws {
+        let trials = ScriptedTrials([0, passes].map { [.init(workers: 1, secondsPerRow: 1e-6, passOverRows: $0)] })
+        trials.disturb = { loss, _, line in loss - 0.1 * Double(line) }
+        try trials.study()
+        let target = try #require(trials.record.races[0]?.target)
+        #expect(abs(target.loss - (0.05 + 0.95 * (0.2 - gain + 800 / longRows))) < 1e-9)
+    }
+}
