@@ -80,10 +80,12 @@ final class LossSearch {
         lines[line].work.perTrial + rows * lines[line].work.perRow * (1 + trials.progress(of: line).passOverRows)
     }
 
-    /// The planned seeds for trials of this length. More than 8 must take at most the work of four long runs.
-    func plannedSeeds(of line: Int, rows: Double) -> Int {
-        let trial = work(of: line, rows: rows)
-        let seeds = min(Self.workOfCell / trial, max(8, 4 * work(of: line, rows: lines[line].lengths[0].rows) / trial))
+    /// The planned seeds for trials of `share` of the planned length. More than 8 must take at most the work of five
+    /// long runs. No result has a say, because a search that stops after unlucky seeds would be biased.
+    func plannedSeeds(of line: Int, share: Double = 0.125) -> Int {
+        let rows = lines[line].lengths[0].rows
+        let trial = work(of: line, rows: share * rows)
+        let seeds = min(Self.workOfCell / trial, max(8, 5 * work(of: line, rows: rows) / trial))
         return [TargetCrossing.mostSeeds, 16, 8, 5].first { Double($0) <= seeds } ?? Self.fewestSeeds
     }
 
@@ -131,7 +133,7 @@ final class LossSearch {
         }
         // At the edge of stability, three seeds would often miss that a fifth of all seeds diverge.
         if try !lines[line].hasGivenStep && diverges([best, tried[2]], seeds: Self.fewestSeeds) {
-            let seeds = 2 * plannedSeeds(of: line, rows: rows) - Self.fewestSeeds
+            let seeds = 2 * plannedSeeds(of: line, share: 1) - Self.fewestSeeds
             while try diverges([best], seeds: seeds), best.stepSize > tried[0].stepSize / 8 {
                 best.stepSize /= 2
                 tried.append(Place(rows: rows, stepSize: best.stepSize / 2))

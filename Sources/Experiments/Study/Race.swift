@@ -15,7 +15,6 @@ final class Race {
         var placeOfRows, placeOfDelay: LossTable.Place?
         /// The result of the first search for the rows.
         var firstRows: Double?
-        var plannedSeeds = TargetCrossing.mostSeeds
         var omission: String?
     }
 
@@ -120,11 +119,14 @@ final class Race {
             .compactMap { same in same.max { search.rows[$0] < search.rows[$1] } }
     }
 
-    /// Finds the rows that a line needs, with `seeds` seeds or as many as are planned.
+    /// Finds the rows that a line needs, with `seeds` seeds.
     func findRows(of index: Int, seeds: Int) throws {
         let line = lines[index]
-        let seeds = min(seeds, entries[index].plannedSeeds)
-        if entries[index].placeOfRows != nil && seeds == entries[index].rows?.seeds { return }
+        if entries[index].placeOfRows != nil, let known = entries[index].rows,
+            known.seeds == seeds || known.isLowerBound
+        {
+            return
+        }
         try unlessOut(index) {
             let setters = setters(for: index)
             if setters.isEmpty { throw Target.Missing(description: RaceResult.noCompleteRuns) }
@@ -168,10 +170,8 @@ final class Race {
         }
         if last.reaches || !isFirst { keep(last, crossing) }
         if isFirst && last.reaches { entries[index].firstRows = entries[index].rows?.meanRows }
-        let planned = last.missesWithAllSeeds ? seeds : search.plannedSeeds(of: index, rows: last.best.rows)
-        entries[index].plannedSeeds = max(seeds, planned)
         entries[index].placeOfRows = last.best
-        if entries[index].rows == nil && entries[index].plannedSeeds == seeds {
+        if entries[index].rows == nil && search.plannedSeeds(of: index) == seeds {
             throw Target.Missing(description: "most of its trials missed the target")
         }
     }
@@ -194,7 +194,7 @@ final class Race {
     func findToleratedDelay(of index: Int, seeds: Int) throws {
         let line = lines[index]
         guard line.single == index, !line.hasGivenStep, let target = targets[line.race],
-            let own = entries[index].rows, !own.isLowerBound
+            let own = entries[index].rows, !own.isLowerBound, own.seeds == search.plannedSeeds(of: index)
         else { return }
         let rows = (2 * own.meanRows).rounded()
         // With a longer delay, much of the trial would not see it.
@@ -202,10 +202,9 @@ final class Race {
         guard longest >= 2 else { return }
         // The tolerated tau grows about like the square root of the updates.
         let guess = UInt64(exp2((log2(Double(longest)) / 2).rounded()))
-        var start = entries[index].placeOfDelay ?? LossTable.Place(rows: rows, stepSize: own.stepSize / 2, tau: guess)
-        start.rows = rows
+        let start = entries[index].placeOfDelay ?? LossTable.Place(rows: rows, stepSize: own.stepSize / 2, tau: guess)
         try unlessOut(index) {
-            let seeds = min(seeds, entries[index].plannedSeeds)
+            let seeds = min(seeds, search.plannedSeeds(of: index))
             let fresh = LossTable.Place(rows: rows, stepSize: start.stepSize)
             let eased = target.eased(for: try target.rung(of: index, near: fresh, seeds: seeds, search))
             let (last, crossing) = try eased.enclose(for: index, from: start, seeds: seeds, search) { rung in

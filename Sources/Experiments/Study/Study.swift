@@ -105,13 +105,12 @@ final class Study {
         var searches: [(work: Double, make: () throws -> Void)] = []
         for line in race.entrants {
             let work = search.work(of: line, rows: lines[line].epochRows)
-            searches += seeds.map { count in (Double(count) * work, { try self.race.findRows(of: line, seeds: count) })
+            searches += seeds.map { min($0, search.plannedSeeds(of: line)) }.map { count in
+                (Double(count) * work, { try self.race.findRows(of: line, seeds: count) })
             }
-            // The tolerated tau rests on the rows needed, so it follows their first and their last search.
-            for (count, after) in zip(ofDelays, [seeds[0], seeds[seeds.count - 1]]) {
-                searches.append(
-                    (Double(after + 1) * work, { try self.race.findToleratedDelay(of: line, seeds: count) }))
-            }
+            // The tolerated tau rests on the final rows needed.
+            let after = Double(search.plannedSeeds(of: line)) * work
+            searches += ofDelays.map { count in (after, { try self.race.findToleratedDelay(of: line, seeds: count) }) }
         }
         for search in searches.sorted(by: { $0.work < $1.work }) { try attempt(search.make) }
     }

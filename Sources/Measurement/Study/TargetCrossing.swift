@@ -12,8 +12,8 @@ package struct TargetCrossing {
     package static let mostSeeds = 32
     private static let resamples = 128
     /// Beyond the two sides, the gap is assumed to fall by this much from one doubling to the next. That holds if the
-    /// distance to the best loss falls like 1 / rows.
-    private static let usualFall = log(2.0)
+    /// distance to the best loss falls like 1 / sqrt(rows). Most fall faster, so the error is rather too large.
+    private static let usualFall = log(2.0) / 2
 
     private let missing: Side
     private let reaching: Side
@@ -38,9 +38,9 @@ package struct TargetCrossing {
         let after = gap(reaching)
         let share =
             if before <= 0 {
-                max(-1, before / Self.usualFall)
+                max(-2, before / Self.usualFall)
             } else if after > 0 {
-                1 + min(1, after / Self.usualFall)
+                1 + min(2, after / Self.usualFall)
             } else {
                 before / (before - after)
             }

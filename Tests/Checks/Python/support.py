@@ -14,6 +14,8 @@ import relaxed_sgd as rs
 ROOT = Path(__file__).resolve().parents[3]
 EXAMPLES = ROOT / "Sources/Examples"
 VIRTUAL = {"clock": "virtual", "compute": "1ms"}
+# The longest and the shortest budget. Load can only confirm what the shortest decides.
+ALL_TIME, NO_TIME = "1000000s", "1ms"
 # Eight steps of two workers on the 64 rows of `Logistic`.
 SHORT = {
     "algorithm": "gradient-aggregation",

@@ -1,6 +1,7 @@
 import Foundation
-import Reporting
 import Testing
+
+@testable import Reporting
 
 /// Tests the rows that N workers need, and how much sooner they arrive.
 @Suite struct SoonerTests {

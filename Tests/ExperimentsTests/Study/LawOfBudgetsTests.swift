@@ -93,10 +93,10 @@ import Testing
         #expect(trials.calls.count == calls)
     }
 
-    @Test func `the answer comes before the tolerated tau, more seeds and prices`() throws {
+    @Test func `the answer comes before more seeds, the tolerated tau and prices`() throws {
         let trials = ScriptedTrials(cores: 2)
         try trials.study()
-        let firsts = ["run", "timing", "tolerance", "more seeds", "pairs", "controls"].compactMap(
+        let firsts = ["run", "timing", "more seeds", "tolerance", "pairs", "controls"].compactMap(
             trials.calls.firstIndex)
         #expect(firsts.count == 6 && firsts == firsts.sorted())
         #expect(try #require(trials.calls.lastIndex(of: "trials")) < firsts[2])

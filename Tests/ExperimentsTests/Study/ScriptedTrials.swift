@@ -9,7 +9,9 @@ import TestSupport
 ///
 /// A constant has the loss 1. At its best step size, a trial ends at 0.2 + 800 (1 + tau / 50) / rows. So delays of tau
 /// need 1 + tau / 50 times the rows, and the tolerated tau is 50.
-final class ScriptedTrials: StudyTrials {
+final class ScriptedTrials: StudyTrials, @unchecked Sendable {
+    // Sendable: only the thread of one test uses it.
+
     struct Line {
         var workers: Int
         var secondsPerRow: Double
@@ -42,7 +44,7 @@ final class ScriptedTrials: StudyTrials {
     var pausingCall = Int.max
     /// The kind of each call so far.
     private(set) var calls: [String] = []
-    private let clock = Locked(0.0)
+    private(set) var seconds = 0.0
     private var rows: [Double] = []
 
     /// Each algorithm has a line for each N. It begins with one worker.
@@ -76,12 +78,10 @@ final class ScriptedTrials: StudyTrials {
         self.init([quick, [1, cores].map { Line(workers: $0, secondsPerRow: 4e-5, passOverRows: 39) }], cores: cores)
     }
 
-    var seconds: Double { clock.withLock { $0 } }
-
     /// Makes the study, or resumes that of `record`. Returns whether it has said that it would exceed the budget.
     @discardableResult func study(budget: Double = 1e6) throws -> Bool {
         for (line, rows) in record.lengths { lines[line].storedLength = (nil, rows) }
-        let study = Study(lines, self, budget: budget) { [clock] in clock.withLock { $0 } }
+        let study = Study(lines, self, budget: budget) { self.seconds }
         let hasWarned = study.secondsOverBudget != nil
         rows = study.lengths.lengths.map(\.rows)
         try study.make()
@@ -104,7 +104,7 @@ final class ScriptedTrials: StudyTrials {
         calls.append(kind)
         if isStopped { throw CancellationError() }
         let pause = calls.count == pausingCall ? 60.0 : 0
-        clock.withLock { $0 += pause + runs * (1e-4 + rows * script[line].secondsPerRow) }
+        seconds += pause + runs * (1e-4 + rows * script[line].secondsPerRow)
     }
 
     // MARK: StudyTrials

@@ -4,7 +4,7 @@ import json
 
 import pytest
 import relaxed_sgd as rs
-from support import VIRTUAL, Logistic, command
+from support import ALL_TIME, NO_TIME, VIRTUAL, Logistic, command
 
 LOGISTIC = Logistic(rows=128)
 RUNS = {"workers": [1, 4], "epochs": 2, "batch_size": 4, **VIRTUAL}
@@ -28,7 +28,7 @@ def results(record):
 
 
 @pytest.mark.parametrize("algorithm", ["asgd", "local-sgd"])
-@pytest.mark.parametrize(("verb", "more"), [("train", {}), ("staleness", {"pairs": 2})])
+@pytest.mark.parametrize(("verb", "more"), [("train", {}), ("staleness", {"pairs": 2, "budget": ALL_TIME})])
 def test_python_and_the_command_find_the_same(verb, more, algorithm, tmp_path):
     rows, path = LOGISTIC.write_libsvm(tmp_path / "rows"), tmp_path / "r.json"
     options = {**RUNS, **more, "algorithm": algorithm}
@@ -77,7 +77,7 @@ def test_a_budget_changes_no_run_on_the_virtual_clock(tmp_path):
     rows = LOGISTIC.write_libsvm(tmp_path / "rows")
     short, long = (
         rs.staleness(rows, algorithm="asgd", step_size=0.1, budget=budget, **RUNS)
-        for budget in ("1ms", "1000s")
+        for budget in (NO_TIME, ALL_TIME)
     )
     for one, other in zip(short, long, strict=True):
         assert (one.parameters == other.parameters).all()

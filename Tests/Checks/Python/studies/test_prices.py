@@ -10,7 +10,7 @@ import pandas
 import pytest
 import relaxed_sgd as rs
 import torch
-from support import EXAMPLES, SHORT, VIRTUAL, Logistic, train
+from support import ALL_TIME, EXAMPLES, NO_TIME, SHORT, VIRTUAL, Logistic, train
 from torch import nn
 
 LOGISTIC = Logistic(rows=256)
@@ -20,12 +20,13 @@ OPTIONS = {**SHORT, **VIRTUAL, "algorithm": "asgd", "workers": [1, 4], "pairs": 
 PARTS = ["shorterStepsPercent", "rowOrderPercent", "stalenessCostPercent"]
 PRICES = ["pricePercent", *PARTS]
 # Leaves no time to search for the rows needed, but keeps the given pairs.
-HURRY = {"budget": "1ms"}
+HURRY = {"budget": NO_TIME}
 pytestmark = pytest.mark.filterwarnings("ignore:the study will take")
 
 
 def study(data=None, **changes):
-    return rs.staleness(data or LOGISTIC.problem(), **{**OPTIONS, **changes})
+    budget = {} if changes.get("pairs") == 0 else {"budget": ALL_TIME}
+    return rs.staleness(data or LOGISTIC.problem(), **{**OPTIONS, **budget, **changes})
 
 
 def said(runs):
@@ -182,6 +183,7 @@ def test_an_exception_in_an_extra_run_ends_the_study(clock, error, evaluations):
 
     with pytest.raises(error) as caught:
         study(LOGISTIC.problem(gradient=gradient, loss=loss), workers=4, **clock)
+    assert losses[-1] is None
     assert all(run.status == "interrupted" for run in caught.value.runs)
 
 
@@ -191,9 +193,9 @@ def test_resume_and_jobs_give_the_same_prices(tmp_path):
     options = {"step_size": 0.1, "seeds": 2}
     expected = study(problem, jobs=1, **options).to_pandas(study=True)
     options |= {"json": tmp_path / "study.json", "resume": True}
-    for text, jobs in (("", 2), ("resuming: 4 of 4", 1)):
+    for jobs in (2, 1):
         runs = study(problem, jobs=jobs, **options)
-        assert text in said(runs)
+        assert ("resuming: 4 of 4" in said(runs)) == (jobs == 1)
         pandas.testing.assert_frame_equal(runs.to_pandas(study=True), expected)
     assert "and first steps" in said(runs)
 
@@ -203,7 +205,7 @@ def test_resume_and_jobs_give_the_same_prices(tmp_path):
     "changes",
     [
         {"workers": 4, "step_size": None, "tune": "step-size"},
-        {"clock": None, "compute": None, "pairs": None, "budget": "0.1s"},
+        {"clock": None, "compute": None, "pairs": None, "budget": NO_TIME},
     ],
     ids=["search", "budget"],
 )

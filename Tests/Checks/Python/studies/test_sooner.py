@@ -6,7 +6,7 @@ import matplotlib
 import numpy as np
 import pytest
 import relaxed_sgd as rs
-from support import VIRTUAL, Logistic, train
+from support import ALL_TIME, NO_TIME, VIRTUAL, Logistic, train
 
 matplotlib.use("agg")
 
@@ -20,7 +20,7 @@ def study(data=None, **changes):
 
 @pytest.fixture(scope="module")
 def tuned():
-    return study(workers=[1, 2, 8], budget="1000s")
+    return study(workers=[1, 2, 8], budget=ALL_TIME)
 
 
 def test_an_own_model_gets_its_best_steps_and_its_rows_needed(tuned):
@@ -31,6 +31,43 @@ def test_an_own_model_gets_its_best_steps_and_its_rows_needed(tuned):
     np.testing.assert_array_equal(tuned.to_pandas()["sooner"], table["sooner"])
     best = min(trial["objective"] for trial in tuned[0].record["tuning"]["trials"])
     assert table["targetLoss"][0] == pytest.approx(0.05 * np.log(2) + 0.95 * best)
+
+
+@pytest.mark.parametrize("mean", [12, -300])
+def test_a_high_first_loss_does_not_make_the_target_easy(mean):
+    random = np.random.default_rng(1)
+    a = np.c_[np.ones(1024), random.standard_normal((1024, 3))]
+    b = a @ [mean, 1, 1, 1] + 0.3 * random.standard_normal(1024)
+    problem = rs.Problem(
+        np.zeros(4),
+        rows=1024,
+        gradient=lambda x, i: 2 * (a[i] @ x - b[i]) @ a[i] / len(i),
+        loss=lambda x: np.mean((a @ x - b) ** 2),
+    )
+    runs = study(problem, workers=[1, 2], epochs=4, pairs=1, budget=ALL_TIME)
+    assert runs.to_pandas(study=True)["targetLoss"][0] < b.var() / 4
+
+
+@pytest.mark.filterwarnings("ignore:the study will take")
+@pytest.mark.parametrize("more", [{"pairs": 0}, {"pairs": 1, "budget": NO_TIME}])
+def test_the_speed_up_counts_only_applied_gradients(more):
+    async def loop(worker):
+        async for _ in worker.steps():
+            await worker.pull()
+            await worker.push(await worker.backward())
+
+    network = {"latency": 0, "bandwidth": "100000Gbps"}
+    own = rs.Algorithm(loop, model="window")
+    runs = study(algorithm=own, workers=[1, 16], step_size=0.1, **network, **more)
+    assert runs.to_pandas(study=True)["speedUp"][1] == pytest.approx(16, rel=0.01)
+
+
+def test_a_resumed_study_repeats_no_trial(tmp_path):
+    rows = LOGISTIC.write_libsvm(tmp_path / "rows")
+    options = {"workers": [1, 2], "json": tmp_path / "study.json", "resume": True}
+    first, again = (study(rows, budget=time, **options) for time in (ALL_TIME, NO_TIME))
+    assert again[1].record["race"]["own"] == first[1].record["race"]["own"]
+    assert "left time" not in str(again)
 
 
 def test_plot_draws_sooner_beside_the_speed_up(tuned):
@@ -71,10 +108,10 @@ def test_a_run_evaluates_its_model_only_a_few_times(algorithm):
 
 
 def test_a_small_budget_shortens_the_runs_of_an_own_model():
-    options = {"workers": [1, 2], "step_size": 0.1, "budget": "1ms"}
+    options = {"workers": [1, 2], "step_size": 0.1, "budget": NO_TIME}
     with pytest.warns(UserWarning, match="longer than its budget"):
         runs = rs.staleness(LOGISTIC.problem(), algorithm="asgd", **options)
-    assert all(run.record["samples"] <= 256 for run in runs)
+    assert all(run.record["samples"] < 256 for run in runs)
     assert "to fit budget" in " ".join(str(runs).split())
 
 
@@ -82,9 +119,11 @@ def test_a_small_budget_shortens_the_runs_of_an_own_model():
 def test_a_resumed_study_keeps_its_shortened_length(tmp_path):
     path = tmp_path / "study.json"
     options = {"workers": [1, 2], "step_size": 0.1, "json": path, "resume": True}
-    for budget in ("1ms", "1000s"):
+    for budget in (NO_TIME, ALL_TIME):
         runs = rs.staleness(
             LOGISTIC.problem(), algorithm="asgd", budget=budget, **options
         )
     assert "resuming: 2 of 2" in str(runs)
+    assert all(run.record["samples"] < 256 for run in runs)
+    assert len(runs[1].record["pairs"]) == 8
     assert len(json.loads(path.read_text())["runs"]) == 2
