@@ -124,8 +124,8 @@ import Testing
                 command = joined.firstMatch(of: #/relaxed ([^\n&]*)/#)?.1 ?? ""
                 continue
             }
-            // Skip these two commands, whose output depends on the machine's cores.
-            let variesByMachine = command.contains("distances") || command.hasPrefix("bench collectives")
+            // Their columns depend on the machine's cores. A study also drops columns if its measured values are wide.
+            let variesByMachine = ["distances", "bench collectives", "staleness"].contains { command.contains($0) }
             if headings(block).isEmpty || command.isEmpty || variesByMachine { continue }
             let small = command.hasPrefix("bench") ? "-b 4K -e 4K -n 1" : "data --test data"
             let outcome = try workspace.relaxed("\(command) \(small)")
