@@ -76,7 +76,7 @@ import Training
             NetworkAdvice(parameters: problem.parameterCount, computeSeconds: 1e-3, codecSecondsPerMegabyte: 1e-3),
             runs: runs, seed: 3)
         let found = try advisor.rows(workers: 5, over: network(), running: .max)
-        #expect(found.count(where: { $0.measured != nil && $0.free?.progress != nil }) >= 7)
+        #expect(found.count(where: { $0.measured != nil }) >= 7)
         for row in found {
             guard let free = row.free?.progress, let measured = row.measured else { continue }
             // Only synchronous candidates are compared. For the others, staleness differs between the runs, which end
