@@ -3,8 +3,9 @@ import Testing
 
 extension Process {
     /// Runs the process, and waits until it ends. Once it has printed `text`, it gets the signal.
-    func run(until text: String, then signal: Int32) throws {
+    func run(until text: String, isNote: Bool = false, then signal: Int32) throws {
         let output = Pipe()
+        if isNote { standardError = output }
         standardOutput = output
         try run()
         var seen = ""

@@ -68,7 +68,7 @@ extension Experiment {
         // The closures of the call refer to this experiment.
         defer { study = nil }
         trials.call = call
-        if plan.isOfEarlierVersion { trials.keptRuns = Set(records.indices.filter { records[$0] != nil }) }
+        if plan.isOfEarlierVersion { trials.closedRuns = Set(records.indices.filter { records[$0] != nil }) }
         try owner.make()
         // A host that is not told of runs knows only the state of the latest, such as the statistics of batch
         // normalisation. So the last run must come after all trials.

@@ -18,8 +18,8 @@ final class TrainedStudy: StudyTrials {
     var call: RunScheduler.Call
     /// The tables of interrupted runs in a resumed record.
     var storedTables: [LossTable] = []
-    /// The runs whose repeats have failed.
-    private var failed: Set<Int> = []
+    /// The runs that get no more repeats: those whose repeats have failed, and those of earlier versions.
+    var closedRuns: Set<Int> = []
     private var teams: (threads: [Placement?], team: WorkerTeam, ranks: WorkerTeam?)?
 
     init(_ entries: [StudyEntry], _ table: RunScheduler, _ call: RunScheduler.Call) {
@@ -49,13 +49,9 @@ final class TrainedStudy: StudyTrials {
         }
     }
 
-    /// The pairs of earlier versions had other baselines, so they get no more.
     private func repeatableRuns(of line: Int) -> [(index: Int, record: RunRecord)] {
-        finishedRuns(of: line).filter { !failed.contains($0.index) && !keptRuns.contains($0.index) }
+        finishedRuns(of: line).filter { !closedRuns.contains($0.index) }
     }
-
-    /// The resumed runs of an earlier version.
-    var keptRuns: Set<Int> = []
 
     func progress(of line: Int) -> LineProgress {
         let role = entries[line].role
@@ -75,7 +71,8 @@ final class TrainedStudy: StudyTrials {
 
     func stored(of line: Int) -> RaceResult? {
         let held = table.records[holder(of: line)]
-        return entries[line].role == .run ? held?.race : entries[line].role == .single ? nil : held?.rival?.race
+        if case .rival = entries[line].role { return held?.rival?.race }
+        return entries[line].role == .run ? held?.race : nil
     }
 
     var tables: [LossTable] { storedTables + table.records.flatMap { $0?.lossTables ?? [] } }
@@ -109,7 +106,8 @@ final class TrainedStudy: StudyTrials {
         let own = delays.map(itself.replaying) ?? itself
         let options = trials.map { own.complete(rows: $0.place.rows, step: $0.place.stepSize, seed: $0.seed) }
         table.trialCount += trials.count
-        return try Stage.tuning.time { try train(options, own, evaluating: own.figures) }.map { ($0.rows, $0.loss) }
+        let stage = entries[line].hasGivenStep ? Stage.controls : .tuning
+        return try stage.time { try train(options, own, evaluating: own.figures) }.map { ($0.rows, $0.loss) }
     }
 
     func time(_ line: Int, rows: Double, seconds: Double?) throws -> (
@@ -221,7 +219,7 @@ final class TrainedStudy: StudyTrials {
             }
             for (job, record) in zip(some, records) {
                 table.records[job.index] = record
-                if record.pairs.count < job.scope.pairCount { failed.insert(job.index) }
+                if record.pairs.count < job.scope.pairCount { closedRuns.insert(job.index) }
             }
         }
     }
@@ -234,7 +232,7 @@ final class TrainedStudy: StudyTrials {
         let notes = lacking.isEmpty ? [] : [Note(Self.onBudget + lacking.joined(separator: " and ") + " than planned")]
         for index in own {
             table.records[index]?.lossTables = []
-            table.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.onBudget) && !keptRuns.contains(index) }
+            table.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.onBudget) }
             table.records[index]?.notes += notes
         }
         var saved: Set<RunIdentity> = []

@@ -119,10 +119,8 @@ extension ExperimentPlan {
         }
         for (index, (loaded, runs)) in series.enumerated() {
             entries[index].mayBeTimedFirst = runs[0].mayBeTimed && (needsBudget || request.problem == nil)
-            guard
-                entries[index].entersRace || entries[index].scope.pairCount > 0
-                    || runs[0].isTuned && !runs[0].options.algorithm.isHosted && runs[0].needs.mayBeRepeated
-            else { continue }
+            let mayBeReplayed = runs[0].isTuned && runs[0].needs.isPlainSGDWithDelays
+            guard entries[index].entersRace || entries[index].scope.pairCount > 0 || mayBeReplayed else { continue }
             try addSingle(of: index, loaded, to: &entries)
         }
         if series.allSatisfy({ $0.loaded.request.algorithms.purpose == .staleness }) {

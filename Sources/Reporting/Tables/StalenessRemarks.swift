@@ -54,7 +54,7 @@ package enum StalenessRemarks {
         }
         let falling = "*linear"
         let own = tuned.grouped(by: \.variantName)
-        guard tuned.contains(where: { $0.speedUp != nil }),
+        guard tuned.areOfStudy,
             tuned.allSatisfy({ $0.settings.stepSize.hasSuffix(falling) })
         else {
             return own.map { runs in

@@ -84,7 +84,7 @@ import Training
     }
 
     /// The clock requests the stop, so each case stops at another place of the study.
-    @Test(arguments: [3, 30, 100, 300]) func `a study that is stopped says so in each output`(readings: Int) throws {
+    @Test(arguments: [3, 30, 60, 100]) func `a study that is stopped says so in each output`(readings: Int) throws {
         var request = try request("asgd,gradient-aggregation")
         let stop = StopRequest()
         let ticks = steppingClock(by: 1e-6)
@@ -99,7 +99,7 @@ import Training
         #expect(study.records.allSatisfy { $0.unfinished?.contains("interrupted") == true })
     }
 
-    @Test(arguments: [30, 90, 150, 250]) func `a stopped study that is resumed ends like an undisturbed one`(
+    @Test(arguments: [20, 45, 70, 90]) func `a stopped study that is resumed ends like an undisturbed one`(
         readings: Int
     ) throws {
         var request = try request("asgd")
@@ -132,8 +132,7 @@ import Training
     {
         let process = try workspace.process(
             "staleness data --algorithm hogwild,asgd --workers 1,2 --epochs 100000000 --step-size 0.01 --json record")
-        process.standardError = FileHandle.nullDevice
-        try process.runUntilItWorks(then: signal)
+        try process.run(until: "barely overlap", isNote: true, then: signal)
         #expect(process.terminationStatus != 0)
         let runs = try StoredRun.all(in: workspace.text("record"))
         #expect(runs.count == 1 && runs[0].text("unfinished").contains("3 of 4 runs are missing"))

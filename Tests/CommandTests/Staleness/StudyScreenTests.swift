@@ -72,6 +72,19 @@ import Testing
         }
     }
 
+    @Test func `the README shows the columns of the study`() throws {
+        let file = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../../README.md").standardized
+        let screen = StalenessDisplay.screen(
+            records([1, 2], rival: race(speedUp: 1)), named: [], notes: 0, writesRecord: true)
+        let headings = try [String(contentsOf: file, encoding: .utf8), screen].map { text in
+            // These runs have neither test rows nor lost writes.
+            try #require(text.firstMatch(of: #/\nN .*sooner.*/#)).0.split(separator: " ").filter {
+                $0 != "lost" && $0 != "test"
+            }
+        }
+        #expect(headings[0] == headings[1])
+    }
+
     /// The runs have a tau of about 1.
     @Test(arguments: [2, 8]) func `the tolerated tau becomes an N only where tau is N - 1`(workers: Int) {
         var runs = records([1, workers], rival: RaceResult())

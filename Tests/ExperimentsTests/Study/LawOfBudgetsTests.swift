@@ -99,7 +99,10 @@ import Testing
         let firsts = ["run", "timing", "more seeds", "tolerance", "pairs", "controls"].compactMap(
             trials.calls.firstIndex)
         #expect(firsts.count == 6 && firsts == firsts.sorted())
-        #expect(try #require(trials.calls.lastIndex(of: "trials")) < firsts[2])
+        let stopped = ScriptedTrials(cores: 2)
+        stopped.stoppingCall = firsts[2] + 1
+        try stopped.study()
+        #expect(stopped.record.races.allSatisfy { $0?.own?.seeds == 3 })
     }
 
     @Test func `a slow line is cut alone`() throws {

@@ -154,8 +154,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     func makePairs(_ orders: [(line: Int, count: Int, stepSize: Double?)]) throws {
         for (line, count, stepSize) in orders {
             let added = Double(count - (record.pairs[line] ?? 0))
-            try spend("pairs", runs: added, of: line, rows: rows[line])
-            try spend("pairs", runs: 2 * added, of: lines[line].single, rows: rows[line])
+            let ofSingle = script[lines[line].single].secondsPerRow / script[line].secondsPerRow
+            try spend("pairs", runs: added * (1 + 2 * ofSingle), of: line, rows: rows[line])
             record.pairs[line] = count
             record.baselineSteps[line] = stepSize
         }

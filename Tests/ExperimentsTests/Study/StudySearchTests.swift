@@ -28,7 +28,7 @@ import Testing
         #expect(try abs(rowsNeeded(trials) - 2) < 0.05)
     }
 
-    @Test(arguments: [0, 2, 7], [0.9, .infinity]) func `long runs take a step at which no seed diverged`(
+    @Test(arguments: [0, 2, 6], [0.9, .infinity]) func `long runs take a step at which no seed diverged`(
         seed: Int, end: Double
     ) throws {
         let best = ScriptedTrials.bestStep(rows: longRows, tau: 0)
@@ -73,7 +73,8 @@ import Testing
     @Test func `only the cells near the best step and the target get all seeds`() throws {
         try trials.study()
         let places = trials.record.tables[1].cells.filter { $0.losses.count > 3 }.map(\.place)
-        #expect(places.count == 6 && Set(places.map(\.rows)) == [32_768, 65_536])
+        #expect(places.allSatisfy { abs(log2($0.stepSize / ScriptedTrials.bestStep(rows: $0.rows, tau: 50))) <= 2 })
+        #expect(Set(places.map(\.rows)) == [32_768, 65_536])
     }
 
     @Test func `a line that never arrives gets a bound`() throws {

@@ -142,7 +142,7 @@ import Testing
         let text = try JSONOutput.text(
             of: HeadedRecord(environment: RunEnvironment(seed: nil), body: RunRecords(runs, isList: true)))
         let json = try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any]
-        #expect(json?["findings"] as? [String] == sentences && sentences.count == 3)
+        #expect(json?["findings"] as? [String] == sentences && sentences.count == 2)
         let report = try ReportFigures([StoredRecord(Array(text.utf8), name: "study.json")])
         #expect(report.findings.map(\.text).contains(sentences.joined(separator: " ")))
         let page = try report.page(theme: nil, targetLoss: nil)

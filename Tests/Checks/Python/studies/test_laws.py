@@ -28,7 +28,9 @@ def results(record):
 
 
 @pytest.mark.parametrize("algorithm", ["asgd", "local-sgd"])
-@pytest.mark.parametrize(("verb", "more"), [("train", {}), ("staleness", {"pairs": 2, "budget": ALL_TIME})])
+@pytest.mark.parametrize(
+    ("verb", "more"), [("train", {}), ("staleness", {"pairs": 2, "budget": ALL_TIME})]
+)
 def test_python_and_the_command_find_the_same(verb, more, algorithm, tmp_path):
     rows, path = LOGISTIC.write_libsvm(tmp_path / "rows"), tmp_path / "r.json"
     options = {**RUNS, **more, "algorithm": algorithm}
