@@ -112,18 +112,35 @@ final class LossSearch {
         return places([step, step / 2, 2 * step])
     }
 
-    /// A place at which a search can begin: the best step size of one seed, with 2^k epochs and at most about `rows`.
-    func guess(for index: Int, rows: Double) throws -> Place {
-        let line = lines.first { $0.identity == lines[index].identity } ?? lines[index]
-        let power = max(log2(rows / line.epochRows).rounded(.down), log2(line.fewestRows / line.epochRows).rounded(.up))
-        let start = Place(rows: line.epochRows * exp2(power), stepSize: line.automaticStep)
-        return try bestSteps(of: index, from: start, seeds: 1)[0]
+    /// The greatest length of 2^k epochs within `rows`, but at least one step of each worker.
+    func rungRows(of index: Int, atMost rows: Double) -> Double {
+        let epoch = lines[index].epochRows
+        return epoch * exp2(max(log2(rows / epoch).rounded(.down), log2(lines[index].fewestRows / epoch).rounded(.up)))
+    }
+
+    /// Where the searches of a table begin: at the best step size of one seed in short trials. One worker shows how far
+    /// from `auto` that is.
+    func firstPlace(of line: Int) throws -> Place {
+        let index = lines.firstIndex { $0.identity == lines[line].identity } ?? line
+        let single = lines[index].single
+        var step = lines[index].automaticStep
+        if lines[single].identity != lines[index].identity && lines[single].hasTrials && !lines[line].hasGivenStep {
+            step *= try firstPlace(of: single).stepSize / lines[single].automaticStep
+        }
+        let start = Place(rows: rungRows(of: index, atMost: rows[index] / 16), stepSize: step)
+        return try bestSteps(of: line, from: start, seeds: 1)[0]
+    }
+
+    /// The best step size of one seed for trials of this length. Longer trials usually need smaller steps.
+    func guess(for line: Int, rows: Double) throws -> Place {
+        let first = try firstPlace(of: line)
+        let start = Place(rows: rows, stepSize: first.stepSize / (rows > 4 * first.rows ? 2 : 1))
+        return try bestSteps(of: line, from: start, seeds: 1)[0]
     }
 
     /// The best step size for a long run of `rows`, among those at which no seed has diverged.
     func tuning(of line: Int, rows: Double) throws -> (tuning: StepSizeTuning, loss: Double) {
-        let short = try guess(for: line, rows: rows / 16)
-        var tried = try bestSteps(of: line, from: Place(rows: rows, stepSize: short.stepSize / 4))
+        var tried = try bestSteps(of: line, from: guess(for: line, rows: rows))
         var best = tried[0]
         // A network can blow up, and yet end at a finite loss.
         let lowest = try median(of: line, at: best)

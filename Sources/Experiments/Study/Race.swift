@@ -132,17 +132,16 @@ final class Race {
             if setters.isEmpty { throw Target.Missing(description: RaceResult.noCompleteRuns) }
             let target = try targets[line.race] ?? Target(of: setters, search)
             targets[line.race] = target
-            let same = setters.first { lines[$0].identity == line.identity }
-            var near = search.rows[same ?? index] / 16
             var most = Self.mostLengths * line.lengths[0].rows
-            if same == nil {
+            var start = entries[index].placeOfRows
+            if !setters.contains(where: { lines[$0].identity == line.identity }) {
                 let baseline = try firstBaseline(among: setters)
-                near = 2 * baseline.rows
+                start = try start ?? search.guess(for: index, rows: search.rungRows(of: index, atMost: baseline.rows))
                 // With more rows, this line is clearly slower. A few are tried anyway, to show what its delays cost.
                 most = min(most, max(4 * baseline.rows, 2 * baseline.seconds * (speed(of: index) ?? 0)))
             }
-            let start = try entries[index].placeOfRows ?? search.guess(for: index, rows: near)
-            try findRows(of: index, to: target, from: start, mostRows: most, seeds: seeds)
+            try findRows(
+                of: index, to: target, from: start ?? target.approach(for: index, search), mostRows: most, seeds: seeds)
         }
     }
 
@@ -204,7 +203,6 @@ final class Race {
         let guess = UInt64(exp2((log2(Double(longest)) / 2).rounded()))
         let start = entries[index].placeOfDelay ?? LossTable.Place(rows: rows, stepSize: own.stepSize / 2, tau: guess)
         try unlessOut(index) {
-            let seeds = min(seeds, search.plannedSeeds(of: index))
             let fresh = LossTable.Place(rows: rows, stepSize: start.stepSize)
             let eased = target.eased(for: try target.rung(of: index, near: fresh, seeds: seeds, search))
             let (last, crossing) = try eased.enclose(for: index, from: start, seeds: seeds, search) { rung in

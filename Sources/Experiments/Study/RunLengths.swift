@@ -5,7 +5,7 @@ struct RunLengths {
     static let shareOfBudget = 0.4
     /// The lines that can be shortened get this share even if the others take the whole budget.
     private static let leastShare = 0.1
-    /// Tuning usually tries four step sizes with three seeds.
+    /// Tuning usually tries three step sizes with three seeds, and a few more with one seed.
     private static let tuningTrials = 12
 
     private(set) var lengths: [StudyLine.Length]
@@ -42,6 +42,7 @@ struct RunLengths {
                 lengths[index] = shorter
             } else if line.isTuned && !line.mustBeTuned && !untuned.contains(index) {
                 untuned.insert(index)
+                lengths[index] = line.lengths[0]
             } else {
                 open.removeAll { $0 == index }
                 allowed = max(allowed - cost, Self.leastShare * ledger.budget)
@@ -55,7 +56,10 @@ struct RunLengths {
         var seconds = Double(line.runCount) * ledger.secondsOfRun(index, rows: rows)
         if line.hasGivenPairs { seconds += ledger.seconds(ofPairs: line.pairCount, of: index, rows: rows) }
         if line.isTuned && !untuned.contains(index) {
-            seconds += ledger.seconds(ofTrials: Self.tuningTrials, of: index, rows: rows)
+            let sharing = lines.indices.count {
+                lines[$0].identity == line.identity && lengths[$0].rows == rows && lines[$0].runCount > 0
+            }
+            seconds += ledger.seconds(ofTrials: Self.tuningTrials, of: index, rows: rows) / Double(sharing)
         }
         // The target needs trials of one worker. Unless these tune a line anyway, the first line that needs them pays.
         let single = lines[line.single]

@@ -43,11 +43,11 @@ final class Study {
         // A slow line must not take all the time of the quick ones. It continues in the next stage.
         try ledger.stage(share: 0.75) {
             try attempt { try race.time(rounds: LossSearch.fewestSeeds) }
-            try makeSearches(seeds: [LossSearch.fewestSeeds], ofDelays: [])
+            try makeSearches(isWhole: false)
         }
         try ledger.stage(share: 1) {
             try attempt { try race.time(rounds: LossSearch.fewestSeeds) }
-            try makeSearches(seeds: [LossSearch.fewestSeeds, 8, 32], ofDelays: [LossSearch.fewestSeeds, 8])
+            try makeSearches(isWhole: true)
             try attempt { try race.time(rounds: 6) }
             if ledger.hasRefused { lacking.append("trials") }
 
@@ -85,7 +85,9 @@ final class Study {
         try tune(open.filter { lines[$0].mustBeTuned })
         // This limit matters only if the machine has become slower since the lengths were chosen.
         try ledger.stage(share: 0.8) {
-            try tune(open.filter { !lines[$0].mustBeTuned && !lengths.untuned.contains($0) })
+            let others = open.filter { !lines[$0].mustBeTuned && !lengths.untuned.contains($0) }
+            // The slowest lines have been cut most, and come last.
+            try tune(others.sorted { search.rows[$0] > search.rows[$1] })
         }
         return tunings
     }
@@ -100,17 +102,22 @@ final class Study {
 
     // MARK: Searches
 
-    /// Searches for the rows needed and the tolerated tau with these numbers of seeds, the least counted work first.
-    private func makeSearches(seeds: [Int], ofDelays: [Int]) throws {
+    /// Searches for the rows needed with the fewest seeds, and if `isWhole` with all planned seeds and for the tolerated
+    /// tau. The least counted work comes first, but a line's first answer counts only a tenth.
+    private func makeSearches(isWhole: Bool) throws {
+        let race = race
+        let few = LossSearch.fewestSeeds
         var searches: [(work: Double, make: () throws -> Void)] = []
         for line in race.entrants {
             let work = search.work(of: line, rows: lines[line].epochRows)
-            searches += seeds.map { min($0, search.plannedSeeds(of: line)) }.map { count in
-                (Double(count) * work, { try self.race.findRows(of: line, seeds: count) })
+            let planned = search.plannedSeeds(of: line)
+            searches.append((Double(few) * work / 10, { try race.findRows(of: line, seeds: few) }))
+            for seeds in [min(8, planned), planned] where isWhole {
+                searches.append((Double(seeds) * work, { try race.findRows(of: line, seeds: seeds) }))
             }
-            // The tolerated tau rests on the final rows needed.
-            let after = Double(search.plannedSeeds(of: line)) * work
-            searches += ofDelays.map { count in (after, { try self.race.findToleratedDelay(of: line, seeds: count) }) }
+            for seeds in [few, min(8, planned)] where isWhole {
+                searches.append((Double(planned) * work, { try race.findToleratedDelay(of: line, seeds: seeds) }))
+            }
         }
         for search in searches.sorted(by: { $0.work < $1.work }) { try attempt(search.make) }
     }

@@ -83,7 +83,7 @@ package struct StudyEntry {
         line.width = trained.width(most: mostAtOnce)
         // With one worker, `asgd` and `hogwild` are the same plain SGD, so their trials are made once.
         line.identity = run.identity.ofRace
-        line.identity.add((hasDelays ? own : trained).complete(rows: run.usualRows, step: 1, seed: 0))
+        line.identity.add((hasDelays ? own : trained).complete(rows: line.lengths[0].rows, step: 1, seed: 0))
         for setting in [.seed, "code", .targetLoss] + (hasDelays ? [.workers, .placement] : []) as [Setting] {
             line.identity[setting] = run.identity[setting]
         }
@@ -119,6 +119,10 @@ package struct StudyEntry {
 
     private func length(_ shortening: ChosenDefaults.Shortening?) -> StudyLine.Length {
         let epochs = shortening.map { Double($0.epochs) / Double(max(1, $0.epochParts ?? 1)) } ?? .infinity
-        return (shortening, min(runs[0].usualRows, epochs * Double(runs[0].problem.rowCount)))
+        let epoch = Double(runs[0].problem.rowCount)
+        // Whole minibatches rarely fill whole epochs, which must not keep lines from sharing their trials.
+        let planned = runs[0].usualRows / epoch
+        let isWhole = abs(planned.rounded() - planned) < 0.01 * planned
+        return (shortening, epoch * min(epochs, isWhole ? planned.rounded() : planned))
     }
 }

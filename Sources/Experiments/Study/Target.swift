@@ -19,6 +19,8 @@ struct Target {
     private let start: Double
     /// The distance from the target to a loss slightly below the best.
     private let scale: Double
+    /// The length of the trials that set the target.
+    private let rows: Double
     private var allowedGap = 0.0
 
     /// `singles` are the lines of one worker that set the target.
@@ -27,6 +29,10 @@ struct Target {
         let reference = first.constantLoss != nil && !first.continuesModel ? "a constant prediction" : "the first model"
         start = try search.firstLoss(of: singles[0])
         record = first.target
+        // If the budget has cut the single workers, their losses are compared at the shortest of their lengths.
+        let cut = singles.filter { search.rows[$0] < search.lines[$0].lengths[0].rows }.map { search.rows[$0] }.min()
+        let lengths = singles.map { min(search.rows[$0], cut ?? .infinity) }
+        rows = lengths[0]
         if record.isGiven {
             guard start.isFinite, start > record.loss else {
                 throw Missing(description: "\(reference) meets the target")
@@ -34,19 +40,19 @@ struct Target {
             scale = 0.07 * (start - record.loss)
             return
         }
-        let best = try singles.map { try search.tuning(of: $0, rows: search.rows[$0]).loss }.min() ?? start
+        let best = try zip(singles, lengths).map { try search.tuning(of: $0, rows: $1).loss }.min() ?? start
         guard start.isFinite, start - best > Self.leastGain * abs(start) else {
             throw Missing(description: "one worker hardly beats \(reference)")
         }
         var loss = start - Self.shareOfGain * (start - best)
         // Without a constant, the first loss can be so high that a few steps make most of the gain.
-        for single in singles where first.constantLoss == nil {
-            let rows = max(search.rows[single] / 32, search.lines[single].fewestRows)
+        for (single, length) in zip(singles, lengths) where first.constantLoss == nil {
+            let rows = max(length / 32, search.lines[single].fewestRows)
             loss = min(loss, try search.tuning(of: single, rows: rows).loss)
         }
         scale = max(1.33 * (loss - best), 1e-3 * abs(loss), .leastNormalMagnitude)
         record = RaceTarget(loss: loss, isOnTestRows: record.isOnTestRows, isSample: record.isSample, isGiven: false)
-        record.isShortened = singles.contains { search.rows[$0] < search.lines[$0].lengths[0].rows } ? true : nil
+        record.isShortened = cut == nil ? nil : true
     }
 
     /// The logarithm of the distance to a loss slightly below the best, which is 0 at the target. This distance falls
@@ -82,6 +88,13 @@ struct Target {
         let used = search[line][places[0]].usedRows
         let position = place.tau.map { Double($0) } ?? (used > 0 ? used : place.rows)
         return Rung(best: places[0], side: (position, gaps), gap: lowest, hasLearnt: lowest < gap(of: start))
+    }
+
+    /// A place near the target, for a single worker that has set it. One seed is enough to pass the far shorter lengths.
+    func approach(for line: Int, _ search: LossSearch) throws -> LossTable.Place {
+        var place = try search.firstPlace(of: line)
+        while 2 * place.rows < rows, try gap(of: search.median(of: line, at: place, seeds: 1)) > 1 { place.rows *= 2 }
+        return place
     }
 
     /// Moves from rung to rung, until one misses the target and its neighbour reaches it. `next` returns a harder place
