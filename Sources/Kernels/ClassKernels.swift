@@ -66,6 +66,10 @@ public func addDecayingClassSteps(
         let place = unsafe model + j &* classes
         let share = unsafe scale * values[i]
         let ownDecay = unsafe decay * weights[j]
+        if classes >= 8 {
+            unsafe addDecayingVectors(derivatives, scale: share, to: place, count: classes, decay: ownDecay, dither)
+            continue
+        }
         for k in 0..<classes {
             let x = unsafe place[k].load(ordering: .relaxed)
             let step = unsafe share * derivatives[k]
@@ -73,6 +77,34 @@ public func addDecayingClassSteps(
             unsafe place[k].store(ditheredSum(x, increment, step: step, dither), ordering: .relaxed)
         }
     }
+}
+
+/// The step of `addDecayingClassSteps` on one feature with at least eight weights.
+///
+/// Adding up to half a unit in the last place rounds each sum at random, as `ditheredSum` does, but without a branch.
+@inline(__always) private func addDecayingVectors(
+    _ derivatives: UnsafePointer<Float>, scale: Float, to weights: ParameterPointer, count: Int, decay: Float,
+    _ dither: UnsafeMutablePointer<UInt64>
+) {
+    // At 2^40, the decay already shrinks a weight to nothing.
+    let decay = min(decay, 0x1p40)
+    let kept = 1 / (1 + decay)
+    let random = unsafe Int32(truncatingIfNeeded: nextDither(dither) &>> 32)
+    let relativeNoise = decay > 0 ? Float(random) * 0x1p-55 : 0
+    @inline(__always) func moved(_ k: Int) -> SIMD8<Float> {
+        let x = unsafe SharedAccess.loadEight(weights + k)
+        let increment = unsafe kept * (scale * eight(derivatives, k)).addingProduct(-decay, x)
+        let exponent = unsafe unsafeBitCast(x + increment, to: SIMD8<UInt32>.self) & Float.infinity.bitPattern
+        return unsafe x + increment.addingProduct(relativeNoise, unsafeBitCast(exponent, to: SIMD8<Float>.self))
+    }
+    // The last vector may overlap the one before it, so it is read first.
+    let last = moved(count &- 8)
+    var k = 0
+    while k &+ 8 < count {
+        unsafe SharedAccess.storeEight(moved(k), weights + k)
+        k &+= 8
+    }
+    unsafe SharedAccess.storeEight(last, weights + (count &- 8))
 }
 
 /// Marks the cache lines that hold the K weights of some features, as `markLines` does for single coordinates.

@@ -4,7 +4,7 @@
 // Memory model: parameters that several threads share are relaxed atomics, as in SparseKernels.swift. A thread with
 // exclusive access uses plain loads and stores, which the compiler may combine. Both ways give bit-identical results.
 
-internal import CPlatformShims
+public import CPlatformShims
 internal import Synchronization
 
 /// How a loop loads and stores parameters.
@@ -52,4 +52,14 @@ enum SharedAccess: ModelAccess {
 /// Loads eight floats from the calling thread's own memory.
 @inline(__always) func eight(_ values: UnsafePointer<Float>, _ place: Int) -> SIMD8<Float> {
     unsafe UnsafeRawPointer(values + place).loadUnaligned(as: SIMD8<Float>.self)
+}
+
+/// `SharedAccess.loadEight`, for loops in other modules.
+@inlinable @inline(__always) package func loadEight(shared place: ParameterPointer) -> SIMD8<Float> {
+    unsafe relaxed_load8(place)
+}
+
+/// `SharedAccess.storeEight`, for loops in other modules.
+@inlinable @inline(__always) package func storeEight(_ value: SIMD8<Float>, shared place: ParameterPointer) {
+    unsafe relaxed_store8(place, value)
 }

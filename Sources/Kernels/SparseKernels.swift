@@ -179,10 +179,14 @@ public func ditheredSum(_ x: Float, _ increment: Float, step: Float, _ state: Un
     return unsafe abs(step) < 0x1p-20 * abs(x) ? dithered(sum, lacking: increment - (sum - x), state) : sum
 }
 
+/// One step of Knuth's linear congruential generator. Use only the high bits.
+@inline(__always) func nextDither(_ state: UnsafeMutablePointer<UInt64>) -> UInt64 {
+    unsafe state.pointee = state.pointee &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
+    return unsafe state.pointee
+}
+
 @usableFromInline func dithered(_ sum: Float, lacking: Float, _ state: UnsafeMutablePointer<UInt64>) -> Float {
-    // One step of Knuth's linear congruential generator. Only the high bits are used.
-    let word = unsafe state.pointee &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-    unsafe state.pointee = word
+    let word = unsafe nextDither(state)
     let neighbour = lacking > 0 ? sum.nextUp : sum.nextDown
     return Double(word &>> 11) * 0x1p-53 * Double(abs(neighbour - sum)) < Double(abs(lacking)) ? neighbour : sum
 }

@@ -23,6 +23,9 @@ internal import Glibc
     /// Valid until the list changes.
     package var entries: SparseEntries { unsafe SparseEntries(words, count: count, width: width) }
 
+    /// The floats of the first entry, to change them in place. One word lies between the floats of two entries.
+    package var firstValues: UnsafeMutablePointer<Float> { unsafe UnsafeMutablePointer(mutating: entries.values(0)) }
+
     package func removeAll() { count = 0 }
 
     /// Empties the list, and gives it room for at least `entries`. It writes to that memory, so that the pages are
