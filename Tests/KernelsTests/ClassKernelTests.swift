@@ -59,7 +59,10 @@ import Testing
         }
         for j in 0..<12 {
             for k in j * classes..<(j + 1) * classes {
-                #expect(decayed[k] == (indices.contains(UInt32(j)) ? moved[k] / Float(2 << (j % 3)) : model[k]))
+                let expected = moved[k] / Float(2 << (j % 3))
+                // A changed weight is rounded at random.
+                #expect(
+                    indices.contains(UInt32(j)) ? abs(decayed[k] - expected) <= expected.ulp : decayed[k] == model[k])
             }
         }
     }
@@ -128,5 +131,18 @@ import Testing
             row[classes - 1] = fault
             #expect(!softmaxDerivatives(&row, label: 0, classes: classes))
         }
+    }
+
+    @Test(arguments: [3, 8, 21]) func `a decay below the precision of a float adds up`(classes: Int) {
+        let zeros = [Float](repeating: 0, count: classes)
+        var dither: UInt64 = 1
+        let decayed = changed([Float](repeating: 1.5, count: classes)) { model in
+            for _ in 0..<20_000 {
+                addDecayingClassSteps(
+                    zeros, scale: 1, to: model, isShared: false, [0], [1], 1, classes: classes, decay: 1e-8,
+                    weights: [1], dither: &dither)
+            }
+        }
+        for weight in decayed { #expect((1.49967...1.49973).contains(weight)) }
     }
 }
