@@ -165,10 +165,18 @@ package final class DataReader {
     private func becomeDense(_ rows: SparseDataset) -> Bool {
         guard plan.hidden != nil, !plan.isSparse, !plan.hasOwnFile else { return false }
         let isAsked = plan.scaling != nil && plan.scaling != .unscaled || plan.defaults.isAtMost(.v06)
-        if rows.canBeDense && (isAsked || rows.hasSmallDenseCopy) { return true }
+        let isText = plan.scalesAsNeeded && !plan.defaults.isAtMost(.v07) && Self.resemblesText(rows)
+        if rows.canBeDense && (isAsked || rows.hasSmallDenseCopy && !isText) { return true }
         let remedy = rows.canBeDense ? "; \(Setting.standardise) by-kind makes them dense" : ""
         add(["the rows stay sparse, so the neural network's inputs are not centred" + remedy], on: baseName(rows.name))
         return false
+    }
+
+    /// Whether a row has only a few of many features. Standardising would inflate the rare ones, and a dense step would
+    /// mostly multiply zeros. So the default training keeps such rows sparse, however few they are.
+    private static func resemblesText(_ rows: SparseDataset) -> Bool {
+        let share = Double(rows.nonzeroCount) / (Double(rows.rowCount) * Double(rows.featureCount))
+        return rows.featureCount >= 1_000 && share < 0.05
     }
 
     /// Reads a sparse test file before the training rows become dense, so that the memory for both is checked together.

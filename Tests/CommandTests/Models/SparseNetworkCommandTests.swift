@@ -25,6 +25,12 @@ import Testing
         return try #require(record["evaluation", as: [String: Double].self])
     }
 
+    @Test func `only the default training keeps a small file of texts sparse`() throws {
+        try workspace.write("data", words(60, first: 2_000))
+        #expect(try workspace.relaxed("train data --hidden 4 --workers 1").errors.contains("rows stay sparse"))
+        #expect(try !workspace.relaxed("train data --hidden 4 \(fixed)").errors.contains("rows stay sparse"))
+    }
+
     @Test func `the default training learns what no linear model can, and can be repeated`() throws {
         try workspace.write("data", words(1_500, first: 40_000))
         let outcome = try workspace.relaxed("train data --hidden 16 --workers 1 --json record")
