@@ -218,8 +218,8 @@ public final class RunSection: OptionSection {
     public let optimizer = text(
         .optimizer, "name",
         """
-        How a worker or server steps along a gradient, such as sgd, nesterov, adam or adamw:beta2=0.95. With adam and \
-        adamw, --step-size auto is 0.001. Default: sgd; for a neural network, the pilot may add momentum.
+        How a worker or server steps along a gradient, such as sgd, nesterov, adagrad or adamw:beta2=0.95. \
+        --step-size auto is 0.001 for Adam, and 0.1 for Adagrad. Default: sgd; for a neural network, the pilot may add momentum.
         """, .training, OptionTraits(rare: true), example: "sgd", takesHyphens: false)
 
     public let outerOptimizer = text(

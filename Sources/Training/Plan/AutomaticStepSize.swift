@@ -64,6 +64,7 @@ extension RunPlan {
         /// The limit for stale gradients. With a constant delay tau and curvature L, SGD diverges when gamma L tau
         /// exceeds pi / 2.
         func delay() throws(InputError) -> (Double, RunRecord.StepLimit)? {
+            if options.stepRule.optimizer.facts.sumsSquares && steps.ownSize == nil { return nil }
             let tau = staleness ?? steps.staleness ?? 0
             // The problem's automatic step size is at most 1 / L, so small delays are safe without an estimate of L.
             var safe = problem.automaticStepSize

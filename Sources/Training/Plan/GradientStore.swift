@@ -23,8 +23,8 @@ protocol StoresGradients {
 }
 
 extension RunPlan {
-    /// The format for gradients that are sent to `servers`, which make plain steps. It is sparse where possible. Dense
-    /// vectors are needed for clipping, for optimizers that change every coordinate, and between processes.
+    /// The format for gradients that are sent to `servers`. It is sparse where possible. Dense vectors are needed
+    /// for clipping plain SGD, for optimizers that change every coordinate, and between processes.
     func gradientStore(for servers: ModelServers) -> GradientStore {
         let rule = options.stepRule
         if let linear = capabilities.linear, hasLockedWindows, !rule.needsOptimizer, rule.clipNorm == nil {
@@ -39,7 +39,9 @@ extension RunPlan {
     /// The format for gradients that a worker delays on purpose.
     var storeOfDelayedGradients: GradientStore {
         guard let sparseRows = rowsOfSparseGradients else { return .vectors }
-        if let linear = capabilities.linear, options.batchSize == 1 { return .derivatives(linear) }
+        if let linear = capabilities.linear, options.batchSize == 1, !options.stepRule.needsOptimizer {
+            return .derivatives(linear)
+        }
         return .coordinates(sparseRows)
     }
 
@@ -47,11 +49,17 @@ extension RunPlan {
     /// nil. Dense vectors sum larger minibatches in double precision, so the bits would differ.
     var rowsOfSparseGradients: (any SparseRowProblem)? {
         let rule = options.stepRule
-        guard let problem = capabilities.sparseRows, problem.hasSparseGradients, !rule.needsOptimizer,
-            rule.clipNorm == nil, options.clock.processes == nil, !keepsRoundingErrors, options.batchSize <= 1_024,
+        let isPlain = !rule.needsOptimizer && rule.clipNorm == nil && !keepsRoundingErrors
+        guard let problem = capabilities.sparseRows, problem.hasSparseGradients || spreadsPenaltyOverGradients,
+            isPlain || rule.hasSparseOptimizer, options.clock.processes == nil, options.batchSize <= 1_024,
             options.batchSize * problem.largestRow.parameters <= problem.parameterCount
         else { return nil }
         return problem
+    }
+
+    /// Whether sparse gradients may have a `RowPenalty`.
+    var spreadsPenaltyOverGradients: Bool {
+        options.stepRule.hasSparseOptimizer && options.stepRule.optimizer.facts.isAdaptive
     }
 
     /// Whether workers carry rounding errors over to the next step. They do if a penalty or weight decay adds a

@@ -26,6 +26,12 @@ extension RunPlan {
     /// The option that makes every step of a rank dense; nil if there is none.
     var obstacleToSparseSteps: Setting? {
         let rule = options.stepRule
+        // A federated client resets all of its optimizer's state in each round.
+        if rule.optimizer.skipsZeros && !(options.algorithm.type is any FederatedAlgorithm.Type) {
+            if rule.weightDecay != 0 { return .weightDecay }
+            let penalty = capabilities.listedRows?.listShape.penalty ?? 0
+            return penalty > 0 ? .l2 : nil
+        }
         if rule.momentum != 0 { return .momentum }
         if rule.optimizer != .sgd { return .optimizer }
         guard let shape = capabilities.listedRows?.listShape else { return nil }
@@ -48,6 +54,14 @@ extension RunPlan {
             return rowCount.isMultiple(of: workers) || rowCount / workers >= 100
         }
         return weighsModels && rowCount / workers >= 100
+    }
+
+    /// Says that `obstacle` makes the steps dense, and names an optimizer that would not.
+    func noteOnDenseSteps(causedBy obstacle: Setting) -> String {
+        let note = "\(obstacle) makes every step dense"
+        guard let lazy = options.stepRule.lazyOptimizer, !(options.algorithm.type is any FederatedAlgorithm.Type)
+        else { return note }
+        return note + "; \(Setting.optimizer) \(lazy) changes only the coordinates of the rows"
     }
 
     /// Whether the model is so large that a pass over it matters to a user.
@@ -80,7 +94,7 @@ extension RankPlan {
     var remedyForPasses: String {
         let options = run.options
         if options.exchange.sendsZeros { return "\(Setting.denseMessages) causes the passes" }
-        if let obstacle { return "\(obstacle) makes every step dense" }
+        if let obstacle { return run.noteOnDenseSteps(causedBy: obstacle) }
         let hasPeriod = listedRows != nil && options.algorithm.facts.hasSetting("period")
         return hasPeriod
             ? "\(options.algorithm.facts.name):period=\(max(32, exchange.period.multiplied(by: 4))) makes fewer passes"

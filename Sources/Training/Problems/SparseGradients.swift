@@ -6,11 +6,12 @@ internal import Messaging
 internal import Platform
 
 /// Holds one worker's minibatches whose gradients have not been applied yet. Only the coordinates of their rows are
-/// read, computed and changed. The results are bit-identical to computing with dense vectors.
+/// read, computed and changed. Without a penalty and clipping, the results are bit-identical to computing with
+/// dense vectors.
 @safe final class SparseGradients: PendingGradients {
     private let problem: any SparseRowProblem
-    /// B, the batch size.
-    private let batch: Int
+    /// B, the batch size, or the number of rows that `choose` was last given.
+    private var batch: Int
     private let weight: Float
     private let outputs: PageBuffer<Float>
     /// The rows of each minibatch, the parameters that they use, and the gradient values for those parameters.
@@ -24,12 +25,23 @@ internal import Platform
     private let gathered: PageBuffer<Float>
     /// The buffer capacity per minibatch.
     private let most: (runs: Int, parameters: Int)
+    private let penalty: RowPenalty?
+    private let clipNorm: Double?
+    private let optimizer: (any GradientConverter)?
+    /// The optimizer's state, if it exceeds the cache. The addresses serve only to prefetch.
+    private var prefetched: [UnsafePointer<Float>] = unsafe []
 
     /// `slots` is the number of minibatches whose gradients can wait at the same time.
-    init(_ problem: any SparseRowProblem, _ plan: RunPlan, _ sampler: RowSampler, slots: Int = 1) throws(InputError) {
+    init(
+        _ problem: any SparseRowProblem, _ plan: RunPlan, _ sampler: RowSampler?, slots: Int = 1,
+        optimizer: (any GradientConverter)? = nil
+    ) throws(InputError) {
         self.problem = problem
-        batch = plan.options.batchSize
-        weight = Float(sampler.weight)
+        self.optimizer = optimizer
+        penalty = try problem.makeRowPenalty()
+        clipNorm = plan.options.stepRule.clipNorm
+        batch = plan.options.rowsPerUpdate
+        weight = Float(sampler?.weight ?? 1)
         let row = problem.largestRow
         most = (batch * row.runs, batch * row.parameters)
         outputs = try PageBuffer(count: problem.outputCount)
@@ -44,19 +56,36 @@ internal import Platform
             gathering = nil
         }
         gathered = try PageBuffer(count: gathering == nil ? 0 : values.count)
+        if let optimizer, CoreCache.isExceeded(byParameters: problem.parameterCount) {
+            unsafe prefetched = optimizer.vectors.map { unsafe UnsafePointer($0.floats) }
+        }
     }
+
+    /// Whether `copy` and `computeAtCopy` use the vectors that they get.
+    var needsWholeVectors: Bool { gathering == nil }
 
     /// Samples the next rows as minibatch `slot`. Returns the number of parameters that they touch.
     @discardableResult func choose(_ sampler: RowSampler, _ slot: Int = 0) -> Int {
         sampler.advance()
+        return take(slot) { sampler.chosen[$0] }
+    }
+
+    /// Makes at most B `rows` the minibatch. There must be only one slot.
+    func choose(_ rows: UnsafeBufferPointer<Int>) {
+        batch = rows.count
+        _ = take(0) { unsafe rows[$0] }
+    }
+
+    @inline(__always) private func take(_ slot: Int, row: (Int) -> Int) -> Int {
         let chosen = unsafe chosen.pointer + slot &* batch
         let own = unsafe runs.pointer + slot &* most.runs
         var found = 0
         for i in 0..<batch {
-            unsafe chosen[i] = sampler.chosen[i]
+            unsafe chosen[i] = row(i)
             unsafe found += problem.findParameters(of: chosen[i], own + found)
         }
         unsafe runCounts.pointer[slot] = found
+        for i in unsafe 0..<prefetched.count { unsafe prefetch(slot, in: prefetched[i]) }
         return (0..<found).reduce(0) { unsafe $0 + own[$1].count }
     }
 
@@ -136,8 +165,10 @@ internal import Platform
         let isFinite = unsafe gathering.problem.addGradient(
             of: chosen.pointer[slot], gathered: gathered.pointer + first, to: gradient, gathering.row,
             outputs.pointer)
+        if let penalty { unsafe forEachRun(slot, copiedTo: own) { unsafe penalty.add($0, at: $2, to: $1, weight: 1) } }
         if !isFinite { unsafe gradient.update(repeating: 0, count: count) }
         if weight != 1 { unsafe scale(gradient, by: weight, count: count) }
+        if let clipNorm { clip(slot, to: clipNorm) }
         return isFinite
     }
 
@@ -148,6 +179,12 @@ internal import Platform
         let sums = unsafe zeros.floats.baseAddress!
         let weight = weight
         let isFinite = unsafe problem.addGradient(of: rows, at: x.floats.baseAddress!, to: sums, outputs.pointer)
+        if let penalty {
+            let model = unsafe x.floats.baseAddress!
+            unsafe forEachRun(slot) { run, _ in
+                unsafe penalty.add(run, at: model + run.first, to: sums + run.first, weight: 1 / Float(batch))
+            }
+        }
         // Clear the sums, so that a parameter shared by several rows gets its gradient only once.
         unsafe forEachRun(slot) { run, values in
             run.forEachGroup { j, k in
@@ -158,11 +195,25 @@ internal import Platform
                 unsafe sums[j] = 0
             }
         }
+        if let clipNorm { clip(slot, to: clipNorm) }
         return isFinite
     }
 
-    /// x -= stepSize times the gradient of minibatch `slot`.
+    private func clip(_ slot: Int, to limit: Double) {
+        let count = unsafe runs(of: slot).reduce(0) { $0 + $1.count }
+        let gradient = unsafe values.pointer + slot &* most.parameters
+        let norm = unsafe sumOfSquares(gradient, count: count).squareRoot() / Double(weight)
+        if norm > limit { unsafe scale(gradient, by: Float(limit / norm), count: count) }
+    }
+
+    /// Lets the optimizer, if there is one, replace the gradient of minibatch `slot` by the direction of its step.
+    @inline(__always) func convert(_ slot: Int) {
+        unsafe optimizer?.convert(GradientRuns(runs: runs(of: slot), values: values.pointer + slot &* most.parameters))
+    }
+
+    /// Makes a step on x with the gradient of minibatch `slot`.
     func descend(_ x: Vector, _ stepSize: Float, _ slot: Int = 0) {
+        convert(slot)
         let target = unsafe x.floats.baseAddress!
         unsafe forEachRun(slot) { run, values in
             run.forEachGroup { j, k in

@@ -23,6 +23,8 @@ protocol SparseRowProblem: InPlaceProblem, AnyObject {
         of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         _ outputs: UnsafeMutablePointer<Float>?
     ) -> Bool
+    /// The penalty that `addGradient` leaves out; nil if there is none.
+    func makeRowPenalty() throws(InputError) -> RowPenalty?
     /// The same problem, if it can compute a row's gradient from the row's own parameters. Default: nil.
     var gathering: (any GatheringProblem)? { get }
 }

@@ -97,6 +97,15 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
         let size = delayed.size(stepSize, tau: tau)
         let limit = limit(size, tau: tau)
         let now = unsafe x.floats.baseAddress!
+        guard optimizer.hasNoOptimizer else {
+            unsafe rows.forEachRun(slot, copiedTo: read) { run, g, old in
+                for k in 0..<run.count {
+                    let factor = unsafe min(lambda * g[k] * g[k], limit)
+                    unsafe g[k].addProduct(factor, now[run.first &+ k] - old[k])
+                }
+            }
+            return rows.descend(x, size, slot)
+        }
         unsafe rows.forEachRun(slot, copiedTo: read) { run, g, old in
             unsafe descendCompensated(
                 now + run.first, along: g, from: old, lambda: lambda, limit: limit, stepSize: size,

@@ -88,8 +88,14 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         }
         unsafe sum[d] += 1
         if unsafe sum[d] < Float(batch) { return unsafe journal.runs.append(contentsOf: rows.runs(of: slot)) }
-        let factor = -stepSize / Float(batch)
+        let converter = optimizer.sparse
+        converter?.beginStep()
+        let factor = converter == nil ? -stepSize / Float(batch) : -stepSize
         @inline(__always) func step(_ run: ParameterRun) {
+            if let converter {
+                for k in 0..<run.count { unsafe sum[run.first &+ k] *= 1 / Float(batch) }
+                unsafe converter.convert(sum + run.first, of: run)
+            }
             for k in 0..<run.count {
                 unsafe model[run.first &+ k].addProduct(factor, sum[run.first &+ k])
                 unsafe sum[run.first &+ k] = 0

@@ -15,15 +15,23 @@ final class AdamMoments: Optimizer {
         "bias-correction", default: "yes", "`no` uses m and v uncorrected, and starts v at epsilon^2")
 
     private static func kind(_ name: String, _ rule: String, decouples: Bool = false) -> OptimizerKind {
-        let facts = OptimizerFacts(
+        let lazy = decouples ? [] : [OptimizerSetup.lazySetting]
+        var facts = OptimizerFacts(
             name: name, summary: rule,
-            settings: Settings.facts + [biasCorrection, OptimizerConfiguration.weightDecaySetting],
+            settings: Settings.facts + [biasCorrection, OptimizerConfiguration.weightDecaySetting] + lazy,
             stepSize: usualStepSize, decouplesWeightDecay: decouples)
+        facts.canBeLazy = !decouples
+        facts.hasCoordinateRule = true
         return OptimizerKind(facts) { given, setup throws(InputError) in
             enum Answer: String, CaseIterable { case yes, no }
             var settings = try Settings(&given)
             settings.correctsBias = try given.choice(biasCorrection.key, Answer.self) == .yes
             settings.decouplesWeightDecay = decouples
+            let isLazy = try setup.isLazy(&given)
+            if isLazy || setup.isInPlace {
+                let rule = AdamRule(settings, skipsZeros: isLazy)
+                return try CoordinateOptimizer(rule, setup, decouplesWeightDecay: decouples)
+            }
             return try AdamMoments(settings, count: setup.count, weightDecay: Double(setup.weightDecay))
         }
     }

@@ -15,12 +15,18 @@ final class MomentumSGD: Optimizer {
         let setting = SettingFacts(
             "momentum", default: momentum != 0 ? "\(momentum)" : "0",
             "mu, the factor by which the velocity v decays in each step")
-        var facts = OptimizerFacts(name: name, summary: rule, settings: [setting])
+        let lazy = momentum != 0 ? [OptimizerSetup.lazySetting] : []
+        var facts = OptimizerFacts(name: name, summary: rule, settings: [setting] + lazy)
+        facts.canBeLazy = momentum != 0
         facts.isPlainStep = momentum == 0
         facts.isNesterov = isNesterov
+        facts.hasCoordinateRule = true
         return OptimizerKind(facts) { settings, setup throws(InputError) in
-            try MomentumSGD(
-                momentum: settings.momentum(setting.key) ?? momentum, isNesterov: isNesterov || setup.isNesterov, setup)
+            let rule = MomentumRule(
+                momentum: try settings.momentum(setting.key) ?? momentum, isNesterov: isNesterov || setup.isNesterov,
+                skipsZeros: try setup.isLazy(&settings))
+            if rule.skipsZeros || setup.isInPlace { return try CoordinateOptimizer(rule, setup) }
+            return try MomentumSGD(momentum: rule.momentum, isNesterov: rule.isNesterov, setup)
         }
     }
 

@@ -29,6 +29,8 @@ public struct OptimizerSetup: Sendable {
     var isNesterov = false
     /// Whether `sgd` keeps the rounding errors of x.
     var keepsRoundingErrors = false
+    /// Whether other workers change x at the same time. A built-in optimizer is then a `CoordinateOptimizer`.
+    var isInPlace = false
 
     /// The length of x.
     public var count: Int { parameters.count }
@@ -53,6 +55,13 @@ public struct OptimizerFacts: Sendable {
     var isPlainStep = false
     /// Whether its momentum is always Nesterov's.
     var isNesterov = false
+    /// Whether it divides by the root of a sum of squares, as Adagrad does. A gradient of 0 then changes nothing, and
+    /// a step that overshoots shortens the later ones.
+    var sumsSquares = false
+    /// Whether it is a `CoordinateOptimizer` if its setup `isInPlace`.
+    var hasCoordinateRule = false
+    /// Whether it has the built-in setting `lazy`.
+    var canBeLazy = false
 
     public init(
         name: String, summary: String, settings: [SettingFacts] = [], stepSize: Double? = nil,
@@ -69,4 +78,21 @@ public struct OptimizerFacts: Sendable {
     package var isAdaptive: Bool { stepSize != nil }
 
     package func hasSetting(_ key: String) -> Bool { settings.contains { $0.key == key } }
+}
+
+extension OptimizerSetup {
+    static let lazySetting = SettingFacts(
+        "lazy", default: "no", "with `yes`, a coordinate whose gradient is 0 keeps its value and its state")
+
+    /// Reads the setting `lazy`.
+    func isLazy(_ settings: inout NamedSettings) throws(InputError) -> Bool {
+        enum Answer: String, CaseIterable { case no, yes }
+        guard try settings.choice(Self.lazySetting.key, Answer.self) == .yes else { return false }
+        guard weightDecay == 0 else {
+            throw InputError(
+                at: settings.place, found: "lazy=yes with weight decay, which changes every coordinate",
+                expected: "only one of them")
+        }
+        return true
+    }
 }

@@ -27,5 +27,6 @@ public struct OptimizerKind: Sendable {
         MomentumSGD.nesterov,
         AdamMoments.adam,
         AdamMoments.adamW,
+        Adagrad.kind,
     ]
 }

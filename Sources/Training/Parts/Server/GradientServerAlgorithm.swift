@@ -60,7 +60,7 @@ extension GradientServerAlgorithm {
     /// nothing compares or times.
     private var singleRatings: RatingsProblem? {
         let options = plan.options
-        guard !needsReadModel, serverStateCount == 0, plan.hasLockedWindows,
+        guard !needsReadModel, serverStateCount == 0, plan.hasLockedWindows, optimizer.hasNoOptimizer,
             options.batchSize == 1, options.attached.gradientProbe == nil, !options.keepsComputeTrace,
             options.replay == nil
         else { return nil }
@@ -86,7 +86,8 @@ extension GradientServerAlgorithm {
                 return OutgoingGradients(rating: try worker.makeVector(count: ratings.largestRow.parameters))
             }
             // Two slots: a push already reads the coordinates of the next minibatch while it applies the current one.
-            return OutgoingGradients(rows: try SparseGradients(problem, plan, worker.sampler, slots: 2))
+            return OutgoingGradients(
+                rows: try SparseGradients(problem, plan, worker.sampler, slots: 2, optimizer: optimizer.sparse))
         case .vectors:
             return OutgoingGradients(inFlight: try worker.makeVectors(layout.pipelined > 1 ? layout.pipelined : 0))
         }

@@ -12,13 +12,20 @@ final class ServerOptimizer: @unchecked Sendable {
     private let optimizers: [any Optimizer]
     /// For each chunk, a buffer for the chunk's part of a gradient that is longer than the chunk.
     private let buffers: [Vector]
+    /// The optimizer for sparse gradients, which need a single window; nil if there is no such optimizer.
+    let sparse: CoordinateOptimizer?
 
     /// `cutsGradients` says whether gradients can be longer than the model.
     init(for run: RunPlan, _ layout: ModelServers = ModelServers(), cutsGradients: Bool = false) throws(InputError) {
         let rule = run.options.stepRule
         chunks = layout.chunks(parameters: run.problem.parameterCount).map(\.range)
         let optimized = rule.needsOptimizer ? chunks : []
-        optimizers = try optimized.map { chunk throws(InputError) in try rule.makeOptimizer(for: chunk) }
+        sparse = chunks.count == 1 ? try rule.makeSparseOptimizer(parameters: chunks[0].count) : nil
+        if let sparse {
+            optimizers = [sparse]
+        } else {
+            optimizers = try optimized.map { chunk throws(InputError) in try rule.makeOptimizer(for: chunk) }
+        }
         let cuts = cutsGradients || chunks.count > 1
         buffers = try optimized.map { chunk throws(InputError) in try Vector(count: cuts ? chunk.count : 0) }
     }

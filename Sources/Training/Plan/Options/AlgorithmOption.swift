@@ -64,4 +64,7 @@ extension Set<AlgorithmOption> {
 
     /// The options of an algorithm that uses the run's optimizer for its steps.
     static let optimizer: Self = [.momentum, .nesterov, .weightDecay]
+
+    /// The options that `InPlaceRule` implements.
+    static let inPlaceRule: Self = [.momentum, .nesterov, .clipGradient]
 }

@@ -29,8 +29,18 @@ public struct StepRule: Sendable {
     /// Whether a step is plain SGD: x -= gamma g.
     public var isPlain: Bool { !needsOptimizer && clipNorm == nil && warmUpEpochs == 0 && warmUpSteps == 0 }
 
-    /// Whether a step changes parameters whose gradient is 0, so that it needs whole vectors.
+    /// Whether a step differs from x -= gamma g.
     var needsOptimizer: Bool { optimizer != .sgd || momentum != 0 || weightDecay != 0 }
+
+    /// Whether there is an optimizer, and its steps cost only the nonzeros of their gradients.
+    var hasSparseOptimizer: Bool { optimizer.skipsZeros && appliedWeightDecay == 0 }
+
+    /// The optimizer that would make sparse steps in place of this one; nil if there is none.
+    var lazyOptimizer: String? {
+        guard !optimizer.skipsZeros, appliedWeightDecay == 0 else { return nil }
+        if optimizer.facts.canBeLazy { return "\(optimizer.facts.name):lazy=yes" }
+        return optimizer.facts.isPlainStep && appliedMomentum.mu != 0 ? "momentum:lazy=yes" : nil
+    }
 
     /// The weight decay that the optimizer applies: its own, otherwise `weightDecay`.
     var appliedWeightDecay: Double { optimizer.weightDecay ?? weightDecay }
@@ -52,14 +62,20 @@ public struct StepRule: Sendable {
     }
 
     /// The optimizer for these parameters of the model.
-    func makeOptimizer(for parameters: Range<Int>, keepsRoundingErrors: Bool = false) throws(InputError)
+    func makeOptimizer(for parameters: Range<Int>, keepsRoundingErrors: Bool = false, isInPlace: Bool = false)
+        throws(InputError)
         -> any Optimizer
     {
         let mu = min(max(Float(momentum), Float(-1).nextUp), Float(1).nextDown)
         return try (momentum != 0 ? optimizer.withDefault("momentum", "\(mu)") : optimizer).makeOptimizer(
             OptimizerSetup(
                 parameters: parameters, weightDecay: Float(weightDecay), isNesterov: isNesterov,
-                keepsRoundingErrors: keepsRoundingErrors))
+                keepsRoundingErrors: keepsRoundingErrors, isInPlace: isInPlace))
+    }
+
+    /// The optimizer for the sparse steps on a whole model; nil unless `hasSparseOptimizer`.
+    func makeSparseOptimizer(parameters: Int) throws(InputError) -> CoordinateOptimizer? {
+        hasSparseOptimizer ? try makeOptimizer(for: 0..<parameters) as? CoordinateOptimizer : nil
     }
 
     /// The record's entries for an optimizer other than `sgd`, a dense share, and a warm-up in steps.

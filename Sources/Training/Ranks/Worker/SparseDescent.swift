@@ -1,4 +1,4 @@
-// Takes a rank's steps of plain SGD at the cost of their nonzeros. The rank's thread uses this code.
+// Takes a rank's steps at the cost of their nonzeros. The rank's thread uses this code.
 
 internal import Kernels
 internal import Messaging
@@ -48,6 +48,8 @@ final class SparseDescent {
     /// The penalty plus the weight decay.
     private let shrinkage: Double
     private let clipNorm: Double?
+    /// Nil for plain SGD. With an optimizer, `shrinkage` is 0.
+    private let optimizer: ListOptimizer?
     private let scratch: PageBuffer<Float>
     /// Adds up entries of equal index; nil if a list may have an index several times.
     private var merger: (sorter: SparseSorter, unmerged: SparseVector)?
@@ -59,6 +61,9 @@ final class SparseDescent {
         parameterCount = run.problem.parameterCount
         shrinkage = shape.penalty + run.options.stepRule.weightDecay
         clipNorm = run.options.stepRule.clipNorm
+        optimizer = try run.options.stepRule.makeSparseOptimizer(parameters: parameterCount).map {
+            ListOptimizer($0, parameters: run.problem.parameterCount)
+        }
         usualEntries = Int(Double(batchSize) * shape.entriesPerRow) + 1
         own = SparseVector(width: shape.width)
         gradient = own
@@ -105,6 +110,11 @@ final class SparseDescent {
 
     /// Shrinks the model, and moves it by one step along `share` times `gradient`.
     func descend(_ x: Vector, _ stepSize: Float, share: Float) {
+        guard let optimizer else { return descend(x, along: gradient, stepSize, share: share) }
+        descend(x, along: optimizer.direction(of: gradient, share: share), stepSize, share: 1)
+    }
+
+    private func descend(_ x: Vector, along gradient: SparseVector, _ stepSize: Float, share: Float) {
         scale *= 1 - Double(stepSize) * shrinkage
         if abs(scale) < Self.leastScale { rescale(x) }
         let floats = unsafe x.floats.baseAddress!

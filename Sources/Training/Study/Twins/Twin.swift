@@ -40,8 +40,9 @@ extension TwinnedByRanks where Self: GradientServerAlgorithm {
         switch store {
         case .derivatives(let problem): return try FreshUpdate(of: x, samplers, problem, plan)
         case .coordinates(let problem):
+            let own = try plan.options.stepRule.makeSparseOptimizer(parameters: x.count)
             return try FreshUpdate(of: x, samplers) { rows throws(InputError) in
-                try SparseGradients(problem, plan, rows)
+                try SparseGradients(problem, plan, rows, optimizer: own)
             }
         case .vectors:
             let whole = try ServerOptimizer(for: plan)

@@ -93,7 +93,7 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
         }
         switch store {
         case .derivatives: break
-        case .coordinates(let problem): state.rows = try SparseGradients(problem, plan, worker.sampler, slots: history)
+        case .coordinates(let problem): state.rows = try makeGradients(problem, worker.sampler, slots: history)
         case .vectors:
             if let steps = worker.sparse {
                 try MemoryCount.add(4 * (steps.own.width + 2) * steps.usualEntries + 128, times: history)
@@ -102,6 +102,19 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
             }
         }
         return state
+    }
+
+    private func makeGradients(_ problem: any SparseRowProblem, _ sampler: RowSampler, slots: Int) throws(InputError)
+        -> SparseGradients
+    {
+        let optimizer = try plan.options.stepRule.makeSparseOptimizer(parameters: problem.parameterCount)
+        return try SparseGradients(problem, plan, sampler, slots: slots, optimizer: optimizer)
+    }
+
+    /// A stored gradient cannot be compared with that of the rows if it is clipped, or has a penalty.
+    var comparesGradients: Bool {
+        guard case .coordinates(let problem) = store else { return true }
+        return problem.hasSparseGradients && plan.options.stepRule.clipNorm == nil
     }
 
     /// The two sides of Lemma 4.2.1, each averaged over the sampled steps, and the Lipschitz constant L.
@@ -219,7 +232,7 @@ extension DelayedSGD: TwinnedByRanks, DelayingOwnGradients {
             }
         case .coordinates(let problem):
             return try FreshUpdate(of: x, samplers) { rows throws(InputError) in
-                try SparseGradients(problem, plan, rows)
+                try makeGradients(problem, rows, slots: 1)
             }
         case .vectors:
             let optimizer = try plan.options.stepRule.makeOptimizer(

@@ -1,0 +1,88 @@
+// Keeps the state of a `CoordinateRule`. One thread at a time uses an instance, but instances may share their state.
+
+internal import Kernels
+internal import Messaging
+internal import Platform
+
+/// An optimizer that can also step a list of coordinates.
+///
+/// For a list, it only replaces the gradient by a direction. The caller then takes a plain step along that, in its own
+/// way: under a lock, atomically, or with a journal.
+@safe final class CoordinateOptimizer: Optimizer, GradientConverter {
+    /// A dense step works on this many floats at a time, which stay in the first-level cache.
+    private static let blockLength = 256
+
+    private(set) var rule: any CoordinateRule
+    let vectors: [SharedParameters]
+    let state: OptimizerState
+    /// The weight decay that is a term of the gradient, and the one that is a term of the direction.
+    private let decay: (coupled: Float, decoupled: Float)
+    /// The number of workers that share the state.
+    private let workers: Int
+    /// The steps of all these workers. To avoid a shared counter, each own step counts once for every worker.
+    private var steps = 0
+    /// The number of dense steps on each range of parameters. The key is the range's first index.
+    private var denseSteps: [Int: Int] = [:]
+
+    init(_ rule: any CoordinateRule, _ setup: OptimizerSetup, decouplesWeightDecay: Bool = false) throws(InputError) {
+        let vectors = try (0..<rule.stateCount).map { _ throws(InputError) in try SharedParameters(count: setup.count) }
+        self.rule = rule
+        self.vectors = vectors
+        unsafe state = OptimizerState(first: vectors[0].pointer, second: vectors[vectors.count - 1].pointer)
+        decay = decouplesWeightDecay ? (0, setup.weightDecay) : (setup.weightDecay, 0)
+        workers = 1
+    }
+
+    /// The optimizer for one of several `workers` that share the state of `other`.
+    init(sharing other: CoordinateOptimizer, workers: Int) {
+        rule = other.rule
+        vectors = other.vectors
+        unsafe state = other.state
+        decay = other.decay
+        self.workers = workers
+    }
+
+    func reset() {
+        for vector in vectors { unsafe vector.floats.update(repeating: 0, count: vector.count) }
+        steps = 0
+        denseSteps = [:]
+    }
+
+    /// Begins a step whose gradient is converted run by run.
+    func beginStep() {
+        rule.begin(step: steps + 1)
+        steps += workers
+    }
+
+    func convert(_ gradient: GradientRuns) {
+        beginStep()
+        unsafe rule.convert(gradient, state)
+    }
+
+    /// Converts one run of the current step. `values` and `x` begin at that run. Only weight decay needs `x`.
+    func convert(_ values: UnsafeMutablePointer<Float>, of run: ParameterRun, at x: UnsafePointer<Float>? = nil) {
+        if decay.coupled != 0 { unsafe addScaled(into: values, x!, scale: decay.coupled, count: run.count) }
+        unsafe withUnsafePointer(to: run) {
+            unsafe rule.convert(GradientRuns(runs: UnsafeBufferPointer(start: $0, count: 1), values: values), state)
+        }
+        if decay.decoupled != 0 { unsafe addScaled(into: values, x!, scale: decay.decoupled, count: run.count) }
+    }
+
+    func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, share: Float, in range: Range<Int>) {
+        if range.isEmpty { return }
+        let step = (denseSteps[range.lowerBound] ?? 0) + 1
+        denseSteps[range.lowerBound] = step
+        rule.begin(step: step)
+        unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: Self.blockLength) { block in
+            let direction = block.baseAddress!
+            for first in stride(from: range.lowerBound, to: range.upperBound, by: Self.blockLength) {
+                let count = min(Self.blockLength, range.upperBound - first)
+                let g = unsafe gradient.floats.baseAddress! + first
+                let own = unsafe x.floats.baseAddress! + first
+                for k in 0..<count { unsafe direction[k] = share * g[k] }
+                unsafe convert(direction, of: ParameterRun(first: first, count: count), at: own)
+                unsafe Kernels.descend(own, along: direction, scale: 1, decay: 0, stepSize: stepSize, count: count)
+            }
+        }
+    }
+}
