@@ -36,23 +36,36 @@ package struct AlgorithmChoice {
     /// `given` has the settings that differ from their defaults. Throws if the algorithms cannot use one of them.
     package init(
         _ named: [Algorithm]?, focus: Focus?, given: Set<Setting>, clock: ClockKind, purpose: RunPurpose,
-        isHosted: Bool
+        isHosted: Bool, optimizer: OptimizerConfiguration = .sgd
     ) throws(InputError) {
         self.named = named
         self.focus = focus
         self.given = given
         self.purpose = purpose
-        let inPlace = isHosted ? [] : [Algorithm(Hogwild.self)]
+        // Most optimizers make the steps dense, and hogwild would make one for each row.
+        let ofStepRule: [Setting] = optimizer.skipsZeros ? [] : [.momentum, .nesterov, .clipGradient, .optimizer]
+        let needingName = isHosted ? nil : ofStepRule.first(where: given.contains)
+        let inPlace = isHosted || needingName != nil ? [] : [Algorithm(Hogwild.self)]
         let all =
             purpose == .staleness ? [Algorithm(ASGD.self)] + inPlace : inPlace + [Algorithm(GradientAggregation.self)]
         defaultAlgorithms = all.filter { SettingUse.firstUnsupported([$0], given) == nil }
-        omissionNotes = (purpose == .staleness && named == nil ? all : []).compactMap { algorithm in
+        var notes = all.compactMap { algorithm in
             SettingUse.firstUnsupported([algorithm], given).map {
                 "\(algorithm.name) is left out, because it cannot use \($0.setting)"
             }
         }
+        if let needingName {
+            let reason = SettingUse.firstUnsupported([Algorithm(Hogwild.self)], given).map {
+                "it cannot use \($0.setting)"
+            }
+            notes.append(
+                "hogwild is left out, because "
+                    + (reason ?? "with \(needingName) it runs only if \(Setting.algorithm) names it"))
+        }
+        omissionNotes = purpose == .staleness && named == nil ? notes : []
         onlyWeightDecayExcludesHogwild =
-            named == nil && purpose == .training && !isHosted && given.contains(.weightDecay)
+            named == nil && purpose == .training && !inPlace.isEmpty && optimizer == .sgd
+            && given.contains(.weightDecay)
             && SettingUse.firstUnsupported(inPlace, given.subtracting([.weightDecay])) == nil
         guard let named else {
             guard defaultAlgorithms.isEmpty, let use = SettingUse.firstUnsupported(all.suffix(1), given) else { return }

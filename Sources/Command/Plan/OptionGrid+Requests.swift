@@ -140,9 +140,11 @@ extension GivenOptions {
     fileprivate func algorithmChoice(_ named: [Algorithm]?, focus: AlgorithmChoice.Focus?, purpose: RunPurpose)
         throws(InputError) -> AlgorithmChoice
     {
-        try AlgorithmChoice(
+        // The request reports an invalid optimizer, and knows those of a host program.
+        let builtIn = self.optimizer.flatMap { try? OptimizerConfiguration(parsing: $0) }
+        return try AlgorithmChoice(
             named, focus: focus, given: settings, clock: clockKind, purpose: purpose,
-            isHosted: console.host?.problem != nil)
+            isHosted: console.host?.problem != nil, optimizer: builtIn ?? .sgd)
     }
 
     func placementPolicy() throws(InputError) -> PlacementRule {

@@ -84,7 +84,8 @@ extension VariantRequest {
     package func ofDefaultTraining(given: Set<Setting>, isHosted: Bool) throws(InputError) -> VariantRequest {
         var request = self
         request.algorithms = try AlgorithmChoice(
-            nil, focus: nil, given: given, clock: clock, purpose: .training, isHosted: isHosted)
+            nil, focus: nil, given: given, clock: clock, purpose: .training, isHosted: isHosted,
+            optimizer: commonOptions.stepRule.optimizer)
         request.algorithms.keepFastestLayout()
         return request
     }

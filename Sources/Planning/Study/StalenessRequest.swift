@@ -150,7 +150,7 @@ public struct StalenessRequest: Sendable {
         try data.check()
         let choice = try AlgorithmChoice(
             algorithms, focus: nil, given: givenSettings.union(clock == .mpi ? [.clock] : []), clock: clock,
-            purpose: .staleness, isHosted: false)
+            purpose: .staleness, isHosted: false, optimizer: options.stepRule.optimizer)
         var request = VariantRequest(data, choice, seeds: seeds, purpose: .staleness)
         request.workers = workers.map { Set($0).sorted() }
         request.problem = problem

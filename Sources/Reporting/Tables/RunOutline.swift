@@ -55,7 +55,7 @@ struct RunOutline {
         let batch: [String] = hasBatches ? ["batch size \(settings.batchSize)"] : []
         let parts =
             [settings.algorithm] + batch
-            + optimizer + (record.exchange.map(TrainingTables.stepRule) ?? []) + ["seed \(settings.seed)"]
+            + optimizer + (record.exchange.map(TrainingTables.stepRule) ?? stepRuleInPlace) + ["seed \(settings.seed)"]
         return parts.joined(separator: ", ")
             + (record.modelIn.map { "; started from the model \($0.printable)" } ?? "")
     }
@@ -69,6 +69,19 @@ struct RunOutline {
             name.flatMap { $0 == record.settings.algorithmName ? nil : "optimizer \($0)" },
             denseShare.map { "dense share \(Quantity.number($0, digits: 3))" },
             warmUpSteps.map { "warm-up \(Quantity.plural($0, "step"))" },
+        ].compactMap(\.self)
+    }
+
+    /// The momentum, the clipping and the optimizer's state of a run in shared memory.
+    private var stepRuleInPlace: [String] {
+        let momentum: Double? = record.figures["momentum"]
+        let isNesterov: Bool? = record.figures["nesterov"]
+        let clipNorm: Double? = record.figures["clipNorm"]
+        let state: String? = record.figures["optimizerState"]
+        return [
+            momentum.map { "\(isNesterov == true ? "Nesterov " : "")momentum \(Quantity.plain($0))" },
+            state.map { "\($0) state" },
+            clipNorm.map { "gradients clipped to \(Quantity.plain($0))" },
         ].compactMap(\.self)
     }
 

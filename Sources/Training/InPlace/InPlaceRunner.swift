@@ -19,6 +19,9 @@ struct InPlaceSetup {
     let evaluator: any ProblemEvaluator
     /// One model for each worker, in a control run that measures the speed without sharing. Otherwise empty.
     let privateModels: [SharedParameters]
+    /// Nil for plain steps.
+    let rule: InPlaceRule?
+    let optimizers: InPlaceRule.Optimizers
 
     init(
         _ plan: RunPlan, _ problem: any InPlaceProblem, _ stepSize: StepSize, team: WorkerTeam, stop: StopRequest
@@ -34,9 +37,20 @@ struct InPlaceSetup {
             _ throws(InputError) in
             try SharedParameters(count: problem.parameterCount)
         }
+        rule = InPlaceRule(plan)
+        optimizers =
+            try rule?.makeOptimizers(workers: plan.options.algorithm.facts.isSerial ? 1 : team.count) ?? .init()
         model.interleave(overNodes: team.placement.replicaNodes)
         evaluator = try problem.makeEvaluator(team: team)
         if plan.options.gradientNorm != .never { try evaluator.layOutNorm(parameterCount: problem.parameterCount) }
+        for vector in optimizers.sharedState { vector.interleave(overNodes: team.placement.replicaNodes) }
+    }
+
+    /// Like `InPlaceProblem.makeSteps`, with the run's optimizer.
+    func makeSteps(spreadsPenalty: Bool) throws(InputError) -> StepMaker {
+        let plain = try problem.makeSteps(spreadsPenalty: spreadsPenalty)
+        guard let adagrad = optimizers.adagrad else { return plain }
+        return AdagradStep.maker(like: plain, adagrad, squares: optimizers.builtIn.map { $0.vectors[0] })
     }
 
     /// The model that a worker trains.
@@ -101,7 +115,9 @@ final class InPlaceRunner: Runner {
     func fill() throws(InputError) {
         // Allocate the pages before the first evaluation reads the model. Some Linux kernels give no huge pages to
         // memory that is read before it is written.
-        if usesMostPages { run.model.allocatePages(team: run.team) }
+        if usesMostPages {
+            for vector in [run.model] + run.optimizers.sharedState { vector.allocatePages(team: run.team) }
+        }
         try loadStart()
         // A trial only measures speed, and keeps no model.
         if usesMostPages && !run.plan.options.attached.isTrial { run.kept.allocatePages(team: run.team) }
@@ -203,6 +219,7 @@ final class InPlaceRunner: Runner {
         result.places = team.placement.workers
         result.step = trainer.stepSizeOverride
         try trainer.complete(&result, seconds: state.seconds, status: status)
+        result.figures += run.rule?.figures ?? []
         if run.model.count > SharedParameters.blockLength { run.model.releasePages() }
         result.parameters = run.kept.values
         return result

@@ -62,6 +62,7 @@ extension RowStep {
     case network(NetworkStep)
     case rating(RatingRowStep)
     case weighted(WeightedStep)
+    case adagrad(AdagradStep)
 
     /// The step as an existential. Use it only outside hot loops, because calls through it are not specialised.
     var rowStep: any RowStep {
@@ -72,6 +73,7 @@ extension RowStep {
         case .network(let step): return step
         case .rating(let step): return step
         case .weighted(let step): return step
+        case .adagrad(let step): return step
         }
     }
 }

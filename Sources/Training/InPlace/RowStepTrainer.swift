@@ -72,7 +72,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         updateCounts = WorkerCounters(workers: count)
         startBarrier = StartBarrier(workers: count, on: run.team.placement)
         activities = TeamActivities(workers, run.plan)
-        makeStep = if let algorithm { try problem.makeSteps(spreadsPenalty: algorithm.spreadsPenalty) } else { nil }
+        makeStep = if let algorithm { try run.makeSteps(spreadsPenalty: algorithm.spreadsPenalty) } else { nil }
         if let makeStep { for worker in workers { worker.step = makeStep(worker, run.model(of: worker.rank)) } }
     }
 

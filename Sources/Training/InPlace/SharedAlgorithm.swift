@@ -105,6 +105,7 @@ extension InPlaceAlgorithm {
         case .network(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
         case .rating(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
         case .weighted(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
+        case .adagrad(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
         }
     }
 }

@@ -52,9 +52,7 @@ extension RunPlan {
     /// Creates the algorithm, and returns it with the bytes that it has reserved. Throws if it does not support the
     /// run.
     func makeAlgorithm() throws(InputError) -> (made: any TrainingAlgorithm, bytes: Int) {
-        if capabilities.inPlace?.canStepInPlace != true,
-            let other = (options.algorithm.type as? any SharedAlgorithm.Type)?.withoutRowSteps
-        {
+        if !hasRowSteps, let other = (options.algorithm.type as? any SharedAlgorithm.Type)?.withoutRowSteps {
             return try fitting { () throws(InputError) in try options.algorithm.make(as: other, for: self) }
         }
         if capabilities.isHosted && !(options.algorithm.type is any MessageAlgorithm.Type) {

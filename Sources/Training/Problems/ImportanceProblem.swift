@@ -145,6 +145,7 @@ private final class WeightedGradients: MinibatchGradients {
         case .network(let step): self.step = step
         case .rating(let step): self.step = step
         case .weighted(let step): self.step = step
+        case .adagrad(let step): self.step = step
         }
         self.weights = weights
     }

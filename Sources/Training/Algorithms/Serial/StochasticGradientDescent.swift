@@ -9,7 +9,7 @@ public import Platform
 public struct StochasticGradientDescent: InPlaceAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "sgd", summary: "serial SGD along gradients of single rows", section: "1.2, eq. 1.10",
-        theorem: .stochasticGradient, isSerial: true,
+        theorem: .stochasticGradient, options: .inPlaceRule, isSerial: true,
         automaticStep: .forRows, batchSize: 1, order: .shuffleOnce, stepSize: StepSize(nil, decay: 0.3)
     ).with(rule: "x -= gamma g(x), one row per step")
 
@@ -18,6 +18,10 @@ public struct StochasticGradientDescent: InPlaceAlgorithm {
     }
 
     var annealsLinearly: Bool { true }
+
+    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer {
+        try run.plan.hasRowSteps ? RowStepTrainer(self, run) : GradientHogwildTrainer(run, isAtomic: false)
+    }
 
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, with step: some RowStep) {
         Self.run(worker, blocks: blocks, stepSize: stepSize, with: step)

@@ -41,6 +41,11 @@ extension LayoutChoice {
             }
             self.init(frequent: estimate, workers: workers.count)
         case .perCore, .perCache, .perNode:
+            guard run.allowsReplicas else {
+                throw InputError(
+                    at: .algorithm, found: "layout=\(layout.rawValue) with an optimizer",
+                    expected: "layout=shared or layout=frequent: only plain SGD has replicas")
+            }
             guard problem.hasReplicas else {
                 throw InputError(
                     at: .algorithm, found: "layout=\(layout.rawValue) for \(problem.summary.objective)",
@@ -82,7 +87,7 @@ extension LayoutChoice {
                 try self.init(layout, run, problem, on: placement)
             }
             reason = reason ?? estimated
-        } else if !problem.hasReplicas {
+        } else if !problem.hasReplicas || !run.allowsReplicas {
             self.init(copies: nil, reason: "workers have no rows of their own")
         } else if !LayoutEstimate.suitsReplicas(problem, workers: workers) {
             self.init(copies: nil, reason: "replicas of \(problem.parameterCount) parameters would cost too much")

@@ -47,6 +47,7 @@ final class LayoutEstimate {
     private let distances: CoreDistances
     private let epochs: Int
     private let hasDominantClass: Bool
+    private let allowsReplicas: Bool
     /// The first step size times the curvature of a row's loss. The larger it is, the more often replicas merge.
     private let stepShare: Double
     /// Step sizes above this one get a `DampingDiscount`. It is infinite for the squared loss, where each overshoot
@@ -66,6 +67,7 @@ final class LayoutEstimate {
         self.distances = distances
         epochs = run.options.epochs
         hasDominantClass = problem.hasDominantClass
+        allowsReplicas = run.allowsReplicas
         let factor = run.options.stepSize.start.map {
             $0 / problem.automaticInPlaceStepSize / Double(run.options.batchSize)
         }
@@ -203,7 +205,7 @@ final class LayoutEstimate {
     private func replicaSeconds(workers: Int) -> Double? {
         // If one class dominates, replicas learn the rare labels poorly. The reason is that replicas do not share a
         // weight for the direction of the mean row.
-        guard !hasDominantClass, Self.suitsReplicas(problem, workers: workers) else { return nil }
+        guard allowsReplicas, !hasDominantClass, Self.suitsReplicas(problem, workers: workers) else { return nil }
         let merging = Self.mergingSecondsPerRow(problem, workers: workers, stepShare: stepShare)
         if workers > MergePeriod.fewReplicas {
             let updates =

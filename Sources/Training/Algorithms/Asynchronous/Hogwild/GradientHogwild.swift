@@ -1,5 +1,5 @@
-// hogwild for models that only provide dense gradients: neural networks and users' own models. The coordinator's thread
-// uses this code.
+// hogwild for steps that need a whole gradient: on dense networks and users' own models, with most optimizers, and with
+// clipping. The coordinator's thread uses this code.
 
 internal import Platform
 
@@ -19,13 +19,20 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
         if let found = layout == .auto || layout == .shared ? merge : "layout=\(layout.rawValue)",
             found != "merge=adaptive"
         {
+            guard run.allowsReplicas else {
+                throw InputError(
+                    at: settings.place, found: "\(found) with an optimizer or clipping",
+                    expected: "layout=shared; layout=frequent takes only adagrad, on single sparse rows with one output"
+                )
+            }
             throw InputError(
                 at: settings.place, found: "\(found) for \(run.problem.summary.objective)",
                 expected: "layout=shared: only linear models and ratings have replicas")
         }
         isAtomic = try Hogwild.isAtomic(&settings)
+        try InPlaceRule.checkState(&settings, for: run)
         try run.requireNativeClock(for: Self.facts)
-        triesWorkerCounts = !run.capabilities.isHosted
+        triesWorkerCounts = !run.capabilities.isHosted && !run.options.hasHostedSteps
     }
 
     var annealsLinearly: Bool { true }

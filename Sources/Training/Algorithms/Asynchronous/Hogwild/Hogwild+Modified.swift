@@ -19,6 +19,7 @@ extension Hogwild: LoggedAlgorithm {
         case .network(let step): run(step)
         case .rating(let step): run(step)
         case .weighted(let step): run(step)
+        case .adagrad(let step): run(step)
         }
     }
 }

@@ -92,6 +92,7 @@ extension Hogwild: TwinnedInPlace {
                 case .network(let step): return update(step)
                 case .rating(let step): return update(step)
                 case .weighted(let step): return update(step)
+                case .adagrad(let step): return update(step)
                 }
             })
     }

@@ -49,7 +49,9 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
             SettingFacts(
                 "atomic", default: "no",
                 "with `yes`, each addition to a coordinate is atomic, as the paper assumes, so no write is lost"),
-        ], options: [.batchSize, .stalenessEvery, .stalenessOut], isRacing: true, automaticStep: .forRows, batchSize: 1,
+            InPlaceRule.stateSetting,
+        ], options: Set<AlgorithmOption>.inPlaceRule.union([.batchSize, .stalenessEvery, .stalenessOut]),
+        isRacing: true, automaticStep: .forRows, batchSize: 1,
         order: .shuffleOnce,
         stepSize: StepSize(nil, decay: 0.3)
     ).with(rule: "x -= gamma g(x_read), coordinate by coordinate")
@@ -79,6 +81,7 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
                 at: settings.place, found: "merge=\(rows) with layout=\(layout.rawValue)",
                 expected: "a layout with copies: frequent, per-core, per-cache or per-node")
         }
+        try InPlaceRule.checkState(&settings, for: run)
         try run.requireSharedMemory(for: Self.facts)
     }
 
@@ -122,11 +125,11 @@ extension Hogwild: GradientComparing, SharingOneModel {
     func remedies(for run: RunPlan) -> [SharingRemedy] {
         guard let problem = run.capabilities.inPlace, !isAtomic else { return [] }
         func remedy(_ layout: HogwildLayout, unshared: String?) -> SharingRemedy {
-            SharingRemedy(algorithm: Algorithm(Self.self, settings: "layout=\(layout.rawValue)"), unshared: unshared)
+            SharingRemedy(algorithm: Self.algorithm(layout, like: run), unshared: unshared)
         }
         let unshared = problem.hasReplicas ? "frequent features" : "dense part and frequent features"
         var remedies = problem.sparseFeatures == nil ? [] : [remedy(.frequent, unshared: unshared)]
-        if LayoutEstimate.suitsReplicas(problem, workers: run.workers) {
+        if run.allowsReplicas && LayoutEstimate.suitsReplicas(problem, workers: run.workers) {
             remedies.append(remedy(.perCore, unshared: nil))
         }
         return remedies
@@ -138,9 +141,17 @@ extension Hogwild: GradientComparing, SharingOneModel {
         let estimate = LayoutEstimate(run, problem, CoreDistances(placement))
         let layouts: [HogwildLayout?] = [
             estimate?.frequentFeatures(workers: run.workers) == nil ? nil : .frequent,
-            LayoutEstimate.suitsReplicas(problem, workers: run.workers) ? .perCore : nil,
+            run.allowsReplicas && LayoutEstimate.suitsReplicas(problem, workers: run.workers) ? .perCore : nil,
         ]
-        return layouts.compactMap(\.self).first.map { Algorithm(Self.self, settings: "layout=\($0.rawValue)") }
+        return layouts.compactMap(\.self).first.map { Self.algorithm($0, like: run) }
+    }
+
+    /// Hogwild in `layout`, with the optimizer's state kept as in `run`.
+    private static func algorithm(_ layout: HogwildLayout, like run: RunPlan) -> Algorithm {
+        var algorithm = Algorithm(Self.self, settings: "layout=\(layout.rawValue)")
+        let key = InPlaceRule.stateSetting.key
+        if let state = run.options.algorithm.tree[key] { algorithm.tree[key] = state }
+        return algorithm
     }
 
     var asksForCopies: Bool { layout != .auto && layout != .shared }

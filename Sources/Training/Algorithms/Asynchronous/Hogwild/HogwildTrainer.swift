@@ -38,7 +38,11 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
                 // merge one at a time.
                 takesTurns: isSkewed && mayCollide,
                 recordsDelay: run.plan.options.staleness != .off)
-            frequent = try features.source.makeCopies(setup)
+            if let linear = run.rule?.linearRows {
+                frequent = try SummedGradients(of: linear, setup)
+            } else {
+                frequent = try features.source.makeCopies(setup)
+            }
         case nil: break
         }
         try super.init(algorithm, run)

@@ -1,0 +1,95 @@
+// Makes Hogwild's updates at the coordinates of their rows. The worker's thread uses this code.
+
+internal import Kernels
+internal import Messaging
+internal import Platform
+internal import Synchronization
+
+/// A worker's `SparseGradients`, with reads and writes of a model that other workers change at the same time.
+@safe final class SparseWorkerGradient: WorkerGradient {
+    private let worker: SharedWorker
+    private let gradients: SparseGradients
+    /// The run's model and its kept copy. They are raw pointers, so that workers share no reference count.
+    private let model, kept: ParameterPointer
+    /// Each is empty unless `gradients` or the measurement of the gradient error needs it.
+    private let x, zeros, xAtWrite: Vector
+    private let isAtomic: Bool
+    private var gamma: Float = 0
+
+    init(_ problem: any SparseRowProblem, _ worker: SharedWorker, _ run: InPlaceSetup, isAtomic: Bool)
+        throws(InputError)
+    {
+        self.worker = worker
+        self.isAtomic = isAtomic
+        let optimizer = run.optimizers.builtIn.dropFirst(worker.rank).first
+        gradients = try SparseGradients(problem, run.plan, nil, optimizer: optimizer)
+        unsafe model = run.model(of: worker.rank).pointer
+        unsafe kept = run.kept.pointer
+        let count = gradients.needsWholeVectors ? run.model.count : 0
+        x = try Vector(count: count)
+        zeros = try Vector(count: count)
+        xAtWrite = try Vector(count: run.plan.options.attached.gradientProbe == nil ? 0 : count)
+    }
+
+    var readsWhileComputing: Bool { false }
+    var watched: (writes: UInt64, lost: UInt64) { (0, 0) }
+
+    var copies: (read: UnsafeMutablePointer<Float>, again: UnsafeMutablePointer<Float>) {
+        unsafe (x.floats.baseAddress!, xAtWrite.floats.baseAddress!)
+    }
+
+    func read(rows: Int) {
+        unsafe gradients.choose(UnsafeBufferPointer(start: worker.batchRows.pointer, count: rows))
+        unsafe copy(model, to: x)
+        // While writes are counted, the shared model holds counts, at which a network has other zeros in its gradient.
+        if worker.isCountingWrites { unsafe copy(kept, to: x) }
+    }
+
+    func readAgain() { unsafe copy(model, to: xAtWrite) }
+
+    private func copy(_ source: ParameterPointer, to own: Vector) {
+        unsafe gradients.forEachRun(0, copiedTo: own) { run, _, copy in
+            if run.count == 1 {
+                // Relaxed, like every access to the model.
+                unsafe copy.pointee = source[run.first].load(ordering: .relaxed)
+            } else {
+                unsafe copyParameters(source + run.first, isShared: true, into: copy, count: run.count)
+            }
+        }
+    }
+
+    func compute(rows: Int, stepSize: Float) -> Bool {
+        guard gradients.computeAtCopy(in: x, zeros) else { return false }
+        gradients.convert(0)
+        gamma = stepSize
+        return true
+    }
+
+    func write() {
+        if worker.isCountingWrites { return countWrites() }
+        if isAtomic { return writeAtomically() }
+        unsafe gradients.forEachRun(0) { run, direction in
+            if run.count == 1 {
+                unsafe addProduct(-gamma, direction.pointee, to: model + run.first)
+            } else {
+                unsafe addNonzeroSteps(
+                    direction, scale: -gamma, to: model + run.first, isShared: true, count: run.count)
+            }
+        }
+    }
+
+    private func writeAtomically() {
+        unsafe gradients.forEachRun(0) { run, direction in
+            for k in 0..<run.count where unsafe direction[k] != 0 {
+                unsafe addProductAtomically(-gamma, direction[k], to: model + (run.first &+ k))
+            }
+        }
+    }
+
+    private func countWrites() {
+        unsafe gradients.forEachRun(0) { run, direction in
+            let count = unsafe addWhereNonzero(direction, amount: countedWrite, to: model + run.first, count: run.count)
+            worker.countedWrites += UInt64(count)
+        }
+    }
+}
