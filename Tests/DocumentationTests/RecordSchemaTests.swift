@@ -108,7 +108,7 @@ import Training
 
     /// Parts of records with the keys that depend on measured times, or on rare options and data.
     private static let rare = [
-        "train": #"{"movingShare": 1}"#,
+        "train": #"{"movingShare": 1, "denseStepsBy": ""}"#,
         "advise": """
         {"candidates": [{"slowedBy": 1, "paysBelowBitsPerSecond": 1, "paysAboveLatencySeconds": 1,
           "measuredCodingSecondsPerMegabyte": 1, "codingStandardError": 1, "iterationsLookedAt": 1}],
@@ -155,6 +155,7 @@ import Training
                         "train sparse --algorithm sgd:epochs=1 --tune step-size --target-accuracy 0.9",
                         "train sparse --algorithm fedbuff --workers 4 --rounds 2 --clock virtual --compute 1ms",
                         "train sparse --workers 2 --optimizer adamw --steps 4 --warm-up-steps 2 --evaluate-every 2",
+                        "train sparse --epochs 1 --workers 2 --algorithm hogwild --momentum 0.5 --clip-gradient 1",
                         "train sparse --epochs 1 --algorithm sgd --order importance",
                         "train sparse --epochs 1 --algorithm svrg --workers 1",
                         "train sparse --workers 2 --algorithm \(racing[0]) --straggler constant:0:2 --trace /dev/null",

@@ -1,6 +1,7 @@
-"""adamw with warm-up and decay against the optimizers and schedulers of PyTorch."""
+"""The built-in optimizers and schedules against those of PyTorch."""
 
 import copy
+from functools import partial
 
 import numpy as np
 import pytest
@@ -8,6 +9,7 @@ import relaxed_sgd as rs
 import torch
 from support import VIRTUAL
 from test_torch import IN_ORDER, LOSS, MINIBATCHES, X, Y, network, step, vector
+from torch import nn, optim
 from torch.optim import lr_scheduler
 
 STEPS, WARM_UP = 24, 4
@@ -19,6 +21,22 @@ OPTIONS = {
     "steps": STEPS,
     "warm_up_steps": WARM_UP,
 }
+ALONE = {"workers": 1, "order": "sequential", "epochs": 1, "step_size": 0.05}
+DENSE = {
+    "adagrad": optim.Adagrad,
+    "adagrad:initial-sum=0.5,epsilon=0.1": partial(
+        optim.Adagrad, initial_accumulator_value=0.5, eps=0.1
+    ),
+    "momentum": partial(optim.SGD, momentum=0.9),
+    "nesterov": partial(optim.SGD, momentum=0.9, nesterov=True),
+    "adam": optim.Adam,
+    "adamw:weight-decay=0.01": optim.AdamW,
+}
+SPARSE = {
+    "adagrad": optim.Adagrad,
+    "adam:lazy=yes,epsilon=0.01": partial(optim.SparseAdam, eps=0.01),
+}
+WORDS = torch.randint(40, (64, 3), generator=torch.Generator().manual_seed(1))
 
 
 def adamw(model, decay):
@@ -81,3 +99,48 @@ def test_diloco_with_adamw_is_a_plain_loop(outer):
             x.grad = (x - torch.stack(ends).mean(0)).detach()
         optimizer.step()
     np.testing.assert_allclose(found, vector(model), rtol=0, atol=5e-6)
+
+
+@pytest.fixture(autouse=True)
+def seeded():
+    torch.manual_seed(2)
+
+
+def assert_equals_loop(model, inputs, make, **options):
+    problem = rs.TorchProblem(model, LOSS, (inputs, Y))
+    (run,) = rs.train(problem, batch_size=4, **ALONE, **options)
+    optimizer = make(model.parameters(), ALONE["step_size"])
+    for rows in torch.arange(len(Y)).split(4):
+        optimizer.zero_grad()
+        LOSS(model(inputs[rows]), Y[rows]).backward()
+        if "clip_gradient" in options:
+            nn.utils.clip_grad_norm_(model.parameters(), options["clip_gradient"])
+        with torch.sparse.check_sparse_tensor_invariants():
+            optimizer.step()
+    np.testing.assert_allclose(run.parameters, vector(model), rtol=0, atol=2e-5)
+
+
+@pytest.mark.parametrize("algorithm", ["hogwild", "asgd"])
+@pytest.mark.parametrize("name", DENSE)
+def test_dense_gradients(name, algorithm):
+    for model in (nn.Linear(5, 3), network()):
+        assert_equals_loop(model, X, DENSE[name], algorithm=algorithm, optimizer=name)
+
+
+@pytest.mark.parametrize("algorithm", ["hogwild", "asgd"])
+@pytest.mark.parametrize("name", SPARSE)
+def test_sparse_embeddings(name, algorithm):
+    table = nn.EmbeddingBag(40, 11, sparse=True)
+    assert_equals_loop(table, WORDS, SPARSE[name], algorithm=algorithm, optimizer=name)
+
+
+def test_clipping_comes_before_momentum():
+    options = {"algorithm": "hogwild", "momentum": 0.9, "clip_gradient": 0.3}
+    assert_equals_loop(network(), X, DENSE["momentum"], **options)
+
+
+def test_an_own_optimizer():
+    def own(model):
+        return optim.Adamax(model.parameters(), ALONE["step_size"])
+
+    assert_equals_loop(network(), X, optim.Adamax, algorithm="hogwild", optimizer=own)

@@ -102,7 +102,7 @@ struct DataParallelRefusalTests {
         ("--algorithm backup-workers:take=3", ["--algorithm: found take=3", "1...2"]),
         ("--algorithm delayed-sgd:law=trace:none", ["none: found no such file", "a whole number in each line"]),
         ("--algorithm delayed-sgd:law=constant:2000000", ["law=constant:2000000", "0 to 1000000"]),
-        ("--algorithm hogwild --momentum 0.9", ["--momentum cannot be combined with --algorithm hogwild"]),
+        ("--algorithm buckwild --momentum 0.9", ["--momentum cannot be combined with --algorithm buckwild"]),
         ("--algorithm hogwild,csgd --clock virtual", ["--clock cannot be combined with --algorithm hogwild"]),
     ])
     func `an option that does not apply is refused`(options: String, fragments: [String]) throws {

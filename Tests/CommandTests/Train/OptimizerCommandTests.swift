@@ -70,9 +70,21 @@ import Testing
     }
 
     @Test(arguments: [
+        ("--optimizer adagrad", true), ("--optimizer adam:lazy=yes", true), ("--optimizer adam", false),
+        ("--optimizer sgd", false), ("--momentum 0.5", false), ("--clip-gradient 1", false),
+    ]) func `hogwild is the default only for optimizers that skip zeros`(words: String, isHogwild: Bool) throws {
+        let run = try workspace.runs("train data --workers 1 --step-size 0.01 \(words)")[0]
+        #expect(run.text("settings.algorithm") == (isHogwild ? "hogwild" : "gradient-aggregation"))
+    }
+
+    @Test(arguments: [
         "--steps 4 --epochs 2", "--steps 4 --rounds 2 --algorithm diloco", "--warm-up-steps 4 --warm-up 1",
         "--evaluate-every 4 --evaluations-per-epoch 1", "--optimizer lamb", "--optimizer adamw:beta=1",
         "--optimizer adamw --momentum 0.5", "--steps 4 --algorithm hogwild", "--step-size 0.1*cosine --algorithm sgd",
+        "--optimizer adagrad:initial-sum=-1", "--optimizer adam:lazy=yes --weight-decay 0.1",
+        "--algorithm hogwild:state=own", "--algorithm hogwild:state=all --momentum 0.5",
+        "--algorithm hogwild:layout=per-core --optimizer adagrad",
+        "--algorithm hogwild:layout=frequent --optimizer adam",
     ]) func `unusable options get one line`(words: String) throws {
         let run = try workspace.relaxed("train data \(words)")
         #expect(run.code == 2 && run.errorLines.count == 1 && run.output.isEmpty)

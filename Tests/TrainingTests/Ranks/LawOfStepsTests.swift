@@ -68,6 +68,24 @@ import Testing
         #expect((passes > 0) == copiesModel(algorithm, clock: clock))
     }
 
+    /// A client of `fedavg` resets all of its optimizer's state in each round.
+    @Test(arguments: sparse, sparseOptimizers)
+    func `an optimizer that skips zeros adds no pass`(algorithm: String, name: String) throws {
+        let optimizer = try OptimizerConfiguration(parsing: name)
+        for problem in [nil, try sparseNetwork(rows: 16, features: 1 << 15, hidden: [8])] {
+            let found = try run(algorithm, clock: "virtual", on: problem) { $0.stepRule.optimizer = optimizer }
+            #expect((found?.passes.passes == 0) == (algorithm != "fedavg"))
+        }
+    }
+
+    @Test(arguments: ["hogwild", "sgd"], sparseOptimizers + ["adam", "momentum"])
+    func `steps in shared memory are sparse, or say that they are not`(algorithm: String, optimizer: String) throws {
+        let problem = LinearProblem(objective: LinearObjective(), train: Self.rows)
+        let record = try trainingRun(problem, workers: 1, optimizing(algorithm, with: optimizer)).run().record
+        let cause: String? = record.figures["denseStepsBy"]
+        #expect(cause == (sparseOptimizers.contains(optimizer) ? nil : "optimizer"))
+    }
+
     /// On the wall clock, a rank keeps a copy of x, in case a step is cut short.
     @Test(arguments: ["gradient-aggregation", "model-aggregation", "local-sgd:period=2", "dsgd:period=3"], [0, 0.1])
     func `the copy of the last completed step follows sparse steps`(algorithm: String, l2: Double) throws {
@@ -111,7 +129,8 @@ import Testing
         #expect(gossip.passes.passes == 4 && abs((gossip.passes.passOverRows ?? 0) / expected - 1) < 1e-9)
         #expect(gossip.plan.remedyForPasses == "dsgd:period=32 makes fewer passes")
         let momentum = try run("gradient-aggregation", clock: "virtual") { $0.stepRule.momentum = 0.9 }
-        #expect(momentum?.plan.remedyForPasses == "--momentum makes every step dense")
+        let lazy = "--optimizer momentum:lazy=yes changes only the coordinates of the rows"
+        #expect(momentum?.plan.remedyForPasses == "--momentum makes every step dense; " + lazy)
         for algorithm in ["fedavg", "dc-asgd"] {
             #expect(
                 try run(algorithm, clock: "virtual", l2: 0.1)?.plan.remedyForPasses == "--l2 makes every step dense")

@@ -9,17 +9,18 @@ import Testing
 private struct PlainOptimizer {
     static let names = [
         "sgd:momentum=0.5", "momentum", "nesterov:momentum=0.7", "adam:beta1=0.8,weight-decay=0.3",
-        "adamw:beta2=0.95,weight-decay=0.3",
+        "adamw:beta2=0.95,weight-decay=0.3", "adagrad:initial-sum=0.1",
     ]
 
     private let name: String
     private var adam: PlainAdam
-    private var velocity: [Double]
+    private var velocity, squares: [Double]
 
     init(_ text: String, _ zeros: [Double]) {
         name = String(text.prefix { $0 != ":" })
         adam = PlainAdam(zeros)
         velocity = zeros
+        squares = zeros
         if name == "adam" { adam.beta1 = 0.8 } else { adam.beta2 = 0.95 }
     }
 
@@ -29,6 +30,11 @@ private struct PlainOptimizer {
         case "adamw":
             x = x.plus(-gamma * 0.3, x)
             adam.descend(&x, along: g, gamma)
+        case "adagrad":
+            for j in x.indices {
+                squares[j] += g[j] * g[j]
+                x[j] -= gamma * g[j] / (0.1 + squares[j]).squareRoot()
+            }
         default:
             let mu = name == "sgd" ? 0.5 : name == "momentum" ? 0.9 : 0.7
             velocity = g.plus(mu, velocity)

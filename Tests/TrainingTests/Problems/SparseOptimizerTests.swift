@@ -1,0 +1,123 @@
+import Datasets
+import Kernels
+import Measurement
+import Messaging
+import Objectives
+import Platform
+import Testing
+
+@testable import Training
+
+/// Optimizers on lists of coordinates and in shared memory, compared with their steps on whole vectors.
+@Suite struct SparseOptimizerTests {
+    private func model(_ problem: any MinibatchProblem, workers: Int = 1, _ options: TrainingOptions) throws -> [Float]
+    {
+        try trainingRun(problem, workers: workers, options).run().parameters
+    }
+
+    /// The model from a problem that hides its sparse rows.
+    private func denseModel(_ problem: any MinibatchProblem, workers: Int = 1, _ options: TrainingOptions) throws
+        -> [Float]
+    {
+        var options = options
+        options.startParameters = problem.initialParameters(seed: options.seed)
+        return try model(GradientProblem(problem), workers: workers, options)
+    }
+
+    private func expectClose(_ found: [Float], _ expected: [Float], _ problem: any MinibatchProblem) {
+        let error = expected.map(Double.init).distance(to: found)
+        #expect(error < 1e-3, "\(problem.summary.objective)")
+    }
+
+    @Test(
+        arguments: [
+            "asgd", "ssp", "dc-asgd", "rennala-sgd", "ringmaster-asgd", "delayed-sgd", "gradient-aggregation",
+            "model-aggregation", "backup-workers", "local-sgd:period=2", "dsgd:period=2",
+        ], sparseOptimizers)
+    func `ranks get the model of dense steps`(algorithm: String, optimizer: String) throws {
+        var options = try optimizing(algorithm, with: optimizer, batchSize: 2)
+        try options.useFreeNetwork()
+        let workers = options.algorithm.facts.isSerial ? 1 : 3
+        for problem in try sparseProblems() {
+            try expectClose(
+                model(problem, workers: workers, options), denseModel(problem, workers: workers, options), problem)
+        }
+    }
+
+    @Test(
+        arguments: sparseOptimizers + OptimizerKind.builtIn.map(\.facts.name) + [
+            "adam:bias-correction=no,epsilon=0.1,weight-decay=0.1", "adamw:weight-decay=0.1",
+        ], [nil, 0.3] as [Double?])
+    func `one worker in shared memory gets the model of a server`(optimizer: String, clipNorm: Double?) throws {
+        for (algorithm, batchSize) in [("sgd", 1), ("hogwild:atomic=yes", 1), ("hogwild", 4)] {
+            var options = try optimizing(algorithm, with: optimizer, batchSize: batchSize)
+            options.stepRule.clipNorm = clipNorm
+            var ofServer = options
+            ofServer.algorithm = try Algorithm(parsing: "asgd")
+            for problem in try sparseProblems() {
+                try expectClose(model(problem, options), denseModel(problem, ofServer), problem)
+            }
+        }
+    }
+
+    @Test(arguments: [1, 4]) func `rows with all features have the whole penalty`(batchSize: Int) throws {
+        let rows = try SparseDataset(
+            featureCount: 5,
+            rows: (0..<12).map { row -> (Float, [(UInt32, Float)]) in
+                let values = (0..<5).map { j in (UInt32(j), 1 / Float(1 + j + row)) }
+                return (row % 3 == 0 ? -1 : 1, values)
+            })
+        let classes = try rows.classified(as: nil)
+        let perceptron = try MultilayerPerceptron(
+            inputs: 5, hidden: [3], outputs: 1, activation: .tanh, loss: .squared, l2: 0.5)
+        let problems: [any MinibatchProblem] = [
+            LinearProblem(objective: LinearObjective(l2: 0.5), train: rows),
+            try SoftmaxProblem(l2: 0.5, train: classes),
+            try SparseNetworkProblem(SparseNetwork(perceptron, features: 5), train: rows),
+        ]
+        let options = try optimizing("hogwild", with: "adagrad:initial-sum=0.1", batchSize: batchSize)
+        for problem in problems { try expectClose(model(problem, options), denseModel(problem, options), problem) }
+    }
+
+    @Test func `hogwild and asgd spread a penalty alike`() throws {
+        for problem in try sparseProblems(l2: 0.1) {
+            let expected = try model(problem, optimizing("asgd", with: "adagrad"))
+            try expectClose(model(problem, optimizing("hogwild", with: "adagrad")), expected, problem)
+        }
+    }
+
+    @Test(arguments: ["hogwild", "asgd", "delayed-sgd:law=constant:0"], ["adagrad", "adam:lazy=yes", "momentum"])
+    func `a twin follows the optimizer`(algorithm: String, optimizer: String) throws {
+        var options = try optimizing(algorithm, with: optimizer)
+        options.needsStaleness = true
+        let order = AppliedOrder()
+        order.extend(to: 96, workers: 1)
+        for problem in try sparseProblems() {
+            let twin = try RunPlan(problem: problem, workers: 1, options: options)
+                .makeTwin(team: team(1), stop: StopRequest()).twin
+            #expect(twin.follow(order, stop: StopRequest()))
+            #expect(try twin.parameters == model(problem, options))
+        }
+    }
+
+    @Test(arguments: [
+        ("hogwild", "adagrad", true), ("hogwild", "adam", true), ("hogwild", "momentum", false),
+        ("hogwild:state=own", "adagrad", false), ("hogwild:state=shared", "momentum", true),
+    ]) func `only a shared state can be replayed`(algorithm: String, optimizer: String, isShared: Bool) throws {
+        var options = try optimizing(algorithm, with: optimizer)
+        options.needsStaleness = true
+        let parts = try RunParts.check(sparseProblems()[0], workers: 2, options)
+        let made = try #require(InPlaceRule(parts.run)).makeOptimizers(workers: 2).builtIn
+        let isSame = made[0].vectors[0] === made[1].vectors[0]
+        #expect(isSame == isShared && parts.isPlainSGDWithDelays == isShared)
+    }
+
+    @Test func `a lost write of Adam's v leaves the step bounded`() throws {
+        let optimizer = try CoordinateOptimizer(AdamRule(.init(), skipsZeros: true), OptimizerSetup(parameters: 0..<1))
+        optimizer.vectors[0][0] = 1
+        var direction: Float = 1e-12
+        optimizer.beginStep()
+        optimizer.convert(&direction, of: ParameterRun(first: 0, count: 1))
+        #expect(direction > 0 && direction < 8)
+    }
+}
