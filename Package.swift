@@ -82,6 +82,9 @@ let kernels = hot + (Context.environment["RELAXED_PLAIN_KERNELS"] == "1" ? [] : 
 /// an update of 30 ns.
 let ranks = hot + [.unsafeFlags(["-enforce-exclusivity=unchecked"])]
 
+/// Lets the compiler vectorise the optimizers' square roots, which would otherwise have to set `errno`. They stay exact.
+let vectorRoots: [SwiftSetting] = [.unsafeFlags(["-Xcc", "-fno-math-errno"])]
+
 /// Further settings for small targets in which tests spend much time. They are optimised in debug builds, too, but keep
 /// all run-time checks. Builds for sanitizers, which set `ONLY_TESTS_OF`, leave every access as it is written.
 let quickInTests: [SwiftSetting] =
@@ -175,7 +178,7 @@ let package = Package(
                 "Losses", "Collectives", "Compression", "Messaging", "Graphs", "SwitchModel", "Measurement",
                 "DataRows", "Kernels", "Platform",
             ],
-            swiftSettings: ranks + testable),
+            swiftSettings: ranks + vectorRoots + testable),
         .target(
             name: "Theory",
             dependencies: [
