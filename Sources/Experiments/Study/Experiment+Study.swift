@@ -25,6 +25,8 @@ package struct StudyPlan {
 }
 
 extension Experiment {
+    private static let onOverrun = "the study will take about"
+
     /// Times the lines briefly, and shortens those that are too slow. Call this before resuming, because it changes the
     /// identities of their runs. Returns the note that the study will exceed its budget; nil if it will not.
     @discardableResult package func begin(_ plan: StudyPlan, stop: StopRequest) throws -> String? {
@@ -49,7 +51,7 @@ extension Experiment {
         }
         let budget = Setting("budget")
         let overrun = owner.secondsOverBudget.map {
-            "the study will take about \(Quantity.seconds($0)), which is longer than its \(budget) of "
+            "\(Self.onOverrun) \(Quantity.seconds($0)), which is longer than its \(budget) of "
                 + "\(Quantity.seconds(plan.budget)); fewer \(Setting.workers) or \(Setting.epochs) would shorten it"
         }
         let names = shortened.map(\.run.options.algorithm.name).distinct.listed("and")
@@ -69,6 +71,7 @@ extension Experiment {
         defer { study = nil }
         trials.call = call
         if plan.isOfEarlierVersion { trials.closedRuns = Set(records.indices.filter { records[$0] != nil }) }
+        for index in runs.indices { scheduler.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.onOverrun) } }
         try owner.make()
         // A host that is not told of runs knows only the state of the latest, such as the statistics of batch
         // normalisation. So the last run must come after all trials.

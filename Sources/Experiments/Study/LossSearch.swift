@@ -151,7 +151,10 @@ final class LossSearch {
         // At the edge of stability, three seeds would often miss that a fifth of all seeds diverge.
         if try !lines[line].hasGivenStep && diverges([best, tried[2]], seeds: Self.fewestSeeds) {
             let seeds = 2 * plannedSeeds(of: line, share: 1) - Self.fewestSeeds
-            while try diverges([best], seeds: seeds), best.stepSize > tried[0].stepSize / 8 {
+            // Steps that are far too small would exceed the limit, too, but with the median of their seeds.
+            while try diverges([best], seeds: seeds), try median(of: line, at: best) <= limit,
+                tried.count < Self.mostMoves
+            {
                 best.stepSize /= 2
                 tried.append(Place(rows: rows, stepSize: best.stepSize / 2))
             }

@@ -101,7 +101,9 @@ final class Race {
         if lines[index].isModelled { return search.rows[index] }
         let seconds = min(Self.secondsOfTiming, search.ledger.budget / Double(60 * entrants.count))
         let rows = seconds / search.ledger.secondsOfTraining(index, rows: 1)
-        return min(search.rows[index], max(rows, 64 * lines[index].fewestRows))
+        // A run that the budget has cut could be so short that it would time only its start.
+        let least = min(search.rows[index], 64 * lines[index].fewestRows)
+        return min(lines[index].lengths[0].rows, max(rows, least))
     }
 
     /// The speed in the first rounds. Later ones depend on the budget, so they must not steer a search.

@@ -24,6 +24,8 @@ package struct StudyEntry {
     package let role: Role
     /// The index of the entry that has one worker of this algorithm; nil if that is this entry, or if none is needed.
     package var single: Int?
+    /// For a single worker outside the table: an entry that makes the same steps, and shares its trials.
+    package var sameSteps: Int?
     package var entersRace = false
     package var hasGivenStep = false
     package var hasGivenPairs = false
@@ -47,6 +49,12 @@ package struct StudyEntry {
     /// The plain values of entry `index`. At most `mostAtOnce` of its trials run at the same time.
     static func line(_ index: Int, of entries: [StudyEntry], mostAtOnce: Int) -> StudyLine {
         let entry = entries[index]
+        if let other = entry.sameSteps {
+            var line = line(other, of: entries, mostAtOnce: mostAtOnce)
+            line.single = index
+            line.runCount = 0
+            return line
+        }
         let run = entry.runs[entry.first]
         let problem = run.problem
         let clock = run.options.clock
@@ -88,7 +96,10 @@ package struct StudyEntry {
             line.identity[setting] = run.identity[setting]
         }
 
-        let ofStep = if run.callsHost { 3e5 } else if line.isReplayed || run.needs.isInPlace { 0.0 } else { 1e3 }
+        // One thread simulates all messages of a collective, and a ring has N for each worker.
+        let messages = clock.kind.isVirtual && run.options.algorithm.facts.isDataParallel ? Double(run.workers) : 1
+        let ofStep =
+            if run.callsHost { 3e5 } else if line.isReplayed || run.needs.isInPlace { 0.0 } else { 1e3 * messages }
         let ofRow = 100 + problem.operationsPerRow / 10
         let judged = Double(problem.summary.test?.rows ?? problem.rowCount) / (own.judgesSample ? 8 : 1)
         line.work = (

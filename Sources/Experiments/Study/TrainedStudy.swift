@@ -148,7 +148,9 @@ final class TrainedStudy: StudyTrials {
             return try jobs.map { try make($0, team, ranks, call.stop) }
         }
         var results: [Int: Result] = [:]
-        try jobs.makeSideBySide(width: width, stop: call.stop, by: { try make($0, $1, nil, $2) }) { ended in
+        try jobs.makeSideBySide(width: width, stop: call.stop) { job, team, stop in
+            try make(job, team, nil, stop)
+        } _: { ended in
             for (index, result) in ended { results[index] = result }
         }
         guard results.count == jobs.count else { throw CancellationError() }
@@ -230,7 +232,10 @@ final class TrainedStudy: StudyTrials {
         let own = table.records.indices.filter { table.records[$0] != nil && !table.skipped.contains($0) }
         guard let fallback = own.first else { return }
         let notes = lacking.isEmpty ? [] : [Note(Self.onBudget + lacking.joined(separator: " and ") + " than planned")]
+        let rivals = entries.indices.filter { entries[$0].role != .run && entries[$0].role != .single }.map(holder)
         for index in own {
+            // A study that is resumed with more workers has another rival.
+            if !rivals.isEmpty && !rivals.contains(index) { table.records[index]?.rival = nil }
             table.records[index]?.lossTables = []
             table.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.onBudget) }
             table.records[index]?.notes += notes

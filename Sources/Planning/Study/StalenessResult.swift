@@ -45,7 +45,9 @@ public struct StalenessResult: Sendable, CustomStringConvertible {
             parts.append(
                 "\(missing.count) of \(planned.count) runs \(missing.count == 1 ? "is" : "are") missing (\(listed))")
         }
-        if wasStopped { parts.append("trials and repeats may be missing; \(Setting("resume")) continues it") }
+        if wasStopped {
+            parts.append("trials and repeats may be missing; the same command with \(Setting("resume")) continues it")
+        }
         if parts.isEmpty { return nil }
         return "the study \(wasStopped ? "was interrupted" : "is incomplete"): " + parts.joined(separator: "; ")
     }

@@ -60,7 +60,9 @@ struct Arrival {
         for entrants in series.indices.filter({ races[$0]?.target != nil }).grouped(by: key) {
             let times = entrants.compactMap { index -> (index: Int, seconds: Double)? in
                 guard let single = races[index]?.single, !single.isLowerBound else { return nil }
-                return series[index].rowsPerSecondAlone.map { (index, single.meanRows / $0.value) }
+                // A rival's single worker has no line, so it must be clearly faster to become the baseline.
+                let handicap = series[index].isRival ? 1.05 : 1
+                return series[index].rowsPerSecondAlone.map { (index, handicap * single.meanRows / $0.value) }
             }
             guard let first = times.min(by: { $0.seconds < $1.seconds }) else { continue }
             for index in entrants { arrivals[index] = Arrival(series[index], baseline: series[first.index]) }

@@ -9,7 +9,7 @@ struct PriceVerdict {
 
     /// Nil if the series was not compared with anything.
     init?(_ series: StudiedSeries) {
-        if series.pairs.isEmpty && series.price == nil { return nil }
+        if series.pairs.isEmpty && series.price == nil || series.runs[0].lacksTuning { return nil }
         self.series = series
     }
 

@@ -41,7 +41,7 @@ struct RaceVerdict {
             .compactMap { one in one.arrival?.sooner.map { (one, $0) } }.sorted { $0.1.value > $1.1.value }
     }
 
-    var text: String { [onWinner, onTarget, onTolerance].compactMap(\.self).joined(separator: " ") }
+    var text: String { ([onWinner, onTarget].compactMap(\.self) + onTolerances).joined(separator: " ") }
 
     private var onWinner: String {
         let baseline = "one worker of \(series[0].arrival?.baseline ?? "")"
@@ -51,7 +51,10 @@ struct RaceVerdict {
         let isOpen = hasUnknown || bounds.contains { $0 > max(1, ranked.first?.sooner.value ?? 0) }
         let first = "Of these lines, \(baseline) reaches the target first"
         let undecided = "It is undecided whether more workers pay"
-        guard let (best, sooner) = ranked.first else {
+        // A line that clearly pays answers the question, even if a less certain one has a higher value.
+        // Otherwise the best uncertain line is what leaves it open.
+        let named = ranked.first { $1.isClear && $1.value > 1 } ?? ranked.first { !$1.isClear } ?? ranked.first
+        guard let (best, sooner) = named else {
             return isOpen ? "\(undecided): some searches ended before they reached the target." : "\(first)."
         }
         let workers = "\(best.workers) workers of \(best.name)" + (best.lackedCores ? " (short of cores)" : "")
@@ -63,25 +66,34 @@ struct RaceVerdict {
                 "\(workers) reach the target\(isFirst ? " first," : "") \(times) times sooner than \(baseline).\(doubt)"
         }
         if !isOpen && ranked.allSatisfy(\.sooner.isClear) { return "\(first); \(workers) take \(times) times as long." }
-        if sooner.standardError > sooner.value / 2 { return "\(undecided): the runs vary too much." }
+        if sooner.standardError > sooner.value / 2 { return "\(undecided): the runs of \(best.title) vary too much." }
         let outcome = sooner.value > 1 ? "arrive \(times) times sooner than" : "take \(times) times as long as"
-        return "\(undecided): at best, \(workers) \(outcome) \(baseline).\(doubt)"
+        return "\(undecided): \(workers) \(outcome) \(baseline).\(doubt)"
     }
 
     private var onTarget: String? {
         guard let arrival = series[0].arrival else { return nil }
         let target = arrival.target.text(for: series[0].runs[0])
-        return "One worker needs \(Self.rounded(arrival.ofBaseline.meanRows)) rows to the target (\(target))."
+        return "One worker needs \(Self.rounded(arrival.ofBaseline.meanRows)) rows to reach the target (\(target))."
             + (arrival.target.isShortened == true ? " The budget has shortened the runs that set it." : "")
     }
 
-    /// Each batch size has its own tolerated tau. This is the one of the best line that has any.
-    private var onTolerance: String? {
-        guard let line = (ranked.map(\.series) + series).first(where: { $0.race?.toleratedDelay != nil }),
-            let tolerated = line.race?.toleratedDelay
-        else { return nil }
-        let delays = "At batch size \(line.runs[0].settings.batchSize), simulated delays"
-        let tau = Self.rounded(tolerated.tau)
+    /// Each batch size and each optimizer has its own tolerated tau. These are the ones of the best lines.
+    private var onTolerances: [String] {
+        let lines = (ranked.map(\.series) + series).filter { $0.race?.toleratedDelay != nil }
+        return lines.grouped(by: \.race?.toleratedDelay?.tau).prefix(3).compactMap { onTolerance(of: $0[0]) }
+    }
+
+    private func onTolerance(of line: StudiedSeries) -> String? {
+        guard let tolerated = line.race?.toleratedDelay else { return nil }
+        let varied = (line.runs[0].varied ?? [:]).filter {
+            ![Setting.batchSize.name, Setting.placement.name].contains($0.key)
+        }
+        let settings = varied.sorted(by: <).map { " and \($0) \($1)" }.joined()
+        let delays = "At batch size \(line.runs[0].settings.batchSize)\(settings), simulated delays"
+        let tau =
+            tolerated.isLowerBound
+            ? Quantity.grouped(Int(min(1e18, max(0, tolerated.tau)))) : Self.rounded(tolerated.tau)
         if tolerated.isLowerBound { return "\(delays) up to tau = \(tau) do not double the rows needed." }
         // Fewer workers do not show that tau keeps growing with N.
         let witness = series.first { one in

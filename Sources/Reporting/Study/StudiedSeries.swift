@@ -132,6 +132,7 @@ struct StudiedSeries {
 
     /// The loss over that of one worker. Without pairs that have a baseline, it compares the runs themselves.
     var price: LossChange? {
+        if runs.contains(where: \.lacksTuning) { return nil }
         if hasBaselines { return hasZeroLoss ? nil : pairs.price }
         guard workers > 1 else { return nil }
         return LossChange(
@@ -139,7 +140,6 @@ struct StudiedSeries {
                 let single = singles.first { $0.settings.seed == run.settings.seed }
                 let isComparable =
                     run.status == .completed && single?.status == .completed && run.isTuned == single?.isTuned
-                    && !run.lacksTuning
                     && RunRecord.areEquallyLong(run.points.last?.epoch ?? 0, single?.points.last?.epoch ?? 0)
                 return (run.points.last?.loss, isComparable ? single?.points.last?.loss : nil)
             })
@@ -157,11 +157,11 @@ struct StudiedSeries {
     var speedUp: MeanRatio? { MeanRatio(speedUps) }
 
     /// The speeds from the rounds in which the lines took turns; nil if there are too few for an error. A modelled clock
-    /// has one round, which serves only lines without other speeds.
+    /// has one round, which serves only lines without complete runs.
     var timings: (own: [Double], single: [Double])? {
         guard let own = race?.ownSpeeds, let single = race?.singleSpeeds else { return nil }
         let rounds = min(own.count, single.count)
-        return rounds >= 3 || rounds > 0 && speedUpsOfRuns.isEmpty ? (own, single) : nil
+        return rounds >= 3 || rounds > 0 && (speedUpsOfRuns.isEmpty || hasStopped) ? (own, single) : nil
     }
 
     /// One for each repeat.

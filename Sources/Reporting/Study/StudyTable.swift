@@ -74,7 +74,7 @@ struct StudyTable {
             Column(header: "rows needed", meaning: "to reach \(target), relative to \(single)\(method)") {
                 cell($0, $0.arrival?.rowsNeeded, bound: "> ")
             },
-            Column(header: "sooner", meaning: "its time over this line's") {
+            Column(header: "sooner", meaning: "that worker's time over this line's") {
                 cell($0, $0.arrival?.sooner, bound: "< ")
             },
         ]

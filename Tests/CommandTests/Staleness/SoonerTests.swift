@@ -114,8 +114,7 @@ import Testing
         let (text, rows) = try study("data --algorithm asgd --workers 1,32 --batch-size 1,8 --epochs 4 --pairs 1")
         let taus = try [1, 3].map { try #require(rows[$0].toleratedTau) }
         #expect(taus[0] > 3 * taus[1])
-        let best = rows[1].sooner ?? 0 > rows[3].sooner ?? 0 ? 1 : 8
-        #expect(text.contains("At batch size \(best), simulated delays"), "\(text)")
+        #expect([1, 8].allSatisfy { text.contains("At batch size \($0), simulated delays") }, "\(text)")
     }
 
     @Test func `the test rows judge, and train repeats what the details give`() throws {
@@ -148,6 +147,9 @@ import Testing
         #expect(try rows.map(\.algorithm) == ["asgd", "asgd", "asgd"] && runs().count == 3)
         #expect(rival.workers == 4 && abs((rival.speedUp ?? 0) - 4) < 0.01 && rival.sooner != nil)
         #expect(rival.meanTau == nil && rival.loss == nil && text.contains("rival: gradient-aggregation, batch size 2"))
+        #expect(rival.baseline == "asgd" && rows[0].sooner == 1)
+        _ = try study("data --workers 1,2,4,6 --epochs 1 --batch-size 2 --pairs 1 --resume")
+        #expect(try decode(File.self, workspace.text("record")).rivals?.map(\.workers) == [6])
         #expect(try !study("data --algorithm asgd --workers 1,4 --epochs 1 --pairs 1").text.contains("rival"))
     }
 

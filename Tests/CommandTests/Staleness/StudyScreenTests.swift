@@ -68,8 +68,14 @@ import Testing
         for (rival, text) in cases {
             let answer = answer(records([1, 2], rival: rival))
             #expect(answer.contains(text), "\(answer)")
-            #expect(answer.contains("needs 160,000 rows to the target (test loss 0.4763 on a sample)."))
+            #expect(answer.contains("needs 160,000 rows to reach the target (test loss 0.4763 on a sample)."))
         }
+    }
+
+    @Test func `an uncertain lead does not hide a clear one`() {
+        var runs = records([1, 2], rival: race(speedUp: 3, noise: 3))
+        runs[1].race = race(speedUp: 1.5)
+        #expect(answer(runs).contains("2 workers of asgd reach the target 1.50 times sooner"))
     }
 
     @Test func `the README shows the columns of the study`() throws {
