@@ -64,7 +64,7 @@ import Testing
         let expected = try answers(of: whole, "undisturbed")
         let calls = whole.calls
         let stops = Set(calls.flatMap { [calls.firstIndex(of: $0), calls.lastIndex(of: $0)] }).compactMap(\.self)
-        #expect(Set(calls).count == (budget < 100 ? 5 : 7))
+        #expect(Set(calls).count == (budget < 100 ? 3 : 7))
         for stop in stops + [(calls.firstIndex(of: "run") ?? 0) - 5] {
             let stopped = ScriptedTrials(cores: cores)
             stopped.stoppingCall = stop + 1
