@@ -44,9 +44,11 @@ internal import Synchronization
         buffers = try (0..<setup.workers).map { _ throws(InputError) in
             try Buffers(frequent: frequent.count, longestRow: problem.train.longestRow)
         }
+        // With ThreadSanitizer, Swift 6.3 crashes on a change through `groups.pointer` in an initialiser.
+        let table = unsafe groups.pointer
         for (place, feature) in frequent.enumerated().reversed() {
-            unsafe groups.pointer[Int(feature / 32)].members |= 1 << (feature % 32)
-            unsafe groups.pointer[Int(feature / 32)].firstPlace = UInt32(place)
+            unsafe table[Int(feature / 32)].members |= 1 << (feature % 32)
+            unsafe table[Int(feature / 32)].firstPlace = UInt32(place)
         }
     }
 
