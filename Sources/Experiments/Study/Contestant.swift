@@ -87,6 +87,8 @@ struct Contestant: Sendable {
         var replay = self
         replay.workers = 1
         replay.threads = nil
+        // The models of four step sizes may share a pass.
+        replay.bytes += problem.parameterCount.multiplied(by: 16)
         replay.bytes += Int(Double(Self.mostBytesOfDelays) * Double(longest) / Double(max(1, longestDelay)))
         replay.options.algorithm = Algorithm(DelayedSGD.self)
         replay.options.attached.delays = histogram.map { [min($0[0], longest), $0[1]] }

@@ -90,7 +90,7 @@ protocol StudyTrials: AnyObject {
     /// The step size that the user has given, or that their search finds.
     func givenStep(of line: Int) throws -> Double
 
-    /// Makes complete runs. With `delays`, one thread replays them. A loss that is not finite has diverged.
+    /// Makes complete runs of one length. With `delays`, one thread replays them. A diverged loss is not finite.
     func make(_ trials: [Trial], of line: Int, delays: [[UInt64]]?) throws -> [(rows: Double, loss: Double)]
     /// Trains as the long runs do, on about `rows`. These are expected to take `seconds`, if that is known.
     func time(_ line: Int, rows: Double, seconds: Double?) throws -> (

@@ -36,16 +36,9 @@ protocol PendingGradients {
 
     @inline(__always) func choose(_ sampler: RowSampler, _ slot: Int) -> Int {
         let row = sampler.nextRow()
-        put(row, into: slot)
-        return unsafe step.coordinateCount(row)
-    }
-
-    /// Prefetches what `put` will read of a row.
-    @inline(__always) func announce(_ row: Int) { unsafe step.prefetchRowOffset(of: row) }
-
-    @inline(__always) func put(_ row: Int, into slot: Int) {
         unsafe slots.pointer[slot].row = row
         unsafe step.prefetch(row..<row + 1)
+        return unsafe step.coordinateCount(row)
     }
 
     @inline(__always) func compute(_ slot: Int, at _: Vector, _: Vector) -> Bool {

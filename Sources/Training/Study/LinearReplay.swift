@@ -2,12 +2,17 @@
 
 internal import DataRows
 internal import Kernels
+internal import Losses
 internal import Messaging
 internal import Platform
 
 /// Makes the steps of `delayed-sgd`, without ranks, a clock or any recording. For single sparse rows, these would take
 /// most of the time, and a study makes hundreds of such runs.
+///
+/// A step mostly waits for its row. So runs that differ only in their step sizes share one pass, in the lanes of a vector.
 struct LinearReplay {
+    typealias Lanes = SIMD4<Float>
+
     /// A row is prefetched this many steps before it can be needed, and its position twice as early.
     private static let lookAhead = 8
     /// The delays repeat after this many steps, because drawing one takes as long as a step.
@@ -18,7 +23,6 @@ struct LinearReplay {
     private let run: RunPlan
     private let problem: LinearProblem
     private let law: DelayLaw
-    private let firstStep: Double
 
     /// Nil unless `run` replays delays on shuffled rows, with plain steps that fall linearly to 0.
     init?(_ run: RunPlan) {
@@ -32,42 +36,69 @@ struct LinearReplay {
         self.run = run
         self.problem = problem
         law = DelayLaw(histogram: delays)
-        firstStep = first
     }
 
-    /// The final model; nil if a gradient was not finite. Throws `CancellationError` if a stop is requested.
-    func parameters(stop: StopRequest) throws -> [Float]? {
+    /// The final models, with a lane for each first step size. Throws `CancellationError` if a stop is requested.
+    func models(firstSteps: [Double], stop: StopRequest) throws -> PageBuffer<Lanes> {
         var order = QuickShuffle(count: problem.rowCount, seed: run.options.seed)
-        return try parameters(stop: stop) { order.next() }
+        return try models(firstSteps: firstSteps, stop: stop) { order.next() }
     }
 
-    @inline(__always) func parameters(stop: StopRequest, nextRow: () -> Int) throws -> [Float]? {
-        let x = try Vector(count: problem.parameterCount)
-        x.begin(at: try run.startParameters())
-        let slots = 1 + min(law.largest, steps) + Self.lookAhead
-        let rows = try LinearRowGradients(problem, x: x, slots: slots)
+    @inline(__always)
+    func models(firstSteps: [Double], stop: StopRequest, nextRow: () -> Int) throws -> PageBuffer<Lanes> {
+        let models = try PageBuffer<Lanes>(count: problem.parameterCount, hugePages: true)
+        let x = unsafe models.pointer
+        for (j, start) in try run.startParameters().enumerated() { unsafe x[j] = Lanes(repeating: start) }
+        var firsts = Lanes.zero
+        for (lane, first) in firstSteps.enumerated() { firsts[lane] = Float(first) }
+        let rows = unsafe problem.train.rows
+        let loss = problem.objective.loss
+        let intercept = unsafe problem.objective.intercept ? x + problem.train.featureCount : nil
+        var slots = Array(
+            repeating: (row: 0, derivatives: Lanes.zero), count: 1 + min(law.largest, steps) + Self.lookAhead)
         let delays = (0..<min(steps, Self.drawnDelays)).map { law.delay(UInt64($0), seed: run.options.seed) }
         var announced = (0..<Self.lookAhead).map { _ in nextRow() }
-        let fall = firstStep / Double(steps)
-        var pending = PendingSteps(count: slots)
+        var pending = PendingSteps(count: slots.count)
         var chosen = 0
         for t in 0..<steps {
-            while chosen < min(steps, t + slots) {
+            while chosen < min(steps, t + slots.count) {
                 let place = chosen % Self.lookAhead
-                rows.put(announced[place], into: pending.last)
+                slots[pending.last].row = announced[place]
+                unsafe rows.prefetch(announced[place]..<announced[place] + 1)
                 announced[place] = nextRow()
-                rows.announce(announced[place])
+                unsafe prefetchForReading(rows.rowOffsets + announced[place])
                 pending.add(delay: min(chosen, delays[chosen % Self.drawnDelays]))
                 chosen += 1
             }
             while let reader = pending.takeReader() {
-                guard rows.compute(reader, at: x, x) else { return nil }
+                let row = slots[reader].row
+                var z = unsafe intercept?.pointee ?? .zero
+                for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
+                    unsafe z += rows.values[k] * x[Int(rows.indices[k])]
+                }
+                for lane in firstSteps.indices {
+                    slots[reader].derivatives[lane] = unsafe loss.derivative(z[lane], rows.labels[row])
+                }
             }
-            rows.descend(x, Float(fall * Double(steps - t)), pending.now)
+            let (row, derivatives) = slots[pending.now]
+            let change = Float(steps - t) / Float(steps) * firsts * derivatives
+            for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
+                unsafe x[Int(rows.indices[k])] -= rows.values[k] * change
+            }
+            unsafe intercept?.pointee -= change
             pending.advance()
             if t.isMultiple(of: Self.stepsPerStopCheck) && stop.isRequested { throw CancellationError() }
         }
-        return x.elements
+        return models
+    }
+}
+
+extension PageBuffer<LinearReplay.Lanes> {
+    /// The parameters in one lane; nil if one is not finite.
+    func model(inLane lane: Int) -> [Float]? {
+        let x = unsafe pointer
+        let parameters = (0..<count).map { unsafe x[$0][lane] }
+        return parameters.allSatisfy(\.isFinite) ? parameters : nil
     }
 }
 
@@ -76,6 +107,7 @@ struct LinearReplay {
 struct QuickShuffle {
     private var rows: [UInt32]
     private var taken = 0
+    private var shuffled = 0
     private var state: UInt64
 
     init(count: Int, seed: UInt64) {
@@ -85,11 +117,19 @@ struct QuickShuffle {
     }
 
     @inline(__always) mutating func next() -> Int {
-        if taken == rows.count { taken = 0 }
-        // Knuth's linear congruential generator. The product uses its high bits, which are the good ones.
-        state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-        rows.swapAt(taken, taken + Int(state.multipliedFullWidth(by: UInt64(rows.count - taken)).high))
+        if taken == shuffled { shuffleMore() }
         taken += 1
         return Int(rows[taken - 1])
+    }
+
+    /// Shuffles several rows, so that their cache misses overlap.
+    private mutating func shuffleMore() {
+        if taken == rows.count { taken = 0 }
+        shuffled = min(rows.count, taken + 256)
+        for place in taken..<shuffled {
+            // Knuth's linear congruential generator. The product uses its high bits, which are the good ones.
+            state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
+            rows.swapAt(place, place + Int(state.multipliedFullWidth(by: UInt64(rows.count - place)).high))
+        }
     }
 }

@@ -13,33 +13,45 @@ package struct TrialResult: Sendable {
     /// The loss on the requested rows. It is not finite if the run has diverged, or if none were requested.
     package let loss: Double
     /// Pairs of a tau and its count; nil if tau was not counted.
-    package let delays: [[UInt64]]?
+    package private(set) var delays: [[UInt64]]?
     /// The time of a minibatch on a modelled clock.
-    package let computeSeconds: Double?
+    package private(set) var computeSeconds: Double?
 
-    /// Makes the run. The arguments are those of `TrainingRun`. Throws `CancellationError` if a stop is requested.
-    package init(
-        _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions, evaluating wanted: EvaluationFigures,
+    /// How many step sizes can share one pass over the rows.
+    package static func mostStepSizes(_ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions) -> Int
+    {
+        LinearReplay(RunPlan(problem: problem, workers: workers, options: options)) == nil
+            ? 1 : LinearReplay.Lanes.scalarCount
+    }
+
+    /// Makes up to `mostStepSizes` runs, which differ only in their first step sizes. The arguments are those of
+    /// `TrainingRun`. Throws `CancellationError` if a stop is requested.
+    package static func all(
+        _ problem: any MinibatchProblem, workers: Int, _ runs: [TrainingOptions], evaluating wanted: EvaluationFigures,
         team: WorkerTeam, ranks: WorkerTeam?, stop: StopRequest
-    ) throws {
-        let run = RunPlan(problem: problem, workers: workers, options: options)
-        if !wanted.isEmpty, let replay = LinearReplay(run) {
-            let start = monotonicNanoseconds()
-            let parameters = try replay.parameters(stop: stop)
-            rows = Double(replay.steps)
-            seconds = Double(monotonicNanoseconds() - start) / 1e9
-            var gradient: [Double] = []
-            let found = try parameters.map {
-                try problem.makeEvaluator(team: team).evaluate($0.span, wanted, gradient: &gradient)
+    ) throws -> [TrialResult] {
+        let run = RunPlan(problem: problem, workers: workers, options: runs[0])
+        guard !wanted.isEmpty, let replay = LinearReplay(run) else {
+            let passes = StudyPasses(team: team, ranks: ranks, stop: stop)
+            return try runs.map { try TrialResult(passes.make(run.with($0), figures: wanted) { _ in !wanted.isEmpty }) }
+        }
+        let start = monotonicNanoseconds()
+        let models = try replay.models(firstSteps: runs.compactMap(\.stepSize.start), stop: stop)
+        let seconds = Double(monotonicNanoseconds() - start) / 1e9
+        let evaluator = try problem.makeEvaluator(team: team)
+        var gradient: [Double] = []
+        return try runs.indices.map { lane in
+            let found = try models.model(inLane: lane).map {
+                try evaluator.evaluate($0.span, wanted, gradient: &gradient)
             }
-            loss = (found?.test ?? found?.train)?.loss ?? .infinity
-            delays = nil
-            computeSeconds = nil
-            return
+            let loss = (found?.test ?? found?.train)?.loss
+            return TrialResult(rows: Double(replay.steps), seconds: seconds, loss: loss ?? .infinity)
         }
-        let pass = try StudyPasses(team: team, ranks: ranks, stop: stop).make(run, figures: wanted) { _ in
-            !wanted.isEmpty
-        }
+    }
+}
+
+extension TrialResult {
+    fileprivate init(_ pass: StudyPasses.Pass) {
         rows = pass.rows
         seconds = pass.seconds - pass.setUpSeconds
         loss = pass.loss ?? .infinity

@@ -10,19 +10,32 @@ import Testing
     func `the short loop makes the steps of delayed-sgd`(delays: [[UInt64]], steps: Int) throws {
         let model = try PlainLinearModel(.logistic, rows: 400, l2: 0)
         var options = TrainingOptions()
-        let expected = try model.run("delayed-sgd", workers: 1, batchSize: 1) {
-            $0.attached.delays = delays
-            $0.steps = steps
-            $0.order = .shuffled
-            $0.stepSize = StepSize(0.1, annealing: .linear())
-            options = $0
-        }.parameters
+        let firsts = [0.1, 0.03, 0.06]
+        let expected = try firsts.map { first in
+            try model.run("delayed-sgd", workers: 1, batchSize: 1) {
+                $0.attached.delays = delays
+                $0.steps = steps
+                $0.order = .shuffled
+                $0.stepSize = StepSize(first, annealing: .linear())
+                options = $0
+            }.parameters
+        }
         let run = RunPlan(problem: model.problem, workers: 1, options: options)
-        let sampler = try run.sampler(nil, worker: 0)
-        let parameters = try LinearReplay(run)?.parameters(stop: StopRequest()) { sampler.nextRow() }
-        let found = try #require(parameters)
-        #expect(found.count == expected.count && zip(found, expected).allSatisfy { abs($0 - $1) < 1e-5 })
-        #expect(found.contains { abs($0) > 0.01 })
+        let replay = try #require(LinearReplay(run))
+        func models(_ firsts: [Double]) throws -> [[Float]?] {
+            let sampler = try run.sampler(nil, worker: 0)
+            let models = try replay.models(firstSteps: firsts, stop: StopRequest()) { sampler.nextRow() }
+            return firsts.indices.map { models.model(inLane: $0) }
+        }
+        let all = try models(firsts + [.infinity])
+        #expect(all[3] == nil)
+        for (lane, expected) in expected.enumerated() {
+            let found = try #require(all[lane])
+            #expect(found.count == expected.count && zip(found, expected).allSatisfy { abs($0 - $1) < 1e-5 })
+            #expect(found.contains { abs($0) > 0.01 })
+            // A resumed study groups its step sizes in another way.
+            #expect(try models([firsts[lane]]) == [found])
+        }
     }
 
     @Test func `each epoch has each row once, and all orders are equally likely`() {
@@ -32,5 +45,7 @@ import Testing
             for _ in 0..<4 { counts[(0..<3).map { _ in order.next() }, default: 0] += 1 }
         }
         #expect(counts.count == 6 && counts.allSatisfy { $0.sorted() == [0, 1, 2] && abs($1 - 200) < 50 })
+        var long = QuickShuffle(count: 700, seed: 1)
+        for _ in 0..<2 { #expect((0..<700).map { _ in long.next() }.sorted() == Array(0..<700)) }
     }
 }
