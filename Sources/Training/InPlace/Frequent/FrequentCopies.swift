@@ -131,6 +131,11 @@ internal import Platform
             }
             let schedule = workers[rank].schedule
             let names = unsafe self.names(of: rank)
+            if schedule.order == .shuffled {
+                // In the order of their visits, each row would miss the cache.
+                for chunk in schedule.partition.chunks { unsafe self.rows.rename(chunk, with: names) }
+                return
+            }
             for block in 0..<schedule.blockCount {
                 let first = unsafe Int(schedule.starts[block])
                 unsafe self.rows.rename(first..<min(first + schedule.blockLength, schedule.rowCount), with: names)
