@@ -100,7 +100,9 @@ public final class RunSection: OptionSection {
             soughtAs: ["batch", "minibatch", "minibatch-size"],
             help: [
                 .train: "B, the rows in a worker's minibatch. Default: depends on the data and the algorithm.",
-                .staleness: "B, the rows in a worker's minibatch. Default: 64, but 1 for asgd, hogwild and the like.",
+                .staleness:
+                    "B, the rows in a worker's minibatch. Default: 64. asgd, hogwild and the like take 1, or 32 for a "
+                    + "dense network whose step size is tuned.",
                 .theory: "B, the rows in a worker's minibatch. Default: 64.",
                 .advise: "B, the rows in a worker's minibatch. Default: 64.",
             ]))

@@ -65,7 +65,11 @@ struct RaceVerdict {
             return
                 "\(workers) reach the target\(isFirst ? " first," : "") \(times) times sooner than \(baseline).\(doubt)"
         }
-        if !isOpen && ranked.allSatisfy(\.sooner.isClear) { return "\(first); \(workers) take \(times) times as long." }
+        if ranked.allSatisfy(\.sooner.isClear) {
+            return isOpen
+                ? "\(undecided): some lines have no value, and the others lose to \(baseline)."
+                : "\(first); \(workers) take \(times) times as long."
+        }
         if sooner.standardError > sooner.value / 2 { return "\(undecided): the runs of \(best.title) vary too much." }
         let outcome = sooner.value > 1 ? "arrive \(times) times sooner than" : "take \(times) times as long as"
         return "\(undecided): \(workers) \(outcome) \(baseline).\(doubt)"

@@ -172,7 +172,8 @@ struct StudyTable {
         let lengths = series.map {
             $0.runs[0].defaults?.shortening?.text ?? Quantity.plural($0.runs[0].settings.epochs, "epoch")
         }
-        if first.settings.options?[Setting.epochs.name] == nil { heading += ", " + lengths[0] }
+        let isGiven = RunIdentity.settingsOfLength.contains { first.settings.options?[$0.name] != nil }
+        if !isGiven { heading += ", " + lengths[0] }
         for index in series.indices.dropFirst()
         where series[index].runs[0].defaults?.shortening != series[index - 1].runs[0].defaults?.shortening {
             heading += ", \(lengths[index]) from N = \(series[index].workers)"

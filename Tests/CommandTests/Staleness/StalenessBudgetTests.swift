@@ -27,6 +27,11 @@ import Testing
         #expect(runs[1]["speedUp.inRowsPerSecond", as: Double.self] != nil && !text.contains("price"))
     }
 
+    @Test func `a length in steps is not called an epoch`() throws {
+        let output = try workspace.relaxed("staleness data --algorithm dsgd --workers 1,2 --steps 5 --pairs 0").output
+        #expect(output.contains(/dsgd, batch size \d+;/), "\(output)")
+    }
+
     @Test func `a line without time to tune is compared with nothing`() throws {
         let outcome = try workspace.relaxed("staleness data --algorithm asgd --workers 1,2 --epochs 1 --budget 1ms")
         #expect(outcome.output.ranges(of: "untuned").count == 2 && !outcome.output.contains("price"))

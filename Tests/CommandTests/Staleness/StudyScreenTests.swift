@@ -62,7 +62,10 @@ import Testing
             (race(speedUp: 1.8, rows: 3.6), "first; 2 workers of hogwild:layout=frequent take 2.00 times as long."),
             (race(speedUp: 1.2, noise: 1.3), "It is undecided"),
             (race(speedUp: 0.3, noise: 3), "It is undecided"),
-            (race(speedUp: 1.8, rows: 1.2, isBound: true), "Lines without a value may be better."),
+            (
+                race(speedUp: 1.8, rows: 1.2, isBound: true),
+                "some lines have no value, and the others lose to one worker"
+            ),
             (race(speedUp: 1.8, rows: 4, isBound: true), "Of these lines, one worker of asgd reaches the target first"),
         ]
         for (rival, text) in cases {
