@@ -9,7 +9,7 @@ internal import Synchronization
 @safe struct AdagradStep: SharedRowStep {
     private let linear: LinearStep
     private let rule: Adagrad
-    private let state: OptimizerState
+    private let state: ParameterPointer
     /// Where the gradients of the frequent features go; nil if each makes a step at once.
     var sums: GradientSums?
 
@@ -19,8 +19,7 @@ internal import Synchronization
             guard case .linear(let linear) = plain(worker, model) else {
                 preconditionFailure("the model is not linear")
             }
-            let own = unsafe squares[worker.rank].pointer
-            let state = unsafe OptimizerState(first: own, second: own)
+            let state = unsafe squares[worker.rank].pointer
             return unsafe .adagrad(AdagradStep(linear: linear, rule: rule, state: state))
         }
     }
@@ -103,7 +102,7 @@ internal import Synchronization
         var k = 0
         while unsafe k &+ 4 <= row.count {
             if let later = unsafe later { for i in 0..<4 { unsafe prefetch(feature: later[k &+ i]) } }
-            let place = unsafe ScatteredLanes(row.indices + k)
+            let place = ScatteredLanes { unsafe Int(row.indices[k &+ $0]) }
             let values = unsafe UnsafeRawPointer(row.values + k).loadUnaligned(as: SIMD4<Float>.self)
             place.forEach(direction(values, at: place), write)
             k &+= 4
@@ -118,7 +117,7 @@ internal import Synchronization
 
     @inline(__always) private func prefetch(feature: UInt32) {
         unsafe prefetchWeight(linear.model, feature)
-        unsafe prefetchWeight(state.first, feature)
+        unsafe prefetchWeight(state, feature)
         if let shares = unsafe linear.penaltyWeights { unsafe prefetchWeight(shares, feature) }
     }
 

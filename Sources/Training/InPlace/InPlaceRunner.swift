@@ -43,14 +43,14 @@ struct InPlaceSetup {
         model.interleave(overNodes: team.placement.replicaNodes)
         evaluator = try problem.makeEvaluator(team: team)
         if plan.options.gradientNorm != .never { try evaluator.layOutNorm(parameterCount: problem.parameterCount) }
-        for vector in optimizers.sharedState { vector.interleave(overNodes: team.placement.replicaNodes) }
+        optimizers.sharedState?.interleave(overNodes: team.placement.replicaNodes)
     }
 
     /// Like `InPlaceProblem.makeSteps`, with the run's optimizer.
     func makeSteps(spreadsPenalty: Bool) throws(InputError) -> StepMaker {
         let plain = try problem.makeSteps(spreadsPenalty: spreadsPenalty)
         guard let adagrad = optimizers.adagrad else { return plain }
-        return AdagradStep.maker(like: plain, adagrad, squares: optimizers.builtIn.map { $0.vectors[0] })
+        return AdagradStep.maker(like: plain, adagrad, squares: optimizers.builtIn.map(\.state))
     }
 
     /// The model that a worker trains.
@@ -116,7 +116,8 @@ final class InPlaceRunner: Runner {
         // Allocate the pages before the first evaluation reads the model. Some Linux kernels give no huge pages to
         // memory that is read before it is written.
         if usesMostPages {
-            for vector in [run.model] + run.optimizers.sharedState { vector.allocatePages(team: run.team) }
+            run.model.allocatePages(team: run.team)
+            run.optimizers.sharedState?.allocatePages(team: run.team)
         }
         try loadStart()
         // A trial only measures speed, and keeps no model.

@@ -14,8 +14,8 @@ struct InPlaceRule {
         "the optimizer's state: `shared` by all workers, or each worker's `own`. By default, they share that of Adagrad and Adam, and keep their own momentum"
     )
 
-    /// Up to this many parameters in a minibatch, sparse gradients may take more memory than dense ones.
-    private static let fewParameters = 1 << 22
+    /// Up to this many features in the rows of a minibatch, sparse gradients may take more memory than dense ones.
+    private static let fewFeatures = 1 << 22
 
     private let run: RunPlan
     private var rule: StepRule
@@ -55,25 +55,31 @@ struct InPlaceRule {
         return rule.optimizer.facts.isAdaptive && canShareState ? .shared : .own
     }
 
-    /// The problem, if `AdagradStep` makes the steps. All others need the gradient of their minibatch as a whole.
+    /// The problem, if `AdagradStep` makes the steps.
     var linearRows: LinearProblem? {
         let isSimple = rule.optimizer.facts.sumsSquares && rule.clipNorm == nil && run.options.rowsPerUpdate == 1
         return isSimple ? run.capabilities.linear : nil
     }
 
-    /// Whether a step changes only the coordinates whose gradient is not 0.
+    /// Whether a step changes only the coordinates that its rows touch.
     var skipsZeros: Bool { !rule.needsOptimizer || rule.hasSparseOptimizer }
 
     /// The problem, if a step reads and writes only the coordinates of its rows.
     var sparseRows: (any SparseRowProblem)? { obstacle == nil ? run.capabilities.sparseRows : nil }
+
+    /// Whether each step follows from the derivatives of one sparse row, and needs no copy of the parameters.
+    var stepsAlongRows: Bool {
+        guard let problem = sparseRows else { return false }
+        return run.options.rowsPerUpdate == 1 && problem.hasSparseGradients && run.options.attached.gradientProbe == nil
+    }
 
     /// The option that makes the steps on sparse rows dense.
     private var obstacle: Setting? {
         if !skipsZeros { return rule.momentum != 0 ? .momentum : .optimizer }
         guard let problem = run.capabilities.sparseRows else { return .order }
         if !problem.hasSparseGradients && !run.spreadsPenaltyOverGradients { return .l2 }
-        let parameters = run.options.rowsPerUpdate.multiplied(by: problem.largestRow.parameters)
-        return parameters > max(problem.parameterCount, Self.fewParameters) ? .batchSize : nil
+        let features = run.options.rowsPerUpdate.multiplied(by: problem.largestRow.runs)
+        return features > max(problem.parameterCount / 8, Self.fewFeatures) ? .batchSize : nil
     }
 
     /// The optimizers of all workers. At most one of the lists has elements.
@@ -81,8 +87,8 @@ struct InPlaceRule {
         var builtIn: [CoordinateOptimizer] = []
         /// A user's own optimizers, which step only whole vectors.
         var own: [any Optimizer] = []
-        /// The state that all workers use; empty if each has its own.
-        var sharedState: [SharedParameters] = []
+        /// The state that all workers use; nil if each has its own.
+        var sharedState: SharedParameters?
 
         var adagrad: Adagrad? { builtIn.first?.rule as? Adagrad }
     }
@@ -96,7 +102,7 @@ struct InPlaceRule {
         guard let builtIn = made as? [CoordinateOptimizer] else { return Optimizers(own: made) }
         guard isShared else { return Optimizers(builtIn: builtIn) }
         let sharing = (0..<workers).map { _ in CoordinateOptimizer(sharing: builtIn[0], workers: workers) }
-        return Optimizers(builtIn: sharing, sharedState: builtIn[0].vectors)
+        return Optimizers(builtIn: sharing, sharedState: builtIn[0].state)
     }
 
     /// The record's entries. A run of ranks has the momentum and the clipping in its `exchange`.

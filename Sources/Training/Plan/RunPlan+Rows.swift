@@ -9,8 +9,11 @@ extension RunPlan {
     /// bytes that the problem declares for these buffers.
     func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
         let stated = Int(min(0x1p60, problem.gradientBytes(batchSize: batchSize)))
-        let ofRows = try MemoryCount.counting(atLeast: stated) { () throws(InputError) in
+        var ofRows = try MemoryCount.counting(atLeast: stated) { () throws(InputError) in
             try problem.makeGradients(batchSize: batchSize)
+        }
+        if options.stepRule.optimizer.isLazy, let sparse = capabilities.sparseRows {
+            ofRows = try MarkedGradients(ofRows, of: sparse)
         }
         guard let anchor = options.attached.anchor, let saved = options.startParameters else { return ofRows }
         return AnchoredGradients(ofRows, anchor, at: saved)

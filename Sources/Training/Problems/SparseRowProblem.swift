@@ -9,6 +9,13 @@ internal import Platform
 struct ParameterRun: BitwiseCopyable {
     var first: Int
     var count: Int
+
+    /// Prefetches the run in a vector with `floatsEach` floats for each parameter.
+    @inline(__always) func prefetch(in vector: UnsafeRawPointer, floatsEach: Int = 1) {
+        let start = unsafe vector + 4 &* floatsEach &* first
+        guard count > 1 else { return unsafe prefetchForReading(start) }
+        unsafe prefetchWeights(start, of: 0, classes: floatsEach &* count)
+    }
 }
 
 /// A problem in which the gradient of a row is 0 except at a few coordinates.
@@ -25,49 +32,47 @@ protocol SparseRowProblem: InPlaceProblem, AnyObject {
     ) -> Bool
     /// The penalty that `addGradient` leaves out; nil if there is none.
     func makeRowPenalty() throws(InputError) -> RowPenalty?
-    /// The same problem, if it can compute a row's gradient from the row's own parameters. Default: nil.
-    var gathering: (any GatheringProblem)? { get }
-}
-
-extension SparseRowProblem {
-    var gathering: (any GatheringProblem)? { nil }
-}
-
-/// A problem that can compute a row's gradient in short vectors, which stay in the first-level cache. All runs of a row
-/// but the last have the same length.
-protocol GatheringProblem: AnyObject {
-    /// Like `SparseRowProblem.addGradient` for one row, with the same bits. `x` and `gradient` have only the row's
-    /// parameters, in the order of `findParameters`.
+    /// The length of a feature's run, if the problem can compute a gradient from gathered parameters, which stay in the
+    /// cache. The intercept is a row's last run, and its length may be a multiple of this.
+    var gatheredWidth: Int? { get }
+    /// Like the other `addGradient`, with the same bits. `x` and `gradient` have only the rows' parameters.
     func addGradient(
-        of row: Int, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
-        _ renumbered: RenumberedRow, _ outputs: UnsafeMutablePointer<Float>
+        of rows: RenumberedRows, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
+        _ outputs: UnsafeMutablePointer<Float>
     ) -> Bool
 }
 
-/// Makes a data set of one row, whose features are renumbered 0, 1, 2, … Only one thread at a time uses an instance.
-@safe final class RenumberedRow {
-    private let offsets: PageBuffer<Int>
-    private let positions: PageBuffer<UInt32>
+/// The rows of a minibatch, whose features and intercept are renumbered in the order of their first occurrence.
+@unsafe struct RenumberedRows {
+    let chosen: UnsafeBufferPointer<Int>
+    /// The new number of each run of each row.
+    let places: UnsafePointer<UInt32>
+    /// Room for the offsets of a data set with one row. The first is 0.
+    let offsets: UnsafeMutablePointer<Int>
 
-    init(mostFeatures: Int) throws(InputError) {
-        offsets = try PageBuffer(count: 2)
-        positions = try PageBuffer(count: mostFeatures)
-        for k in 0..<mostFeatures { unsafe positions.pointer[k] = UInt32(k) }
-    }
-
-    /// Does the work of `GatheringProblem.addGradient`. `step` makes a step on the renumbered row and its features.
+    /// Adds the mean gradient at gathered parameters. `step` makes a step on one renumbered row. It finds its
+    /// intercept after `features` features, although further features may follow.
     @inline(__always) func addGradient<Step: RowStep>(
-        of row: Int, in all: CSRRows, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
+        in all: CSRRows, intercept: Bool, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         _ outputs: UnsafeMutablePointer<Float>, step: (CSRRows, _ features: Int, ParameterPointer) -> Step
     ) -> Bool {
-        let start = unsafe all.rowOffsets[row]
-        let count = unsafe all.rowOffsets[row &+ 1] &- start
-        unsafe offsets.pointer[1] = count
-        let alone = unsafe CSRRows(
-            rowOffsets: offsets.pointer, indices: positions.pointer, values: all.values + start,
-            labels: all.labels + row, rowCount: 1)
-        let model = unsafe step(alone, count, parameterPointer(x))
-        return unsafe addRowGradient(0, model, to: step(alone, count, atomics(gradient)), outputs)
+        let share = unsafe 1 / Float(chosen.count)
+        let features = unsafe all.rowOffsets[chosen[0] &+ 1] &- all.rowOffsets[chosen[0]]
+        var indices = unsafe places
+        var isFinite = true
+        for i in unsafe 0..<chosen.count {
+            let row = unsafe chosen[i]
+            let start = unsafe all.rowOffsets[row]
+            unsafe offsets[1] = all.rowOffsets[row &+ 1] &- start
+            let alone = unsafe CSRRows(
+                rowOffsets: offsets, indices: indices, values: all.values + start, labels: all.labels + row,
+                rowCount: 1)
+            let model = unsafe step(alone, features, parameterPointer(x))
+            let sums = unsafe step(alone, features, atomics(gradient))
+            if unsafe !addRowGradient(0, model, to: sums, outputs, share: share) { isFinite = false }
+            unsafe indices += offsets[1] &+ (intercept ? 1 : 0)
+        }
+        return isFinite
     }
 }
 
@@ -84,6 +89,8 @@ extension SparseDataset {
         let rows = unsafe rows
         let start = unsafe rows.rowOffsets[row]
         let end = unsafe rows.rowOffsets[row + 1]
+        // The row's values are needed soon, and the next row in storage usually follows.
+        unsafe prefetchRow(rows.indices + end, rows.values + start, end &- start)
         for k in start..<end {
             unsafe runs[k &- start] = ParameterRun(first: Int(rows.indices[k]) &* width, count: width)
         }
@@ -112,35 +119,31 @@ extension LinearProblem: SparseRowProblem {
         unsafe LinearStep(
             objective: objective, features: train.featureCount, rows: train.rows, model: model, penaltyWeights: nil)
     }
-}
 
-extension LinearProblem: GatheringProblem {
-    var gathering: (any GatheringProblem)? { self }
+    var gatheredWidth: Int? { 1 }
 
     func addGradient(
-        of row: Int, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
-        _ renumbered: RenumberedRow, _ outputs: UnsafeMutablePointer<Float>
+        of rows: RenumberedRows, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
+        _ outputs: UnsafeMutablePointer<Float>
     ) -> Bool {
-        unsafe renumbered.addGradient(of: row, in: train.rows, at: x, to: gradient, outputs) {
+        unsafe rows.addGradient(in: train.rows, intercept: objective.intercept, at: x, to: gradient, outputs) {
             unsafe LinearStep(objective: objective, features: $1, rows: $0, model: $2, penaltyWeights: nil)
         }
     }
 }
 
-extension SoftmaxProblem: GatheringProblem {
-    var gathering: (any GatheringProblem)? { self }
+extension SoftmaxProblem: SparseRowProblem {
+    var gatheredWidth: Int? { objective.classes }
 
     func addGradient(
-        of row: Int, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
-        _ renumbered: RenumberedRow, _ outputs: UnsafeMutablePointer<Float>
+        of rows: RenumberedRows, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
+        _ outputs: UnsafeMutablePointer<Float>
     ) -> Bool {
-        unsafe renumbered.addGradient(of: row, in: train.rows, at: x, to: gradient, outputs) {
+        unsafe rows.addGradient(in: train.rows, intercept: objective.intercept, at: x, to: gradient, outputs) {
             unsafe SoftmaxStep($0, features: $1, objective, on: $2, isShared: false, penalty: nil, dither: nil)
         }
     }
-}
 
-extension SoftmaxProblem: SparseRowProblem {
     var largestRow: (runs: Int, parameters: Int) { train.largestRow(width: objective.classes) }
 
     func findParameters(of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>) -> Int {
@@ -170,7 +173,7 @@ func addGradients<Step: RowStep>(
 }
 
 @inline(__always) private func addRowGradient<Step: RowStep>(
-    _ row: Int, _ model: Step, to sums: Step, _ outputs: UnsafeMutablePointer<Float>, share: Float = 1
+    _ row: Int, _ model: Step, to sums: Step, _ outputs: UnsafeMutablePointer<Float>, share: Float
 ) -> Bool {
     let isFinite = unsafe model.read(row, into: outputs)
     unsafe sums.apply(row, outputs, stepSize: -share)
@@ -179,6 +182,14 @@ func addGradients<Step: RowStep>(
 
 extension RatingsProblem: SparseRowProblem {
     var largestRow: (runs: Int, parameters: Int) { (4, 2 * shape.factors + 2) }
+    var gatheredWidth: Int? { nil }
+
+    func addGradient(
+        of rows: RenumberedRows, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
+        _ outputs: UnsafeMutablePointer<Float>
+    ) -> Bool {
+        preconditionFailure("ratings have runs of two lengths")
+    }
 
     func findParameters(of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>) -> Int {
         let rating = unsafe train.rows[row]

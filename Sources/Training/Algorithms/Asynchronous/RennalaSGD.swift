@@ -1,6 +1,7 @@
 // rennala-sgd: minibatches of the first gradients that arrive (Tyurin and Richtarik 2023). The thread of each worker
 // runs this code.
 
+internal import Kernels
 public import Messaging
 public import Platform
 
@@ -23,6 +24,8 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     private final class Journal: @unchecked Sendable {
         // Sendable: only the thread that holds the server's lock uses it.
         var runs: [ParameterRun] = []
+        /// With an optimizer, the gradients wait in this list instead.
+        var listed: (gradients: SparseVector, optimizer: ListOptimizer)?
     }
 
     private let batch: Int
@@ -36,6 +39,9 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
             "batch", default: run.workers, in: 1...1 << 24, orWord: "N", meaning: run.workers)
         optimizer = try ServerOptimizer(for: run, cutsGradients: true)
         plan = run
+        if let sparse = optimizer.sparse, let width = run.capabilities.listedRows?.listShape.width {
+            journal.listed = (SparseVector(width: width), ListOptimizer(sparse, parameters: run.problem.parameterCount))
+        }
     }
 
     public var exchange: ExchangeShape { shape(mayDrop: true) }
@@ -83,19 +89,20 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         let d = x.count
         let sum = unsafe serverState.floats.baseAddress!
         let model = unsafe x.floats.baseAddress!
+        unsafe sum[d] += 1
+        if let (list, optimizer) = journal.listed {
+            unsafe rows.forEachRun(slot) { unsafe list.append($1, count: $0.count, at: $0.first) }
+            if unsafe sum[d] < Float(batch) { return }
+            unsafe optimizer.direction(of: list, share: 1 / Float(batch)).entries.add(to: model, scaledBy: -stepSize)
+            unsafe sum[d] = 0
+            return list.removeAll()
+        }
         unsafe rows.forEachRun(slot) { run, g in
             for k in 0..<run.count { unsafe sum[run.first &+ k] += g[k] }
         }
-        unsafe sum[d] += 1
         if unsafe sum[d] < Float(batch) { return unsafe journal.runs.append(contentsOf: rows.runs(of: slot)) }
-        let converter = optimizer.sparse
-        converter?.beginStep()
-        let factor = converter == nil ? -stepSize / Float(batch) : -stepSize
+        let factor = -stepSize / Float(batch)
         @inline(__always) func step(_ run: ParameterRun) {
-            if let converter {
-                for k in 0..<run.count { unsafe sum[run.first &+ k] *= 1 / Float(batch) }
-                unsafe converter.convert(sum + run.first, of: run)
-            }
             for k in 0..<run.count {
                 unsafe model[run.first &+ k].addProduct(factor, sum[run.first &+ k])
                 unsafe sum[run.first &+ k] = 0

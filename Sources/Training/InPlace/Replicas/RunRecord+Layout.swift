@@ -21,7 +21,7 @@ extension RunRecord {
         public var name: String
         /// The number of copies; 1 if all workers share the model.
         public var replicas = 1 { didSet { tauCounts = Self.tauCounts(replicas: replicas) } }
-        /// For `frequent`: the number of features that each worker has a copy of, the intercept included.
+        /// For `frequent`: the number of features that each worker keeps to itself between merges, with the intercept.
         public var frequentFeatures: Int?
         /// Why this layout was chosen. Nil if the layout was given and could be used.
         public var reason: String?
@@ -65,11 +65,12 @@ extension RunRecord {
 
 extension RunRecord.Layout {
     /// The layout's entry in the record. Tables omit it if the workers shared one model as requested.
-    var figure: AlgorithmFigure {
+    func figure(sumsGradients: Bool = false) -> AlgorithmFigure {
         guard replicas > 1 || reason != nil else { return AlgorithmFigure("layout", self) }
         var text: FigureText = replicas > 1 ? "\(replicas) replicas of the model (\(name))" : "one shared model"
         if let count = frequentFeatures {
-            text = "each worker has a copy of \(.count(count)) frequent feature\(count == 1 ? "" : "s")"
+            let action = sumsGradients ? "sums its gradients" : "has a copy"
+            text = "each worker \(action) of \(.count(count)) frequent feature\(count == 1 ? "" : "s")"
         }
         let summary = text
         if replicas > 1, let rows = rowsBetweenMerges, let merges, let share = mergeShare {

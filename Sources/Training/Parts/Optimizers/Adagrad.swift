@@ -34,16 +34,20 @@ struct Adagrad: CoordinateRule {
     }
 
     var stateCount: Int { 1 }
-    var skipsZeros: Bool { true }
+    var zeros: ZeroGradient { .changesNothing }
 
-    @inline(never) func convert(_ gradient: GradientRuns, _ state: OptimizerState) {
+    @inline(never) func convert(_ gradient: GradientRuns, _ state: ParameterPointer) {
         unsafe convertEach(gradient, state)
     }
 
+    @inline(never) func descend(along gradient: OuterProduct, _ write: ModelWrite, _ state: ParameterPointer) {
+        unsafe descendEach(along: gradient, write, state)
+    }
+
     @inline(__always)
-    func direction<Place: Lanes>(of g: Place.Floats, at place: Place, _ state: OptimizerState) -> Place.Floats {
-        let sum = unsafe place.load(state.first).addingProduct(g, g)
-        unsafe place.store(sum, state.first)
+    func direction<Place: Lanes>(of g: Place.Floats, at place: Place, _ state: ParameterPointer) -> Place.Floats {
+        let sum = unsafe place.load(state).addingProduct(g, g)
+        unsafe place.store(sum, state)
         let root: Place.Floats = (sum + initialSum).squareRoot()
         return g / (root + epsilon)
     }

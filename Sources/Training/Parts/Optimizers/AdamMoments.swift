@@ -29,7 +29,7 @@ final class AdamMoments: Optimizer {
             settings.decouplesWeightDecay = decouples
             let isLazy = try setup.isLazy(&given)
             if isLazy || setup.isInPlace {
-                let rule = AdamRule(settings, skipsZeros: isLazy)
+                let rule = AdamRule(settings, isLazy: isLazy)
                 return try CoordinateOptimizer(rule, setup, decouplesWeightDecay: decouples)
             }
             return try AdamMoments(settings, count: setup.count, weightDecay: Double(setup.weightDecay))

@@ -2,29 +2,33 @@
 
 internal import Kernels
 
-/// The rule of `AdamMoments`. Its state is m and v. If it skips zeros, it is `torch.optim.SparseAdam`.
+/// The rule of `AdamMoments`. Its state is m and v. If it is lazy, it is `torch.optim.SparseAdam`.
 struct AdamRule: CoordinateRule {
-    let skipsZeros: Bool
+    private let isLazy: Bool
     private let settings: AdamMoments.Settings
-    /// One worker always has v >= `leastRatio` m m, by the Cauchy-Schwarz inequality. A lost write can pair one worker's
-    /// m with another's tiny v. Without this bound, the step could then be as long as m / epsilon.
+    /// 1 - beta1 and 1 - beta2.
+    private let gain1, gain2: Float
+    /// One worker always has sqrt(v) >= `leastRatio` |m|, by the Cauchy-Schwarz inequality. A lost write can pair one
+    /// worker's m with another's tiny v. Without this bound, the step could then be as long as m / epsilon.
     private let leastRatio: Float
     /// The direction of the current step is `factor` m / (sqrt(v + `initialSquare`) + `epsilon`).
     private var factor: Float = 1
     private var initialSquare: Float = 0
     private var epsilon: Float
 
-    init(_ settings: AdamMoments.Settings, skipsZeros: Bool) {
+    init(_ settings: AdamMoments.Settings, isLazy: Bool) {
         self.settings = settings
-        self.skipsZeros = skipsZeros
+        self.isLazy = isLazy
         epsilon = settings.epsilon
+        gain1 = 1 - settings.beta1
+        gain2 = 1 - settings.beta2
         let squared = settings.beta1 * settings.beta1
-        let gain = 1 - settings.beta1
-        leastRatio =
-            squared < settings.beta2 ? (1 - settings.beta2) * (1 - squared / settings.beta2) / (gain * gain) : 0
+        let bound = squared < settings.beta2 ? gain2 * (1 - squared / settings.beta2) : 0
+        leastRatio = bound.squareRoot() / gain1
     }
 
     var stateCount: Int { 2 }
+    var zeros: ZeroGradient { isLazy ? .isSkipped : .makesStep }
 
     mutating func begin(step: Int) {
         let reached = Self.reached(settings.beta2, steps: step)
@@ -34,7 +38,7 @@ struct AdamRule: CoordinateRule {
         }
         factor = reached.squareRoot() / Self.reached(settings.beta1, steps: step)
         // SparseAdam adds epsilon before it corrects v, and Adam afterwards.
-        if !skipsZeros { epsilon = settings.epsilon * reached.squareRoot() }
+        if !isLazy { epsilon = settings.epsilon * reached.squareRoot() }
     }
 
     /// Saves the power once it is below e^-20, because it takes as long as a short row.
@@ -42,21 +46,23 @@ struct AdamRule: CoordinateRule {
         Float(steps) * (1 - beta) > 20 ? 1 : AdamMoments.reached(beta, steps: steps)
     }
 
-    @inline(never) func convert(_ gradient: GradientRuns, _ state: OptimizerState) {
+    @inline(never) func convert(_ gradient: GradientRuns, _ state: ParameterPointer) {
         unsafe convertEach(gradient, state)
     }
 
+    @inline(never) func descend(along gradient: OuterProduct, _ write: ModelWrite, _ state: ParameterPointer) {
+        unsafe descendEach(along: gradient, write, state)
+    }
+
     @inline(__always)
-    func direction<Place: Lanes>(of g: Place.Floats, at place: Place, _ state: OptimizerState) -> Place.Floats {
-        let oldMean = unsafe place.load(state.first)
-        let oldSquare = unsafe place.load(state.second)
-        let m = (settings.beta1 * oldMean).addingProduct(1 - settings.beta1, g)
-        let v = (settings.beta2 * oldSquare).addingProduct(1 - settings.beta2, g * g)
-        unsafe place.store(m.flushed.or(oldMean, where: g, isWithin: skipped), state.first)
-        unsafe place.store(v.flushed.or(oldSquare, where: g, isWithin: skipped), state.second)
-        let least: Place.Floats = leastRatio * m * m
-        let root: Place.Floats = (v.atLeast(least) + initialSquare).squareRoot()
-        let direction: Place.Floats = factor * m / (root + epsilon)
-        return direction.or(.zero, where: g, isWithin: skipped)
+    func direction<Place: Lanes>(of g: Place.Floats, at place: Place, _ state: ParameterPointer) -> Place.Floats {
+        let place = place.paired
+        let squares = unsafe state + PairedState.group
+        let m = unsafe (gain1 * g).addingProduct(settings.beta1, place.load(state))
+        let v = unsafe (settings.beta2 * place.load(squares)).addingProduct(gain2 * g, g)
+        unsafe place.store(m.flushed(magnitudes: m.magnitudes), state)
+        unsafe place.store(v.flushed(magnitudes: v), squares)
+        let root: Place.Floats = (v + initialSquare).squareRoot().atLeast(leastRatio * m.magnitudes)
+        return factor * m / (root + epsilon)
     }
 }

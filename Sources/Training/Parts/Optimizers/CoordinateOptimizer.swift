@@ -13,8 +13,9 @@ internal import Platform
     private static let blockLength = 256
 
     private(set) var rule: any CoordinateRule
-    let vectors: [SharedParameters]
-    let state: OptimizerState
+    let state: SharedParameters
+    /// The address of `state`. Passing the object would change a reference count that workers share.
+    private let floats: ParameterPointer
     /// The weight decay that is a term of the gradient, and the one that is a term of the direction.
     private let decay: (coupled: Float, decoupled: Float)
     /// The number of workers that share the state.
@@ -25,10 +26,10 @@ internal import Platform
     private var denseSteps: [Int: Int] = [:]
 
     init(_ rule: any CoordinateRule, _ setup: OptimizerSetup, decouplesWeightDecay: Bool = false) throws(InputError) {
-        let vectors = try (0..<rule.stateCount).map { _ throws(InputError) in try SharedParameters(count: setup.count) }
         self.rule = rule
-        self.vectors = vectors
-        unsafe state = OptimizerState(first: vectors[0].pointer, second: vectors[vectors.count - 1].pointer)
+        let groups = setup.count / PairedState.group + 1
+        state = try SharedParameters(count: groups.multiplied(by: PairedState.group * rule.stateCount))
+        unsafe floats = state.pointer
         decay = decouplesWeightDecay ? (0, setup.weightDecay) : (setup.weightDecay, 0)
         workers = 1
     }
@@ -36,14 +37,14 @@ internal import Platform
     /// The optimizer for one of several `workers` that share the state of `other`.
     init(sharing other: CoordinateOptimizer, workers: Int) {
         rule = other.rule
-        vectors = other.vectors
-        unsafe state = other.state
+        state = other.state
+        unsafe floats = other.floats
         decay = other.decay
         self.workers = workers
     }
 
     func reset() {
-        for vector in vectors { unsafe vector.floats.update(repeating: 0, count: vector.count) }
+        unsafe state.floats.update(repeating: 0, count: state.count)
         steps = 0
         denseSteps = [:]
     }
@@ -56,16 +57,25 @@ internal import Platform
 
     func convert(_ gradient: GradientRuns) {
         beginStep()
-        unsafe rule.convert(gradient, state)
+        unsafe rule.convert(gradient, floats)
     }
 
     /// Converts one run of the current step. `values` and `x` begin at that run. Only weight decay needs `x`.
-    func convert(_ values: UnsafeMutablePointer<Float>, of run: ParameterRun, at x: UnsafePointer<Float>? = nil) {
+    func convert(
+        _ values: UnsafeMutablePointer<Float>, of run: ParameterRun, at x: UnsafePointer<Float>? = nil,
+        isDense: Bool = true
+    ) {
         if decay.coupled != 0 { unsafe addScaled(into: values, x!, scale: decay.coupled, count: run.count) }
         unsafe withUnsafePointer(to: run) {
-            unsafe rule.convert(GradientRuns(runs: UnsafeBufferPointer(start: $0, count: 1), values: values), state)
+            let runs = unsafe UnsafeBufferPointer(start: $0, count: 1)
+            unsafe rule.convert(GradientRuns(runs: runs, values: values, isDense: isDense), floats)
         }
         if decay.decoupled != 0 { unsafe addScaled(into: values, x!, scale: decay.decoupled, count: run.count) }
+    }
+
+    /// Takes a part of the current step. There must be no weight decay.
+    func descend(along gradient: OuterProduct, _ write: ModelWrite) {
+        unsafe rule.descend(along: gradient, write, floats)
     }
 
     func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, share: Float, in range: Range<Int>) {

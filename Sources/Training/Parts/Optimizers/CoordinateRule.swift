@@ -6,61 +6,132 @@ internal import Kernels
 ///
 /// A rule never reads back what it has stored: another worker may have overwritten that, even with 0.
 protocol CoordinateRule: Sendable {
-    /// The number of vectors in the state, 1 or 2. They start as zeros.
+    /// The floats of state for each coordinate, which start as zeros: 1, or 2 in a `PairedState`.
     var stateCount: Int { get }
-    /// Whether a coordinate whose gradient is 0 keeps its value and its state.
-    var skipsZeros: Bool { get }
+    var zeros: ZeroGradient { get }
 
     /// Prepares step number `step`, from 1. Default: does nothing.
     mutating func begin(step: Int)
-    func direction<Place: Lanes>(of g: Place.Floats, at place: Place, _ state: OptimizerState) -> Place.Floats
+    func direction<Place: Lanes>(of g: Place.Floats, at place: Place, _ state: ParameterPointer) -> Place.Floats
     /// Replaces the gradient by the direction. Implement it with `convertEach`, and mark it `@inline(never)`:
     /// within a protocol witness, the compiler makes a call for every root and every vector access.
-    func convert(_ gradient: GradientRuns, _ state: OptimizerState)
+    func convert(_ gradient: GradientRuns, _ state: ParameterPointer)
+    /// Writes each direction to the model at once. Implement it in the same way, with `descendEach`.
+    func descend(along gradient: OuterProduct, _ write: ModelWrite, _ state: ParameterPointer)
 }
 
-/// The vectors of a rule's state. If it has only one, both are the same.
-@unsafe struct OptimizerState {
-    let first: ParameterPointer
-    let second: ParameterPointer
+/// model += `factor` direction + `constant`. The constant serves to count lost writes at the pace of training.
+@unsafe struct ModelWrite {
+    let model: ParameterPointer
+    let factor: Float
+    var constant: Float = 0
+
+    @inline(__always) func add<Place: Lanes>(_ direction: Place.Floats, at place: Place) {
+        let x: Place.Floats = unsafe place.load(model) + constant
+        unsafe place.store(x.addingProduct(factor, direction), model)
+    }
+}
+
+/// What a 0 in a dense gradient does to its coordinate. A list steps all of its coordinates, whatever their values.
+enum ZeroGradient {
+    case makesStep
+    case changesNothing
+    /// A lazy rule takes it for a coordinate that no row has touched.
+    case isSkipped
 }
 
 extension CoordinateRule {
     mutating func begin(step: Int) {}
 
-    /// The largest magnitude of a gradient that is skipped. Comparing with it saves the loops a branch.
-    @inline(__always) var skipped: Float { skipsZeros ? 0 : -1 }
-
-    @inline(__always) func convertEach(_ gradient: GradientRuns, _ state: OptimizerState) {
-        // A local copy, which can stay in registers across the atomic stores.
+    @inline(__always) func convertEach(_ gradient: GradientRuns, _ state: ParameterPointer) {
+        // Local copies, which can stay in registers across the atomic stores.
         let rule = self
+        let runs = unsafe gradient.runs
+        let later = unsafe gradient.later
+        let zeros = unsafe gradient.isDense ? zeros : .makesStep
         var values = unsafe gradient.values
-        for i in unsafe 0..<gradient.runs.count {
-            let run = unsafe gradient.runs[i]
-            var k = 0
-            while k &+ 8 <= run.count {
-                unsafe rule.convertEight(values + k, at: run.first &+ k, state)
-                k &+= 8
+        var i = 0
+        while unsafe gradient.hasSingleParameters && i &+ 4 <= runs.count {
+            if i &+ 4 <= later.count {
+                for lane in 0..<4 { unsafe prefetchForReading(state + stateCount &* later[i &+ lane].first) }
             }
-            while k < run.count {
-                unsafe rule.convertOne(values + k, at: run.first &+ k, state)
-                k &+= 1
-            }
-            unsafe values += run.count &+ gradient.gap
+            let place = ScatteredLanes { unsafe runs[i &+ $0].first }
+            let four = UnsafeMutableRawPointer(values)
+            let direction = unsafe rule.direction(of: four.loadUnaligned(as: SIMD4<Float>.self), at: place, state)
+            unsafe four.storeBytes(of: direction, as: SIMD4<Float>.self)
+            unsafe values += 4
+            i &+= 4
+        }
+        while i < runs.count {
+            if i < later.count { unsafe later[i].prefetch(in: state, floatsEach: stateCount) }
+            let run = unsafe runs[i]
+            unsafe rule.convert(values, of: run, state, zeros)
+            unsafe values += run.count
+            i &+= 1
         }
     }
 
-    @inline(__always) private func convertOne(_ value: UnsafeMutablePointer<Float>, at j: Int, _ state: OptimizerState)
-    {
-        let g = unsafe value.pointee
-        if skipsZeros && g == 0 { return }
-        unsafe value.pointee = direction(of: SIMD2(repeating: g), at: OneLane(index: j), state)[0]
+    @inline(__always) func descendEach(along gradient: OuterProduct, _ write: ModelWrite, _ state: ParameterPointer) {
+        let rule = self
+        let row = unsafe gradient.row
+        let width = unsafe gradient.width
+        let first = unsafe gradient.first
+        let later = unsafe gradient.later
+        let factors = unsafe gradient.factors
+        for i in unsafe 0..<row.count {
+            if let later = unsafe later { unsafe prefetchWeights(state, of: later[i], classes: stateCount &* width) }
+            let run = unsafe ParameterRun(first: first &+ Int(row.indices[i]) &* width, count: width)
+            let value = unsafe gradient.scale * row.values[i]
+            forEachGroup(of: run) { k, place in
+                let g = unsafe value * loadEight(shared: atomics(UnsafeMutablePointer(mutating: factors + k)))
+                unsafe write.add(rule.direction(of: g, at: place, state), at: place)
+            } rest: { k, place in
+                unsafe write.add(rule.direction(of: SIMD2(repeating: value * factors[k]), at: place, state), at: place)
+            }
+        }
     }
 
-    @inline(__always) private func convertEight(_ values: UnsafeMutableRawPointer, at j: Int, _ state: OptimizerState) {
-        let words = unsafe values.loadUnaligned(as: SIMD4<UInt64>.self)
-        if skipsZeros && words.x | words.y | words.z | words.w == 0 { return }
-        let g = unsafe values.loadUnaligned(as: SIMD8<Float>.self)
-        unsafe values.storeBytes(of: direction(of: g, at: AdjacentLanes(first: j), state), as: SIMD8<Float>.self)
+    @inline(__always) private func convert(
+        _ values: UnsafeMutablePointer<Float>, of run: ParameterRun, _ state: ParameterPointer, _ zeros: ZeroGradient
+    ) {
+        @inline(__always) func convertOne(_ k: Int) {
+            let g = unsafe values[k]
+            if zeros != .makesStep && g == 0 { return }
+            unsafe values[k] = direction(of: SIMD2(repeating: g), at: OneLane(index: run.first &+ k), state)[0]
+        }
+        forEachGroup(of: run) { k, place in
+            let eight = unsafe values + k
+            if zeros != .makesStep {
+                let words = unsafe UnsafeRawPointer(eight).loadUnaligned(as: SIMD4<UInt64>.self)
+                if words.x | words.y | words.z | words.w == 0 { return }
+            }
+            if zeros == .isSkipped, (0..<8).contains(where: { unsafe eight[$0] == 0 }) {
+                for lane in 0..<8 { convertOne(k &+ lane) }
+                return
+            }
+            // The compiler cannot split these two accesses, so it keeps the arithmetic between them in whole vectors.
+            let g = unsafe loadEight(shared: atomics(eight))
+            unsafe storeEight(direction(of: g, at: place, state), shared: atomics(eight))
+        } rest: { k, _ in
+            convertOne(k)
+        }
+    }
+
+    /// Calls `group` for each eight coordinates whose states are adjacent, and `rest` for each other one. Both get the
+    /// index k in the run.
+    @inline(__always) private func forEachGroup(
+        of run: ParameterRun, _ group: (_ k: Int, AdjacentLanes) -> Void, rest: (_ k: Int, OneLane) -> Void
+    ) {
+        var k = 0
+        while k < run.count {
+            let j = run.first &+ k
+            if k &+ 8 <= run.count && (stateCount == 1 || j.isMultiple(of: PairedState.group)) {
+                group(k, AdjacentLanes(first: j))
+                k &+= 8
+            } else {
+                rest(k, OneLane(index: j))
+                k &+= 1
+            }
+        }
     }
 }

@@ -8,15 +8,27 @@ internal import Synchronization
 
 /// Some coordinates of any vector that is laid out like the model.
 protocol Lanes {
-    associatedtype Floats: SIMD<Float>
+    associatedtype Floats: LaneFloats
 
     func load(_ vector: ParameterPointer) -> Floats
     func store(_ values: Floats, _ vector: ParameterPointer)
+    /// The places of the first floats of these coordinates in a `PairedState`.
+    var paired: Self { get }
+}
+
+/// The layout of a state with two floats for each coordinate. A cache line has the first floats of eight coordinates,
+/// and then their second floats. So one coordinate costs one cache miss, and eight need no shuffles.
+enum PairedState {
+    @inline(__always) static var group: Int { 8 }
+
+    @inline(__always) static func place(of index: Int) -> Int { 2 &* index &- (index & (group &- 1)) }
 }
 
 /// One coordinate. Swift has no vector of one float, and the compiler removes the unused lane.
 struct OneLane: Lanes {
     let index: Int
+
+    @inline(__always) var paired: Self { Self(index: PairedState.place(of: index)) }
 
     @inline(__always) func load(_ vector: ParameterPointer) -> SIMD2<Float> {
         unsafe SIMD2(repeating: vector[index].load(ordering: .relaxed))
@@ -31,6 +43,9 @@ struct OneLane: Lanes {
 struct AdjacentLanes: Lanes {
     let first: Int
 
+    /// `first` must be a multiple of 8.
+    @inline(__always) var paired: Self { Self(first: 2 &* first) }
+
     @inline(__always) func load(_ vector: ParameterPointer) -> SIMD8<Float> { unsafe loadEight(shared: vector + first) }
 
     @inline(__always) func store(_ values: SIMD8<Float>, _ vector: ParameterPointer) {
@@ -40,13 +55,22 @@ struct AdjacentLanes: Lanes {
 
 /// Four distinct coordinates.
 struct ScatteredLanes: Lanes {
-    private let a, b, c, d: Int
+    private var a, b, c, d: Int
 
-    @inline(__always) init(_ indices: UnsafePointer<UInt32>) {
-        a = unsafe Int(indices[0])
-        b = unsafe Int(indices[1])
-        c = unsafe Int(indices[2])
-        d = unsafe Int(indices[3])
+    @inline(__always) init(_ index: (_ lane: Int) -> Int) {
+        a = index(0)
+        b = index(1)
+        c = index(2)
+        d = index(3)
+    }
+
+    @inline(__always) var paired: Self {
+        var places = self
+        places.a = PairedState.place(of: a)
+        places.b = PairedState.place(of: b)
+        places.c = PairedState.place(of: c)
+        places.d = PairedState.place(of: d)
+        return places
     }
 
     @inline(__always) func load(_ vector: ParameterPointer) -> SIMD4<Float> {
@@ -65,28 +89,5 @@ struct ScatteredLanes: Lanes {
         body(b, values[1])
         body(c, values[2])
         body(d, values[3])
-    }
-}
-
-extension SIMD where Scalar == Float {
-    /// Each lane after `Kernels.flushed`.
-    @inline(__always) var flushed: Self {
-        var result = self
-        for lane in indices { result[lane] = Kernels.flushed(self[lane]) }
-        return result
-    }
-
-    /// The larger value in each lane. `pointwiseMax` also looks for signalling NaNs, which is not vectorised.
-    @inline(__always) func atLeast(_ least: Self) -> Self {
-        var result = self
-        for lane in indices { result[lane] = self[lane] < least[lane] ? least[lane] : self[lane] }
-        return result
-    }
-
-    /// These values, but those of `other` where the magnitude of `gradient` is at most `limit`.
-    @inline(__always) func or(_ other: Self, where gradient: Self, isWithin limit: Float) -> Self {
-        var result = self
-        for lane in indices { result[lane] = abs(gradient[lane]) <= limit ? other[lane] : self[lane] }
-        return result
     }
 }

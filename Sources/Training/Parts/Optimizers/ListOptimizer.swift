@@ -7,7 +7,9 @@ final class ListOptimizer {
     private let optimizer: CoordinateOptimizer
     private let sorter: SparseSorter
     private var merged = SparseVector(width: 1)
+    /// The entries of `merged`, in the form of `GradientRuns`. Both only grow.
     private var runs: [ParameterRun] = []
+    private var values: [Float] = []
 
     init(_ optimizer: CoordinateOptimizer, parameters: Int) {
         self.optimizer = optimizer
@@ -19,15 +21,40 @@ final class ListOptimizer {
         // A sum of lists may have another width than its terms.
         if merged.width != gradient.width { merged = SparseVector(width: gradient.width) }
         unsafe sorter.sort(gradient.entries, into: merged)
-        merged.scale(by: share)
-        let entries = unsafe merged.entries
-        runs.removeAll(keepingCapacity: true)
-        for entry in 0..<merged.count {
-            unsafe runs.append(ParameterRun(first: Int(entries.index(entry)), count: entries.width))
-        }
-        unsafe runs.withUnsafeBufferPointer {
-            unsafe optimizer.convert(GradientRuns(runs: $0, values: merged.firstValues, gap: 1))
+        if merged.count == 0 { return merged }
+        while runs.count < merged.count { runs.append(ParameterRun(first: 0, count: 0)) }
+        while values.count < merged.count * merged.width { values.append(0) }
+        unsafe runs.withUnsafeMutableBufferPointer { runs in
+            unsafe values.withUnsafeMutableBufferPointer { unsafe convert(runs.baseAddress!, $0.baseAddress!, share) }
         }
         return merged
+    }
+
+    private func convert(
+        _ runs: UnsafeMutablePointer<ParameterRun>, _ values: UnsafeMutablePointer<Float>, _ share: Float
+    ) {
+        let width = merged.width
+        let count = merged.count
+        let listed = unsafe merged.firstValues
+        for entry in 0..<count {
+            // The index is the word before an entry's floats.
+            let index = unsafe listed[entry &* (width &+ 1) &- 1].bitPattern
+            unsafe runs[entry] = ParameterRun(first: Int(index), count: width)
+        }
+        @inline(__always) func forEachFloat(_ body: (_ inValues: Int, _ inList: Int) -> Void) {
+            if width == 1 {
+                for entry in 0..<count { body(entry, 2 &* entry) }
+                return
+            }
+            for entry in 0..<count {
+                for k in 0..<width { body(entry &* width &+ k, entry &* (width &+ 1) &+ k) }
+            }
+        }
+        forEachFloat { unsafe values[$0] = share * listed[$1] }
+        var gradient = unsafe GradientRuns(
+            runs: UnsafeBufferPointer(start: runs, count: count), values: values, hasSingleParameters: width == 1)
+        unsafe gradient.lookAhead()
+        unsafe optimizer.convert(gradient)
+        forEachFloat { unsafe listed[$1] = values[$0] }
     }
 }

@@ -6,20 +6,24 @@ internal import Kernels
 struct MomentumRule: CoordinateRule {
     let momentum: Float
     let isNesterov: Bool
-    let skipsZeros: Bool
+    let isLazy: Bool
 
     var stateCount: Int { 1 }
+    var zeros: ZeroGradient { isLazy ? .isSkipped : .makesStep }
 
-    @inline(never) func convert(_ gradient: GradientRuns, _ state: OptimizerState) {
+    @inline(never) func convert(_ gradient: GradientRuns, _ state: ParameterPointer) {
         unsafe convertEach(gradient, state)
     }
 
+    @inline(never) func descend(along gradient: OuterProduct, _ write: ModelWrite, _ state: ParameterPointer) {
+        unsafe descendEach(along: gradient, write, state)
+    }
+
     @inline(__always)
-    func direction<Place: Lanes>(of g: Place.Floats, at place: Place, _ state: OptimizerState) -> Place.Floats {
-        let old = unsafe place.load(state.first)
-        let velocity = g.addingProduct(momentum, old).flushed
-        unsafe place.store(velocity.or(old, where: g, isWithin: skipped), state.first)
-        let direction = isNesterov ? g.addingProduct(momentum, velocity) : velocity
-        return direction.or(.zero, where: g, isWithin: skipped)
+    func direction<Place: Lanes>(of g: Place.Floats, at place: Place, _ state: ParameterPointer) -> Place.Floats {
+        let sum = unsafe g.addingProduct(momentum, place.load(state))
+        let velocity = sum.flushed(magnitudes: sum.magnitudes)
+        unsafe place.store(velocity, state)
+        return isNesterov ? g.addingProduct(momentum, velocity) : velocity
     }
 }

@@ -24,8 +24,8 @@ final class MomentumSGD: Optimizer {
         return OptimizerKind(facts) { settings, setup throws(InputError) in
             let rule = MomentumRule(
                 momentum: try settings.momentum(setting.key) ?? momentum, isNesterov: isNesterov || setup.isNesterov,
-                skipsZeros: try setup.isLazy(&settings))
-            if rule.skipsZeros || setup.isInPlace { return try CoordinateOptimizer(rule, setup) }
+                isLazy: try setup.isLazy(&settings))
+            if rule.isLazy || setup.isInPlace { return try CoordinateOptimizer(rule, setup) }
             return try MomentumSGD(momentum: rule.momentum, isNesterov: rule.isNesterov, setup)
         }
     }

@@ -57,7 +57,7 @@ public struct OptimizerFacts: Sendable {
     var isNesterov = false
     /// Whether it divides by the root of a sum of squares, as Adagrad does. A gradient of 0 then changes nothing, and
     /// a step that overshoots shortens the later ones.
-    var sumsSquares = false
+    package internal(set) var sumsSquares = false
     /// Whether it is a `CoordinateOptimizer` if its setup `isInPlace`.
     var hasCoordinateRule = false
     /// Whether it has the built-in setting `lazy`.
@@ -82,7 +82,7 @@ public struct OptimizerFacts: Sendable {
 
 extension OptimizerSetup {
     static let lazySetting = SettingFacts(
-        "lazy", default: "no", "with `yes`, a coordinate whose gradient is 0 keeps its value and its state")
+        "lazy", default: "no", "with `yes`, a step changes only the coordinates that its rows touch")
 
     /// Reads the setting `lazy`.
     func isLazy(_ settings: inout NamedSettings) throws(InputError) -> Bool {

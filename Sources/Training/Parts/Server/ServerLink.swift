@@ -121,6 +121,7 @@ internal import Platform
             if let sum = unsafe prefetched.sum { unsafe sparse.prefetch(slot, in: sum) }
         }
         try worker.computeTimed { sparse.computeAtCopy(slot, in: own, gradient) }
+        if readsAhead { sparse.prefetchState(1 - slot) }
     }
 
     /// Applies the gradient under the server's lock, as update t of the model, and records its staleness tau = t -

@@ -54,10 +54,10 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
     /// The value of a setting: as given, otherwise its default.
     func value(of key: String) -> String? { values[key]?.text ?? facts.settings.first { $0.key == key }?.standard }
 
-    /// Whether a coordinate whose gradient is 0 stays as it is, although the optimizer has a state.
-    package var skipsZeros: Bool {
-        facts.sumsSquares || facts.canBeLazy && value(of: OptimizerSetup.lazySetting.key) == "yes"
-    }
+    /// Whether a coordinate that no row touches stays as it is, although the optimizer has a state.
+    package var skipsZeros: Bool { facts.sumsSquares || isLazy }
+
+    var isLazy: Bool { facts.canBeLazy && value(of: OptimizerSetup.lazySetting.key) == "yes" }
 
     /// The weight decay of the settings; nil if they have none.
     var weightDecay: Double? { values[Self.weightDecaySetting.key]?.number }

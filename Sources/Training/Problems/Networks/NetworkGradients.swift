@@ -6,7 +6,7 @@ internal import Kernels
 internal import Losses
 package import Platform
 
-extension SparseNetworkProblem: SparseRowProblem, GatheringProblem {
+extension SparseNetworkProblem: SparseRowProblem {
     var largestRow: (runs: Int, parameters: Int) {
         (train.longestRow + 1, train.longestRow * network.width + network.denseCount)
     }
@@ -26,13 +26,13 @@ extension SparseNetworkProblem: SparseRowProblem, GatheringProblem {
         return unsafe addGradients(chosen, read, to: NetworkStep(self, on: atomics(gradient)), outputs!)
     }
 
-    var gathering: (any GatheringProblem)? { self }
+    var gatheredWidth: Int? { network.width }
 
     func addGradient(
-        of row: Int, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
-        _ renumbered: RenumberedRow, _ outputs: UnsafeMutablePointer<Float>
+        of rows: RenumberedRows, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
+        _ outputs: UnsafeMutablePointer<Float>
     ) -> Bool {
-        unsafe renumbered.addGradient(of: row, in: train.rows, at: x, to: gradient, outputs) {
+        unsafe rows.addGradient(in: train.rows, intercept: true, at: x, to: gradient, outputs) {
             unsafe NetworkStep(self, rows: $0, features: $1, on: $2)
         }
     }

@@ -182,6 +182,18 @@ extension SparseNetworkProblem: InPlaceProblem {
     }
 }
 
+extension NetworkStep: TableStep {
+    var denseParameters: Range<Int> { unsafe features * part.width..<features * part.width + part.parameterCount }
+
+    func gradient(of row: Int, _ derivatives: UnsafePointer<Float>, dense: UnsafeMutablePointer<Float>) -> OuterProduct
+    {
+        unsafe dense.update(repeating: 0, count: part.parameterCount)
+        unsafe part.addSteps(derivatives, scale: denseShare, to: atomics(dense), isShared: false)
+        let factors = unsafe derivatives + part.tableDerivatives
+        return unsafe OuterProduct(row, of: rows, times: factors, width: part.width, weightPrefetch)
+    }
+}
+
 /// The nonzeros of a row, or some of them.
 @unsafe struct SparseRow {
     let indices: UnsafePointer<UInt32>

@@ -55,7 +55,7 @@ final class DenseWorkerGradient: WorkerGradient {
         unsafe (x.pointer, xAtWrite.pointer)
     }
 
-    func read(rows: Int) {
+    func read(rows: Int, upcoming: Int?) {
         // While writes are counted, the shared model holds counts. The worker still reads it, but keeps the trained x.
         let copy = unsafe worker.isCountingWrites ? gradient.pointer : x.pointer
         if !isListed { unsafe copyParameters(model.pointer, isShared: !worker.isAlone, into: copy, count: x.count) }
@@ -100,7 +100,8 @@ final class DenseWorkerGradient: WorkerGradient {
         optimizer.beginStep()
         for range in ranges {
             let run = ParameterRun(first: range.lowerBound, count: range.count)
-            unsafe optimizer.convert(gradient.pointer + run.first, of: run, at: isListed ? nil : x.pointer)
+            unsafe optimizer.convert(
+                gradient.pointer + run.first, of: run, at: isListed ? nil : x.pointer, isDense: !isListed)
         }
     }
 

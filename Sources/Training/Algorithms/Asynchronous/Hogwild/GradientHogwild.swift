@@ -22,8 +22,8 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
             guard run.allowsReplicas else {
                 throw InputError(
                     at: settings.place, found: "\(found) with an optimizer or clipping",
-                    expected: "layout=shared; layout=frequent takes only adagrad, on single sparse rows with one output"
-                )
+                    expected: "layout=shared; layout=frequent takes only adagrad without clipping, "
+                        + "for a sparse linear model with one output and a batch size of 1")
             }
             throw InputError(
                 at: settings.place, found: "\(found) for \(run.problem.summary.objective)",

@@ -26,7 +26,7 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
     func asTwin() throws(InputError) -> any Twin {
         try InPlaceTwin(
             self, beginEpoch: { [loops] in loops[$0.rank].begin(0..<$0.schedule.blockCount) },
-            step: { [loops] worker, stepSize in loops[worker.rank].update(stepSize, .best, nil) != nil })
+            step: { [loops] worker, stepSize in loops[worker.rank].update(stepSize, nil, nil) != nil })
     }
 
     /// A gradient can take seconds, so the worker checks the clock and the stop request after each update.
@@ -41,7 +41,7 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
         startBarrier?.begin(rank: worker.rank)
         worker.log?.enter(.computing)
         defer { startBarrier?.end(rank: worker.rank) }
-        func nextUpdate() -> GradientLoop.Update? {
+        func nextUpdate(stampedBy clock: StampClock? = nil) -> GradientLoop.Update? {
             guard !segment.isOver, let update = loop.update(segment.stepSize, clock, interruption) else { return nil }
             reportRows(update.rows)
             if worker.sawNonFinite { segment.halt.request() }
@@ -63,7 +63,7 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
             var window = probe.window()
             var begin = clock.now()
             while window.isOpen(at: begin) {
-                guard let update = nextUpdate() else {
+                guard let update = nextUpdate(stampedBy: clock) else {
                     hasRows = false
                     break
                 }
@@ -90,7 +90,7 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
             try countLostWrites(&result, seconds: seconds, status: status)
         }
         if run.plan.options.algorithm.facts.isSerial { return }
-        result.figures.insert(RunRecord.Layout(name: "shared", reason: nil).figure, at: 0)
+        result.figures.insert(RunRecord.Layout(name: "shared", reason: nil).figure(), at: 0)
         if workers.count > 1 { result.figures += RunRecord.CacheLines(of: run.problem).figures }
     }
 }
@@ -117,7 +117,9 @@ private final class GradientLoop {
     init(_ worker: SharedWorker, _ run: InPlaceSetup, isAtomic: Bool) throws(InputError) {
         self.worker = worker
         gradientProbe = run.plan.options.attached.gradientProbe
-        if let problem = run.rule?.sparseRows {
+        if run.rule?.stepsAlongRows == true, !isAtomic, let table = try TableWorkerGradient(worker, run) {
+            gradient = table
+        } else if let problem = run.rule?.sparseRows {
             gradient = try SparseWorkerGradient(problem, worker, run, isAtomic: isAtomic)
         } else {
             gradient = try DenseWorkerGradient(worker, run, isAtomic: isAtomic)
@@ -130,20 +132,21 @@ private final class GradientLoop {
     }
 
     /// Makes the next update. Returns nil if the remaining blocks do not fill a minibatch.
-    func update(_ stepSize: EpochStepSize, _ clock: StampClock, _ interruption: InterruptionMark?) -> Update? {
+    /// Without a clock, its times are 0. Reading the clock would wait for all cache misses.
+    func update(_ stepSize: EpochStepSize, _ clock: StampClock?, _ interruption: InterruptionMark?) -> Update? {
         let count = fillBatch()
         if count == 0 { return nil }
         // The step size depends on the global update count t. To avoid a shared counter, approximate t by this worker's
         // count times the number of workers.
         let gamma = stepSize.value(worker.updates &* UInt64(worker.workers))
         interruption?.set()
-        gradient.read(rows: count)
-        var readEnd = clock.now()
+        gradient.read(rows: count, upcoming: rows.first)
+        var readEnd = clock?.now() ?? 0
         let isFinite = gradient.compute(rows: count, stepSize: gamma * Float(count) / worker.fullBatch)
-        if gradient.readsWhileComputing { readEnd = clock.now() }
+        if gradient.readsWhileComputing { readEnd = clock?.now() ?? 0 }
         worker.slowdown?.stall(step: worker.updates)
         let wasInterrupted = interruption.map { $0.bits == 0 }
-        let write = clock.now()
+        let write = clock?.now() ?? 0
         let isSampled = gradientProbe?.updatesUntilSample(after: worker.updates, rank: worker.rank) == 0
         if isSampled { gradient.readAgain() }
         if isFinite { gradient.write() } else { worker.sawNonFinite = true }

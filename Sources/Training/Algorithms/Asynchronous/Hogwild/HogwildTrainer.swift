@@ -98,7 +98,9 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
                 rowsBetweenMerges: tallies.map(\.rowsBetween), merges: tallies.map(\.merges),
                 ticks: tallies.map(\.ticks))
         }
-        if let layoutRecord { result.figures.insert(layoutRecord.figure, at: 0) }
+        if let figure = layoutRecord?.figure(sumsGradients: run.optimizers.adagrad != nil) {
+            result.figures.insert(figure, at: 0)
+        }
         if tallies.isEmpty && workers.count > 1 && !run.plan.options.attached.isTrial {
             result.figures += RunRecord.CacheLines(of: run.problem).figures
         }

@@ -38,11 +38,13 @@ internal import Synchronization
         unsafe (x.floats.baseAddress!, xAtWrite.floats.baseAddress!)
     }
 
-    func read(rows: Int) {
-        unsafe gradients.choose(UnsafeBufferPointer(start: worker.batchRows.pointer, count: rows))
+    func read(rows: Int, upcoming: Int?) {
+        let chosen = unsafe UnsafeBufferPointer(start: worker.batchRows.pointer, count: rows)
+        unsafe gradients.choose(chosen, in: model)
         unsafe copy(model, to: x)
         // While writes are counted, the shared model holds counts, at which a network has other zeros in its gradient.
         if worker.isCountingWrites { unsafe copy(kept, to: x) }
+        unsafe gradients.expect(upcoming, in: model)
     }
 
     func readAgain() { unsafe copy(model, to: xAtWrite) }
@@ -68,6 +70,9 @@ internal import Synchronization
     func write() {
         if worker.isCountingWrites { return countWrites() }
         if isAtomic { return writeAtomically() }
+        // Local copies, which can stay in registers across the atomic stores.
+        let gamma = gamma
+        let model = unsafe model
         unsafe gradients.forEachRun(0) { run, direction in
             if run.count == 1 {
                 unsafe addProduct(-gamma, direction.pointee, to: model + run.first)

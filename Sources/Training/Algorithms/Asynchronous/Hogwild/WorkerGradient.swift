@@ -2,8 +2,8 @@
 
 /// One worker's copy of the model and its gradient. The minibatch is the first `rows` of `SharedWorker.batchRows`.
 protocol WorkerGradient: AnyObject {
-    /// Copies the parameters that the minibatch needs from the shared model.
-    func read(rows: Int)
+    /// Copies the parameters of the rows from the shared model. `upcoming` is the row after them, if known.
+    func read(rows: Int, upcoming: Int?)
     /// Computes the step, with clipping and the optimizer. Returns false if the gradient is not finite.
     func compute(rows: Int, stepSize: Float) -> Bool
     /// Adds the step to the shared model.

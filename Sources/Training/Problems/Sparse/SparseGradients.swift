@@ -18,18 +18,37 @@ internal import Platform
     private let chosen: PageBuffer<Int>
     private let runs: PageBuffer<ParameterRun>
     private let values: PageBuffer<Float>
-    private let runCounts: PageBuffer<Int>
-    /// For single rows, `copy` gathers the parameters into `gathered`, which is laid out like `values`. A step then
-    /// touches no long vector but the model. Nil if the copy is in a whole vector.
-    private let gathering: (problem: any GatheringProblem, row: RenumberedRow)?
-    private let gathered: PageBuffer<Float>
+    private let counts: PageBuffer<Counts>
     /// The buffer capacity per minibatch.
-    private let most: (runs: Int, parameters: Int)
+    private let most: Counts
+    /// The most runs that the rows of a minibatch have together.
+    private let mostUses: Int
+    private let hasSingleParameters: Bool
+    /// Lists a parameter only once, although several rows use it. Nil for single rows and for plain steps.
+    private let merger: RunMerger?
+    /// The runs of rows before they are merged, or those of the row that `expect` was given.
+    private let unmerged: PageBuffer<ParameterRun>
+    private var expectedRuns = 0
+    /// If no parameter is listed twice, `copy` gathers them into `gathered`, which is laid out like `values`. A step
+    /// then touches no long vector but the model. Nil if the copy is in a whole vector.
+    private let gatheredWidth: Int?
+    private let gathered: PageBuffer<Float>
+    /// The buffers of `RenumberedRows`.
+    private let places: PageBuffer<UInt32>
+    private let offsets: PageBuffer<Int>
+    /// An optimizer gets the penalty as part of the gradient. Plain SGD takes an implicit step with it.
     private let penalty: RowPenalty?
     private let clipNorm: Double?
     private let optimizer: (any GradientConverter)?
-    /// The optimizer's state, if it exceeds the cache. The addresses serve only to prefetch.
-    private var prefetched: [UnsafePointer<Float>] = unsafe []
+    /// Whether the model and the optimizer's state exceed the cache.
+    private let prefetches: Bool
+    /// The address serves only to prefetch.
+    private let state: (floats: UnsafeRawPointer, floatsEach: Int)?
+
+    private struct Counts: BitwiseCopyable {
+        let runs: Int
+        let parameters: Int
+    }
 
     /// `slots` is the number of minibatches whose gradients can wait at the same time.
     init(
@@ -43,50 +62,86 @@ internal import Platform
         batch = plan.options.rowsPerUpdate
         weight = Float(sampler?.weight ?? 1)
         let row = problem.largestRow
-        most = (batch * row.runs, batch * row.parameters)
+        let d = problem.parameterCount
+        let merges = batch > 1 && (optimizer != nil || clipNorm != nil)
+        let limit = merges ? d + 1 : .max
+        mostUses = batch * row.runs
+        most = Counts(runs: min(mostUses, limit), parameters: min(batch * row.parameters, limit))
+        hasSingleParameters = row.runs == row.parameters
         outputs = try PageBuffer(count: problem.outputCount)
         chosen = try PageBuffer(count: slots.multiplied(by: batch))
         runs = try PageBuffer(count: slots.multiplied(by: most.runs))
         values = try PageBuffer(count: slots.multiplied(by: most.parameters))
-        runCounts = try PageBuffer(count: slots)
+        counts = try PageBuffer(count: slots)
         // A probe needs the copy in a whole vector.
-        if batch == 1, plan.options.attached.gradientProbe == nil, let own = problem.gathering {
-            gathering = (own, try RenumberedRow(mostFeatures: row.runs))
-        } else {
-            gathering = nil
-        }
-        gathered = try PageBuffer(count: gathering == nil ? 0 : values.count)
-        if let optimizer, CoreCache.isExceeded(byParameters: problem.parameterCount) {
-            unsafe prefetched = optimizer.vectors.map { unsafe UnsafePointer($0.floats) }
-        }
+        let gathers = (batch == 1 || merges) && plan.options.attached.gradientProbe == nil
+        gatheredWidth = gathers ? problem.gatheredWidth : nil
+        gathered = try PageBuffer(count: gatheredWidth == nil ? 0 : values.count)
+        merger = merges ? try RunMerger(mostRuns: mostUses, width: gatheredWidth ?? 1) : nil
+        unmerged = try PageBuffer(count: merges ? mostUses : row.runs)
+        places = try PageBuffer(count: merges ? slots.multiplied(by: mostUses) : row.runs)
+        offsets = try PageBuffer(count: 2)
+        prefetches = CoreCache.isExceeded(byParameters: d + (optimizer?.state.count ?? 0))
+        unsafe state = optimizer.map { unsafe (UnsafeRawPointer($0.state.pointer), $0.state.count / max(1, d)) }
+        let ofOneRow = unsafe places.pointer
+        for k in 0..<row.runs { unsafe ofOneRow[k] = UInt32(k) }
     }
 
     /// Whether `copy` and `computeAtCopy` use the vectors that they get.
-    var needsWholeVectors: Bool { gathering == nil }
+    var needsWholeVectors: Bool { gatheredWidth == nil }
 
     /// Samples the next rows as minibatch `slot`. Returns the number of parameters that they touch.
     @discardableResult func choose(_ sampler: RowSampler, _ slot: Int = 0) -> Int {
         sampler.advance()
-        return take(slot) { sampler.chosen[$0] }
+        for i in 0..<batch { unsafe chosen.pointer[slot &* batch &+ i] = sampler.chosen[i] }
+        return unsafe findParameters(slot, prefetching: nil)
     }
 
-    /// Makes at most B `rows` the minibatch. There must be only one slot.
-    func choose(_ rows: UnsafeBufferPointer<Int>) {
+    /// Makes at most B `rows` the minibatch, which will read `model`. There must be only one slot.
+    func choose(_ rows: UnsafeBufferPointer<Int>, in model: UnsafeRawPointer) {
         batch = rows.count
-        _ = take(0) { unsafe rows[$0] }
+        for i in 0..<batch { unsafe chosen.pointer[i] = rows[i] }
+        _ = unsafe findParameters(0, prefetching: prefetches ? model : nil)
     }
 
-    @inline(__always) private func take(_ slot: Int, row: (Int) -> Int) -> Int {
-        let chosen = unsafe chosen.pointer + slot &* batch
+    /// Announces the next row, if steps take single rows. Its parameters arrive from memory during `computeAtCopy`,
+    /// and its state during `convert`. A core can wait for only a dozen cache lines at a time.
+    func expect(_ row: Int?, in model: UnsafeRawPointer) {
+        expectedRuns = 0
+        guard prefetches, merger == nil, let row else { return }
+        let runs = unsafe unmerged.pointer
+        expectedRuns = unsafe problem.findParameters(of: row, runs)
+        for i in 0..<expectedRuns { unsafe runs[i].prefetch(in: model) }
+    }
+
+    /// Returns the number of parameters, counted once for each row that uses them.
+    private func findParameters(_ slot: Int, prefetching model: UnsafeRawPointer?) -> Int {
         let own = unsafe runs.pointer + slot &* most.runs
+        let all = unsafe listRuns(slot, in: merger == nil ? own : unmerged.pointer)
+        let parameters = unsafe hasSingleParameters ? all.count : all.reduce(0) { $0 &+ $1.count }
+        let distinct = unsafe merger?.merge(all, into: own, places: places(of: slot), prefetching: model)
+        unsafe counts.pointer[slot] = Counts(
+            runs: distinct?.runs ?? all.count, parameters: distinct?.parameters ?? parameters)
+        if prefetches { unsafe penalty?.prefetch(runs(of: slot)) }
+        return parameters
+    }
+
+    @inline(__always) private func listRuns(_ slot: Int, in list: UnsafeMutablePointer<ParameterRun>)
+        -> UnsafeBufferPointer<ParameterRun>
+    {
+        let rows = unsafe rows(of: slot)
         var found = 0
-        for i in 0..<batch {
-            unsafe chosen[i] = row(i)
-            unsafe found += problem.findParameters(of: chosen[i], own + found)
-        }
-        unsafe runCounts.pointer[slot] = found
-        for i in unsafe 0..<prefetched.count { unsafe prefetch(slot, in: prefetched[i]) }
-        return (0..<found).reduce(0) { unsafe $0 + own[$1].count }
+        for i in 0..<rows.count { unsafe found &+= problem.findParameters(of: rows[i], list + found) }
+        return unsafe UnsafeBufferPointer(start: list, count: found)
+    }
+
+    /// The runs of each row of minibatch `slot`, one row after the other.
+    private func uses(of slot: Int) -> UnsafeBufferPointer<ParameterRun> {
+        unsafe merger == nil ? runs(of: slot) : listRuns(slot, in: unmerged.pointer)
+    }
+
+    @inline(__always) private func places(of slot: Int) -> UnsafeMutablePointer<UInt32> {
+        unsafe places.pointer + (merger == nil ? 0 : slot &* mostUses)
     }
 
     /// The rows of minibatch `slot`.
@@ -96,16 +151,20 @@ internal import Platform
 
     /// The parameters of the rows of minibatch `slot`.
     @inline(__always) func runs(of slot: Int) -> UnsafeBufferPointer<ParameterRun> {
-        unsafe UnsafeBufferPointer(start: runs.pointer + slot &* most.runs, count: runCounts.pointer[slot])
+        unsafe UnsafeBufferPointer(start: runs.pointer + slot &* most.runs, count: counts.pointer[slot].runs)
     }
 
-    /// Calls `body` for each run of minibatch `slot`, with the gradient's values for it. A run that several rows share
-    /// is visited once per row, and has zeros after the first time.
+    /// Calls `body` for each run of minibatch `slot`, with the gradient's values for it. In plain steps, a run that
+    /// several rows share is visited once per row, and has zeros after the first time.
     @inline(__always) func forEachRun(
         _ slot: Int, _ body: (_ run: ParameterRun, _ values: UnsafeMutablePointer<Float>) -> Void
     ) {
         let runs = unsafe runs(of: slot)
         var place = unsafe values.pointer + slot &* most.parameters
+        if hasSingleParameters {
+            for i in 0..<runs.count { unsafe body(ParameterRun(first: runs[i].first, count: 1), place + i) }
+            return
+        }
         for i in 0..<runs.count {
             let run = unsafe runs[i]
             // Two calls, so that the compiler removes the loops over a single parameter.
@@ -125,6 +184,15 @@ internal import Platform
             let run = unsafe runs[i]
             unsafe prefetchForReading(floats + run.first)
             if run.count > 1 { unsafe prefetchForReading(floats + (run.first &+ run.count &- 1)) }
+        }
+    }
+
+    /// Asks for the optimizer's state of the first runs of minibatch `slot`. `convert` asks for the rest.
+    @inline(__always) func prefetchState(_ slot: Int) {
+        guard prefetches, let state = unsafe state else { return }
+        let runs = unsafe runs(of: slot)
+        for i in unsafe 0..<min(runs.count, GradientRuns.prefetchDistance) {
+            unsafe runs[i].prefetch(in: state.floats, floatsEach: state.floatsEach)
         }
     }
 
@@ -156,16 +224,15 @@ internal import Platform
 
     /// Like `compute`, at the parameters that `copy` has read.
     func computeAtCopy(_ slot: Int = 0, in own: Vector, _ zeros: Vector) -> Bool {
-        guard let gathering else { return compute(slot, at: own, zeros) }
+        guard let gatheredWidth else { return compute(slot, at: own, zeros) }
         let first = slot &* most.parameters
         let gradient = unsafe values.pointer + first
-        let runs = unsafe runs(of: slot)
-        let count = unsafe runs.isEmpty ? 0 : (runs.count &- 1) &* runs[0].count &+ runs[runs.count &- 1].count
+        let x = unsafe gathered.pointer + first
+        let count = unsafe counts.pointer[slot].parameters
+        let rows = unsafe RenumberedRows(chosen: rows(of: slot), places: places(of: slot), offsets: offsets.pointer)
         unsafe gradient.update(repeating: 0, count: count)
-        let isFinite = unsafe gathering.problem.addGradient(
-            of: chosen.pointer[slot], gathered: gathered.pointer + first, to: gradient, gathering.row,
-            outputs.pointer)
-        if let penalty { unsafe forEachRun(slot, copiedTo: own) { unsafe penalty.add($0, at: $2, to: $1, weight: 1) } }
+        let isFinite = unsafe problem.addGradient(of: rows, gathered: x, to: gradient, outputs.pointer)
+        unsafe addPenalty(slot, at: x, to: gradient) { use, _ in unsafe Int(rows.places[use]) &* gatheredWidth }
         if !isFinite { unsafe gradient.update(repeating: 0, count: count) }
         if weight != 1 { unsafe scale(gradient, by: weight, count: count) }
         if let clipNorm { clip(slot, to: clipNorm) }
@@ -175,16 +242,12 @@ internal import Platform
     /// Computes the gradient of minibatch `slot` at `x`. If it is not finite, stores zeros and returns false. `zeros`
     /// is scratch space, which must be all zeros and is left that way.
     func compute(_ slot: Int = 0, at x: Vector, _ zeros: Vector) -> Bool {
+        prefetchState(slot)
         let rows = unsafe rows(of: slot)
         let sums = unsafe zeros.floats.baseAddress!
         let weight = weight
         let isFinite = unsafe problem.addGradient(of: rows, at: x.floats.baseAddress!, to: sums, outputs.pointer)
-        if let penalty {
-            let model = unsafe x.floats.baseAddress!
-            unsafe forEachRun(slot) { run, _ in
-                unsafe penalty.add(run, at: model + run.first, to: sums + run.first, weight: 1 / Float(batch))
-            }
-        }
+        unsafe addPenalty(slot, at: x.floats.baseAddress!, to: sums) { _, run in run.first }
         // Clear the sums, so that a parameter shared by several rows gets its gradient only once.
         unsafe forEachRun(slot) { run, values in
             run.forEachGroup { j, k in
@@ -199,8 +262,22 @@ internal import Platform
         return isFinite
     }
 
+    /// `place` says where a run of `uses(of:)` begins in `x` and in `gradient`.
+    @inline(__always) private func addPenalty(
+        _ slot: Int, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
+        place: (_ use: Int, ParameterRun) -> Int
+    ) {
+        guard let penalty, optimizer != nil else { return }
+        let runs = unsafe uses(of: slot)
+        let share = 1 / Float(batch)
+        for i in 0..<runs.count {
+            let first = unsafe place(i, runs[i])
+            unsafe penalty.add(runs[i], at: x + first, to: gradient + first, weight: share)
+        }
+    }
+
     private func clip(_ slot: Int, to limit: Double) {
-        let count = unsafe runs(of: slot).reduce(0) { $0 + $1.count }
+        let count = unsafe counts.pointer[slot].parameters
         let gradient = unsafe values.pointer + slot &* most.parameters
         let norm = unsafe sumOfSquares(gradient, count: count).squareRoot() / Double(weight)
         if norm > limit { unsafe scale(gradient, by: Float(limit / norm), count: count) }
@@ -208,7 +285,13 @@ internal import Platform
 
     /// Lets the optimizer, if there is one, replace the gradient of minibatch `slot` by the direction of its step.
     @inline(__always) func convert(_ slot: Int) {
-        unsafe optimizer?.convert(GradientRuns(runs: runs(of: slot), values: values.pointer + slot &* most.parameters))
+        guard let optimizer else { return }
+        var gradient = unsafe GradientRuns(
+            runs: runs(of: slot), values: values.pointer + slot &* most.parameters,
+            hasSingleParameters: hasSingleParameters,
+            later: UnsafeBufferPointer(start: unmerged.pointer, count: expectedRuns))
+        if prefetches && expectedRuns == 0 { unsafe gradient.lookAhead() }
+        unsafe optimizer.convert(gradient)
     }
 
     /// Makes a step on x with the gradient of minibatch `slot`.
@@ -222,6 +305,10 @@ internal import Platform
                 unsafe target[j].addProduct(-stepSize, values[k])
             }
         }
+        guard let penalty, optimizer == nil else { return }
+        let runs = unsafe runs(of: slot)
+        let size = stepSize * weight / Float(batch)
+        for i in 0..<runs.count { unsafe penalty.shrink(runs[i], at: target + runs[i].first, stepSize: size) }
     }
 
     func compareGradients(_ slot: Int, at x: Vector, _ probe: GradientProbe) {

@@ -1,0 +1,87 @@
+// Makes Hogwild's updates with an optimizer or clipping on single rows of a table. The worker's thread uses this code.
+
+internal import Kernels
+internal import Platform
+
+/// Reads the shared model like plain SGD, and writes it in the optimizer's own loop. It copies no parameters, and stores
+/// no gradient of the table.
+@safe final class TableWorkerGradient: WorkerGradient {
+    private let worker: SharedWorker
+    private let step: any TableStep
+    /// Nil for plain SGD.
+    private let optimizer: CoordinateOptimizer?
+    private let clipNorm: Double?
+    private let model: ParameterPointer
+    private let derivatives, dense: PageBuffer<Float>
+    /// The dense parameters are stepped as a table with one feature, whose value is 1.
+    private let ofDense: OuterProduct
+    private let feature: PageBuffer<UInt32>
+    private let value: PageBuffer<Float>
+    private var gamma: Float = 0
+
+    /// Nil if the problem has no table.
+    init?(_ worker: SharedWorker, _ run: InPlaceSetup) throws(InputError) {
+        let shared = run.model(of: worker.rank)
+        guard let step = try run.problem.makeSteps(spreadsPenalty: false)(worker, shared).table else { return nil }
+        let range = step.denseParameters
+        self.worker = worker
+        self.step = step
+        optimizer = run.optimizers.builtIn.dropFirst(worker.rank).first
+        clipNorm = run.plan.options.stepRule.clipNorm
+        unsafe model = shared.pointer
+        derivatives = try PageBuffer(count: step.outputCount)
+        dense = try PageBuffer(count: range.count)
+        feature = try PageBuffer(count: 1)
+        value = try PageBuffer(count: 1)
+        let one = unsafe value.pointer
+        unsafe one.pointee = 1
+        let row = unsafe SparseRow(indices: feature.pointer, values: one, count: 1)
+        unsafe ofDense = OuterProduct(row: row, factors: dense.pointer, width: range.count, first: range.lowerBound)
+    }
+
+    var readsWhileComputing: Bool { true }
+    var watched: (writes: UInt64, lost: UInt64) { (0, 0) }
+
+    var copies: (read: UnsafeMutablePointer<Float>, again: UnsafeMutablePointer<Float>) {
+        preconditionFailure("the gradient error needs `SparseWorkerGradient`")
+    }
+
+    func readAgain() { preconditionFailure("the gradient error needs `SparseWorkerGradient`") }
+
+    func read(rows: Int, upcoming: Int?) {
+        if let upcoming { step.prefetch(upcoming..<upcoming + 1) }
+    }
+
+    func compute(rows: Int, stepSize: Float) -> Bool {
+        gamma = stepSize
+        return unsafe step.read(worker.batchRows.pointer[0], into: derivatives.pointer)
+    }
+
+    func write() {
+        let row = unsafe worker.batchRows.pointer[0]
+        var ofTable = unsafe step.gradient(of: row, derivatives.pointer, dense: dense.pointer)
+        var ofDense = unsafe ofDense
+        if let clipNorm {
+            let norm = unsafe (ofTable.normSquared + ofDense.normSquared).squareRoot()
+            unsafe ofTable.scale = norm > clipNorm ? Float(clipNorm / norm) : 1
+            unsafe ofDense.scale = ofTable.scale
+        }
+        guard let optimizer else { return unsafe writePlain(row, stepSize: gamma * ofTable.scale) }
+        var write = unsafe ModelWrite(model: model, factor: -gamma)
+        if worker.isCountingWrites {
+            unsafe write = ModelWrite(model: model, factor: 0, constant: countedWrite)
+            worker.countedWrites += unsafe UInt64(ofTable.row.count * ofTable.width + ofDense.width)
+        }
+        optimizer.beginStep()
+        unsafe optimizer.descend(along: ofDense, write)
+        unsafe optimizer.descend(along: ofTable, write)
+    }
+
+    private func writePlain(_ row: Int, stepSize: Float) {
+        if let ones = unsafe worker.ones {
+            worker.countedWrites += unsafe UInt64(step.addCountedWrites(row, ones: ones))
+        } else {
+            unsafe step.apply(row, derivatives.pointer, stepSize: stepSize)
+        }
+    }
+}

@@ -1,0 +1,33 @@
+// Defines how an optimizer takes part in a step along a sparse gradient.
+
+internal import Kernels
+
+/// A view of a gradient, or of a part of it. No parameter occurs twice.
+@unsafe struct GradientRuns {
+    /// How many runs ahead the state is prefetched within a long gradient.
+    static var prefetchDistance: Int { 32 }
+
+    let runs: UnsafeBufferPointer<ParameterRun>
+    /// The values of the runs, in the same order.
+    let values: UnsafeMutablePointer<Float>
+    /// Whether the runs are part of a dense vector, in which a 0 marks a parameter that no row has touched.
+    var isDense = false
+    /// Whether this is a list whose runs all have the length 1.
+    var hasSingleParameters = false
+    /// Runs that will be converted soon. Their state is prefetched meanwhile.
+    var later = unsafe UnsafeBufferPointer<ParameterRun>(start: nil, count: 0)
+
+    /// Prefetches the state of this gradient's own later runs.
+    @inline(__always) mutating func lookAhead() {
+        unsafe later = UnsafeBufferPointer(rebasing: runs.dropFirst(Self.prefetchDistance))
+    }
+}
+
+/// An optimizer that needs only the nonzeros of a gradient.
+protocol GradientConverter: AnyObject {
+    /// The state. If it has n floats for each parameter, those of parameter j are in the cache line of float n j.
+    var state: SharedParameters { get }
+
+    /// Replaces the whole gradient of one step by the direction of that step, and updates the state.
+    func convert(_ gradient: GradientRuns)
+}

@@ -1,0 +1,57 @@
+// Finds the distinct parameters of a minibatch. The worker's thread uses this code.
+
+internal import Kernels
+internal import Platform
+
+/// Removes repeated runs with a small hash table. Marks in a vector as long as the model would miss the cache.
+@safe final class RunMerger {
+    /// For each hash, the position at which a run first occurred, or `UInt32.max`.
+    private let table: PageBuffer<UInt32>
+    private let width: Int
+
+    /// The length of every run must be a multiple of `width`.
+    init(mostRuns: Int, width: Int) throws(InputError) {
+        table = try PageBuffer(count: 1 << Self.hashBits(runs: mostRuns))
+        self.width = width
+    }
+
+    /// The table stays at most a quarter full, so that the branch on a collision is predictable.
+    private static func hashBits(runs: Int) -> Int { Int.bitWidth - runs.leadingZeroBitCount + 2 }
+
+    /// Writes each run once to `distinct`, in the order of first occurrence. Meanwhile it prefetches them in `model`.
+    ///
+    /// `places[i]` says where the parameters of `runs[i]` begin among those of `distinct`, in units of the width.
+    /// `distinct` needs room for one run more than it gets.
+    func merge(
+        _ runs: UnsafeBufferPointer<ParameterRun>, into distinct: UnsafeMutablePointer<ParameterRun>,
+        places: UnsafeMutablePointer<UInt32>, prefetching model: UnsafeRawPointer?
+    ) -> (runs: Int, parameters: Int) {
+        let bits = Self.hashBits(runs: runs.count)
+        let mask = 1 << bits - 1
+        let table = unsafe table.pointer
+        let width = width
+        unsafe table.update(repeating: .max, count: mask + 1)
+        var found = 0
+        var place = 0
+        for i in 0..<runs.count {
+            let run = unsafe runs[i]
+            if let model = unsafe model { unsafe run.prefetch(in: model) }
+            var hash = Int(bitPattern: (UInt(bitPattern: run.first) &* 0x9E37_79B9_7F4A_7C15) &>> (64 &- bits))
+            // An empty cell gives i itself. So no branch depends on whether the run is new, which nothing can predict.
+            var first = unsafe min(Int(table[hash]), i)
+            while unsafe runs[first].first != run.first {
+                hash = (hash &+ 1) & mask
+                first = unsafe min(Int(table[hash]), i)
+            }
+            unsafe table[hash] = UInt32(truncatingIfNeeded: first)
+            unsafe places[i] = UInt32(truncatingIfNeeded: place)
+            unsafe places[i] = places[first]
+            unsafe distinct[found] = run
+            let added = first == i ? 1 : 0
+            found &+= added
+            place &+= added
+            if run.count != width && first == i { place &+= run.count / width &- 1 }
+        }
+        return (found, place &* width)
+    }
+}
