@@ -121,6 +121,14 @@ import Testing
         }
     }
 
+    @Test(arguments: ["asgd", "ssp", "ringmaster-asgd"], ["native", "virtual"])
+    func `a server makes no pass for a penalty or for clipping`(algorithm: String, clock: String) throws {
+        let network = try sparseNetwork(rows: 16, features: 1 << 15, hidden: [8], l2: 1e-5)
+        #expect(try run(algorithm, clock: clock, on: network)?.passes.passes == 0)
+        #expect(try run(algorithm, clock: clock, l2: 1e-5)?.passes.passes == 0)
+        #expect(try run(algorithm, clock: clock) { $0.stepRule.clipNorm = 1 }?.passes.passes == 0)
+    }
+
     @Test func `the note gives the ratio of the counted passes, and what causes them`() throws {
         let gossip = try #require(try run("dsgd:period=2", clock: "virtual"))
         // Each of the 4 workers makes 2 steps, and mixes once.
