@@ -140,6 +140,25 @@ import Testing
         #expect(try bytes(vector) == bytes(0) && bytes(vector + 1_000) == bytes(0) + 3_000)
     }
 
+    @Test(
+        arguments: [("hogwild", 1), ("hogwild:state=own", 2), ("asgd", 1), ("gradient-aggregation", 2)],
+        [("adagrad", 1), ("adam:lazy=yes", 2)])
+    func `the count includes the optimizer's state`(
+        algorithm: (name: String, states: Int), optimizer: (name: String, floats: Int)
+    ) throws {
+        let features = 1 << 20
+        let problem = try SoftmaxProblem(l2: 0, train: skewedRows(48, features: features, classes: 3))
+        func bytes(_ options: TrainingOptions) throws -> Int {
+            let before = MemoryCount.bytes
+            let run = try trainingRun(problem, workers: 2, options)
+            return withExtendedLifetime(run) { MemoryCount.bytes - before }
+        }
+        let plain = try bytes(optimizing(String(algorithm.name.prefix { $0 != ":" }), with: "sgd"))
+        let added = try bytes(optimizing(algorithm.name, with: optimizer.name)) - plain
+        let vectors = Double(added) / Double(4 * problem.parameterCount)
+        #expect(abs(vectors - Double(algorithm.states * optimizer.floats)) < 0.2)
+    }
+
     @Test func `the count includes the records of every update`() throws {
         let problem = TargetProblem(rows: 3_000, width: 640)
         func bytes(

@@ -134,6 +134,12 @@ def test_sparse_embeddings(name, algorithm):
     assert_equals_loop(table, WORDS, SPARSE[name], algorithm=algorithm, optimizer=name)
 
 
+@pytest.mark.parametrize("name", SPARSE)
+def test_inactive_units_of_sparse_embeddings(name):
+    model = nn.Sequential(nn.EmbeddingBag(40, 11, sparse=True), nn.ReLU())
+    assert_equals_loop(model, WORDS, SPARSE[name], algorithm="hogwild", optimizer=name)
+
+
 def test_clipping_comes_before_momentum():
     options = {"algorithm": "hogwild", "momentum": 0.9, "clip_gradient": 0.3}
     assert_equals_loop(network(), X, DENSE["momentum"], **options)

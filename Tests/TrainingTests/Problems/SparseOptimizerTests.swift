@@ -86,6 +86,47 @@ import Testing
         }
     }
 
+    /// The first step moves the weight to 2. The hinge loss then has the derivative 0, and only the velocity moves it.
+    @Test(arguments: ["hogwild", "asgd", "asgd:servers=2", "rennala-sgd", "gradient-aggregation"], [2, 500])
+    func `a lazy step moves a touched coordinate whose gradient is 0`(algorithm: String, features: Int) throws {
+        let rows = try SparseDataset(featureCount: features, rows: [(1, [(0, 1)]), (-1, [(1, 1)])])
+        let problem = LinearProblem(objective: LinearObjective(loss: .hinge, intercept: false), train: rows)
+        var options = try optimizing(algorithm, with: "momentum:momentum=0.5,lazy=yes")
+        options.stepSize = StepSize(2)
+        #expect(try model(problem, options).prefix(2) == [3, -3])
+    }
+
+    /// Two servers take dense gradients.
+    @Test(arguments: ["hogwild", "asgd", "rennala-sgd", "gradient-aggregation"], [1, 4])
+    func `lazy steps on inactive units do not depend on the form of the gradient`(algorithm: String, batchSize: Int)
+        throws
+    {
+        let problem = try sparseNetwork(features: 400, hidden: [19], activation: .relu)
+        let expected = try model(problem, optimizing("asgd:servers=2", with: "adam:lazy=yes", batchSize: batchSize))
+        let found = try model(problem, optimizing(algorithm, with: "adam:lazy=yes", batchSize: batchSize))
+        expectClose(found, expected, problem)
+    }
+
+    @Test func `plain steps of asgd spread the penalty of a large table like those of hogwild`() throws {
+        let problems: [any MinibatchProblem] = [
+            try SoftmaxProblem(l2: 0.1, train: skewedRows(48, features: 1 << 15, classes: 3)),
+            try sparseNetwork(features: 1 << 13, hidden: [9], l2: 0.1),
+        ]
+        for problem in problems {
+            let expected = try model(problem, optimizing("hogwild", with: "sgd"))
+            try expectClose(model(problem, optimizing("asgd", with: "sgd")), expected, problem)
+        }
+    }
+
+    @Test(arguments: ["asgd", "dc-asgd", "rennala-sgd", "ad-psgd"])
+    func `clipped steps on a large model equal dense ones`(algorithm: String) throws {
+        let problem = LinearProblem(objective: LinearObjective(), train: try skewedRows(48, features: 1 << 16))
+        var options = try optimizing(algorithm, with: "sgd", batchSize: 4)
+        options.stepRule.clipNorm = 0.1
+        try options.useFreeNetwork()
+        try expectClose(model(problem, workers: 2, options), denseModel(problem, workers: 2, options), problem)
+    }
+
     @Test(arguments: ["hogwild", "asgd", "delayed-sgd:law=constant:0"], ["adagrad", "adam:lazy=yes", "momentum"])
     func `a twin follows the optimizer`(algorithm: String, optimizer: String) throws {
         var options = try optimizing(algorithm, with: optimizer)
@@ -108,13 +149,13 @@ import Testing
         options.needsStaleness = true
         let parts = try RunParts.check(sparseProblems()[0], workers: 2, options)
         let made = try #require(InPlaceRule(parts.run)).makeOptimizers(workers: 2).builtIn
-        let isSame = made[0].vectors[0] === made[1].vectors[0]
+        let isSame = made[0].state === made[1].state
         #expect(isSame == isShared && parts.isPlainSGDWithDelays == isShared)
     }
 
     @Test func `a lost write of Adam's v leaves the step bounded`() throws {
-        let optimizer = try CoordinateOptimizer(AdamRule(.init(), skipsZeros: true), OptimizerSetup(parameters: 0..<1))
-        optimizer.vectors[0][0] = 1
+        let optimizer = try CoordinateOptimizer(AdamRule(.init(), isLazy: true), OptimizerSetup(parameters: 0..<1))
+        optimizer.state[0] = 1
         var direction: Float = 1e-12
         optimizer.beginStep()
         optimizer.convert(&direction, of: ParameterRun(first: 0, count: 1))
