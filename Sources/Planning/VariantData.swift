@@ -192,6 +192,11 @@ package struct VariantData {
                 options.stepSize.annealing = .linear()
             }
             try options.completeDenseShare(with: usualDenseShare)
+            // Adagrad's sums already shorten its steps, so the usual decay would stop rare features too early.
+            let isAdagradOnRows = options.stepRule.optimizer.facts.sumsSquares && options.stepSize.decay < 1
+            if isAdagradOnRows, kind == .sparse, hasPilot, request.schedule == nil, automatic != nil {
+                options.stepSize = StepSize(nil, decay: 0.7).stretched(from: defaults.usualEpochs, to: options.epochs)
+            }
             // A network still learns when a step size that falls in each epoch has become tiny.
             if rows.problem is SparseNetworkProblem, hasPilot, request.schedule == nil, automatic != nil {
                 options.stepSize = StepSize(options.stepSize.start, annealing: .linear())

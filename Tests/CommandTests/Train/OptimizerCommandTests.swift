@@ -77,6 +77,13 @@ import Testing
         #expect(run.text("settings.algorithm") == (isHogwild ? "hogwild" : "gradient-aggregation"))
     }
 
+    @Test(arguments: [("adagrad", "0.7"), ("adam:lazy=yes", "0.3")])
+    func `the default training lets Adagrad's step size fall more slowly`(optimizer: String, decay: String) throws {
+        let run = try workspace.runs("train data --workers 1 --epochs 5 --optimizer \(optimizer)")[0]
+        let stepSize: String? = run.text("settings.stepSize")
+        #expect(stepSize?.hasSuffix("*\(decay)^epoch") == true)
+    }
+
     @Test(arguments: [
         "--steps 4 --epochs 2", "--steps 4 --rounds 2 --algorithm diloco", "--warm-up-steps 4 --warm-up 1",
         "--evaluate-every 4 --evaluations-per-epoch 1", "--optimizer lamb", "--optimizer adamw:beta=1",
@@ -85,6 +92,9 @@ import Testing
         "--algorithm hogwild:state=own", "--algorithm hogwild:state=all --momentum 0.5",
         "--algorithm hogwild:layout=per-core --optimizer adagrad",
         "--algorithm hogwild:layout=frequent --optimizer adam",
+        "--algorithm hogwild:layout=frequent --optimizer adagrad --batch-size 2",
+        "--algorithm hogwild:layout=frequent --optimizer adagrad --clip-gradient 1",
+        "--algorithm hogwild:layout=frequent --optimizer adagrad --sparse --hidden 4",
     ]) func `unusable options get one line`(words: String) throws {
         let run = try workspace.relaxed("train data \(words)")
         #expect(run.code == 2 && run.errorLines.count == 1 && run.output.isEmpty)
