@@ -149,8 +149,10 @@ import Testing
         let features = 1 << 20
         let problem = try SoftmaxProblem(l2: 0, train: skewedRows(48, features: features, classes: 3))
         func bytes(_ options: TrainingOptions) throws -> Int {
+            let parts = try RunParts.check(problem, workers: 2, options)
+            let evaluators = try team(2)
             let before = MemoryCount.bytes
-            let run = try trainingRun(problem, workers: 2, options)
+            let run = try parts.layOut(team: evaluators, ranks: nil, stop: StopRequest())
             return withExtendedLifetime(run) { MemoryCount.bytes - before }
         }
         let plain = try bytes(optimizing(String(algorithm.name.prefix { $0 != ":" }), with: "sgd"))
