@@ -94,7 +94,9 @@ public func addDecayingClassSteps(
     @inline(__always) func moved(_ k: Int) -> SIMD8<Float> {
         let x = unsafe SharedAccess.loadEight(weights + k)
         let increment = unsafe kept * (scale * eight(derivatives, k)).addingProduct(-decay, x)
-        let exponent = unsafe unsafeBitCast(x + increment, to: SIMD8<UInt32>.self) & Float.infinity.bitPattern
+        // Floats are twice as dense below a power of two. Their spacing there keeps an exact sum from being changed.
+        let below: SIMD8<Float> = (1 - 0x1p-24) * (x + increment)
+        let exponent = unsafe unsafeBitCast(below, to: SIMD8<UInt32>.self) & Float.infinity.bitPattern
         return unsafe x + increment.addingProduct(relativeNoise, unsafeBitCast(exponent, to: SIMD8<Float>.self))
     }
     // The last vector may overlap the one before it, so it is read first.

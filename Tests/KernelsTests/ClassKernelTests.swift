@@ -59,10 +59,7 @@ import Testing
         }
         for j in 0..<12 {
             for k in j * classes..<(j + 1) * classes {
-                let expected = moved[k] / Float(2 << (j % 3))
-                // A changed weight is rounded at random.
-                #expect(
-                    indices.contains(UInt32(j)) ? abs(decayed[k] - expected) <= expected.ulp : decayed[k] == model[k])
+                #expect(decayed[k] == (indices.contains(UInt32(j)) ? moved[k] / Float(2 << (j % 3)) : model[k]))
             }
         }
     }
