@@ -36,3 +36,21 @@ func sparseProblems(l2: Double = 0) throws -> [any MinibatchProblem] {
         try RatingsProblem(factors: 9, l2: 0.1, train: ratings),
     ]
 }
+
+/// A problem whose dense gradients show a lazy optimizer which coordinates the rows touch, even where their terms cancel.
+struct WithMarkedGradients: MinibatchProblem {
+    let problem: any SparseRowProblem
+
+    var parameterCount: Int { problem.parameterCount }
+    var rowCount: Int { problem.rowCount }
+    var automaticStepSize: Double { problem.automaticStepSize }
+    var summary: ProblemSummary { problem.summary }
+
+    func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
+        try MarkedGradients(problem.makeGradients(batchSize: batchSize), of: problem)
+    }
+
+    func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
+        try problem.makeEvaluator(team: team)
+    }
+}

@@ -21,7 +21,11 @@ import Testing
     {
         var options = options
         options.startParameters = problem.initialParameters(seed: options.seed)
-        return try model(GradientProblem(problem), workers: workers, options)
+        var dense = problem
+        if options.stepRule.optimizer.isLazy, let rows = problem.capabilities.sparseRows {
+            dense = WithMarkedGradients(problem: rows)
+        }
+        return try model(GradientProblem(dense), workers: workers, options)
     }
 
     private func expectClose(_ found: [Float], _ expected: [Float], _ problem: any MinibatchProblem) {
