@@ -69,10 +69,8 @@ import Testing
         return values
     }
 
-    @Test func `every codec but the block formats is among those that are measured by default`() throws {
-        // These four would make the default benchmark longer, and `quantize` and `fp8` have similar sizes and errors.
-        let onRequest = CodecKind.builtIn.map(\.facts).filter(\.examples.isEmpty).map(\.name)
-        #expect(onRequest == ["mxfp4", "mxfp8", "nf4", "int8"])
+    @Test func `every codec is among those that are measured by default`() throws {
+        #expect(CodecKind.builtIn.allSatisfy { !$0.facts.examples.isEmpty })
         for text in CodecKind.builtIn.flatMap(\.facts.examples) { _ = try CodecConfiguration(parsing: text) }
     }
 }

@@ -2,6 +2,7 @@
 // instance.
 
 package import CodecKernels
+internal import Kernels
 package import Platform
 
 /// Divides each short bucket by a scale, and rounds the quotients to the levels of a `BlockFormat`.
@@ -12,7 +13,7 @@ package import Platform
 ///
 /// Encoded form: `CodecHeader` (setting: bucket / 32; bit 15 for E5M2), then the buckets that `BlockCoder` describes.
 /// The message does not say how floats and scales were rounded.
-package final class BlockCodec: ResizableCodec {
+package final class BlockCodec: ResizableCodec, ScaledBucketCodec {
     /// The codecs `mxfp4`, `mxfp8`, `nf4` and `int8`.
     static let kinds = [BlockFormat.e2m1, .e4m3, .nf4, .int8].map { format in
         CodecKind(facts(of: format)) { settings, count throws(InputError) in
@@ -49,7 +50,7 @@ package final class BlockCodec: ResizableCodec {
             forms: [
                 .init("rounding=nearest", bytes: "0", perBucket: bytes, isUnbiased: false, alpha: "1"),
                 .init(unbiased, bytes: "0", perBucket: bytes, isUnbiased: true, alpha: nil),
-            ], examples: [])
+            ], examples: [name.description])
     }
 
     private static func defaultBucket(of format: BlockFormat) -> Int { format == .nf4 ? 64 : 32 }
@@ -60,7 +61,7 @@ package final class BlockCodec: ResizableCodec {
     package enum ScaleRounding: String, CaseIterable { case floor, ceil }
 
     private var coder: BlockCoder
-    private var header: CodecHeader
+    private(set) var header: CodecHeader
 
     package init(
         _ format: BlockFormat, count: Int, bucket: Int, scale: ScaleRounding, rounding: Rounding,
@@ -93,7 +94,7 @@ package final class BlockCodec: ResizableCodec {
         header = header.resized(to: count)
     }
 
-    private var rounding: Rounding { coder.isStochastic ? .stochastic : .nearest }
+    var rounding: Rounding { coder.isStochastic ? .stochastic : .nearest }
     private var clips: Bool { coder.format.isMicroscaling && !coder.roundsScaleUp }
 
     package var name: String {
@@ -106,13 +107,8 @@ package final class BlockCodec: ResizableCodec {
     }
 
     package var count: Int { coder.count }
-    package var maximumEncodedBytes: Int { CodecHeader.byteCount + coder.encodedBytes }
-    package var hasFixedSize: Bool { true }
+    var bucketBytes: Int { coder.encodedBytes }
     package var isUnbiased: Bool { rounding == .stochastic && !clips }
-
-    /// The bound is 1 for nearest rounding, because 0 is a level. Stochastic rounding has no bound here, because a tiny
-    /// float may become the smallest level.
-    package var relativeErrorBound: Double? { rounding == .nearest ? 1 : nil }
 
     /// The levels in ascending order.
     private var sortedLevels: [Double] { Set(coder.format.levels.filter { !$0.isNaN }).map(Double.init).sorted() }
@@ -161,53 +157,24 @@ package final class BlockCodec: ResizableCodec {
         return error * Double(coder.scale(forMagnitude: Float(limit))) + 0x1p-22 * limit + 0x1p-142
     }
 
-    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
-        -> Int
+    func encodeBuckets(_ x: UnsafePointer<Float>, draws: DrawBits?, into buckets: UnsafeMutableRawPointer) -> Bool {
+        unsafe coder.encode(x, draws: draws, into: buckets)
+    }
+
+    func decodeBuckets(_ buckets: UnsafeRawPointer, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>)
+        -> CodecError?
     {
-        try check(vector, bytes)
-        header.write(into: &bytes)
-        let draws = rounding == .nearest ? nil : draw.bits
-        let areFinite = unsafe bytes.withUnsafeMutableBytes { bytes in
-            unsafe vector.withUnsafeBufferPointer { vector in
-                guard let x = vector.baseAddress else { return true }
-                return unsafe coder.encode(x, draws: draws, into: bytes.baseAddress! + CodecHeader.byteCount)
-            }
-        }
-        guard areFinite else { throw .notFinite(in: vector) }
-        return maximumEncodedBytes
-    }
-
-    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
-        try decode(bytes, adding: false, scale: 1, into: &vector)
-    }
-
-    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
-        try decode(bytes, adding: true, scale: scale, into: &vector)
-    }
-
-    private func decode(_ bytes: RawSpan, adding: Bool, scale: Float, into vector: inout MutableSpan<Float>)
-        throws(CodecError)
-    {
-        try check(vector)
-        try header.check(bytes, length: maximumEncodedBytes)
-        let damage: BlockCoder.Damage? = unsafe bytes.withUnsafeBytes { bytes in
-            unsafe vector.withUnsafeMutableBufferPointer { vector in
-                guard let y = vector.baseAddress else { return nil }
-                return unsafe coder.decode(
-                    bytes.baseAddress! + CodecHeader.byteCount, adding: adding, scale: scale, into: y)
-            }
-        }
-        switch damage {
-        case nil: return
+        switch unsafe coder.decode(buckets, adding: adding, scale: scale, into: y) {
+        case nil: return nil
         case .scale(let offset):
-            throw .corrupt(
+            return .corrupt(
                 byte: CodecHeader.byteCount + offset, found: "an invalid scale",
                 expected: "one that is not negative, and finite when multiplied by \(Int(coder.format.largestLevel))")
         case .code(let offset):
-            throw .corrupt(
+            return .corrupt(
                 byte: CodecHeader.byteCount + offset, found: "an invalid code", expected: "a level of \(header.name)")
         case .padding(let offset):
-            throw .corrupt(byte: CodecHeader.byteCount + offset, found: "bits after the last code", expected: "zeros")
+            return .corrupt(byte: CodecHeader.byteCount + offset, found: "bits after the last code", expected: "zeros")
         }
     }
 }

@@ -2,6 +2,7 @@
 // instance.
 
 package import CodecKernels
+internal import Kernels
 package import Platform
 
 /// Encodes each element as an 8-bit float. Each bucket has a scale, which maps the bucket's largest magnitude to the
@@ -13,7 +14,7 @@ package import Platform
 ///
 /// Encoded form: `CodecHeader` (setting: bucket / 32, or 0 for the whole vector; bit 14 alone for no scale; bit 15 for
 /// E5M2), then the buckets that `Float8Coder` describes. The message does not say how floats were rounded.
-package final class Float8Codec: ResizableCodec {
+package final class Float8Codec: ResizableCodec, ScaledBucketCodec {
     package static let facts = CodecFacts(
         name: "fp8", number: 18, summary: "8-bit floats, with a scale for each bucket or without",
         section: "Micikevicius et al. 2022",
@@ -30,9 +31,9 @@ package final class Float8Codec: ResizableCodec {
             .init("scale=none", bytes: "d", isUnbiased: false, alpha: "1"),
         ], examples: ["fp8"])
 
-    private let rounding: Rounding
+    let rounding: Rounding
     private var coder: Float8Coder
-    private var header: CodecHeader
+    private(set) var header: CodecHeader
     private static let largestBucket = Float8Coder.group * 0x3FFF
 
     package init(
@@ -89,13 +90,8 @@ package final class Float8Codec: ResizableCodec {
     }
 
     package var count: Int { coder.count }
-    package var maximumEncodedBytes: Int { CodecHeader.byteCount + coder.encodedBytes }
-    package var hasFixedSize: Bool { true }
+    var bucketBytes: Int { coder.encodedBytes }
     package var isUnbiased: Bool { rounding == .stochastic && coder.scaling != .unscaled }
-
-    /// The bound is 1 for nearest rounding, because a float that is too small for the format becomes 0. Stochastic
-    /// rounding has no bound, because a tiny float may become the smallest number of the format.
-    package var relativeErrorBound: Double? { rounding == .nearest ? 1 : nil }
 
     /// The expected squared error for this vector, plus a margin for the rounding of float32.
     package func errorBound(for vector: Span<Float>) -> Double? {
@@ -136,50 +132,21 @@ package final class Float8Codec: ResizableCodec {
         max(Double(coder.format.smallest), x.binade / Double(1 << coder.format.fractionBits))
     }
 
-    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
-        -> Int
+    func encodeBuckets(_ x: UnsafePointer<Float>, draws: DrawBits?, into buckets: UnsafeMutableRawPointer) -> Bool {
+        unsafe coder.encode(x, draws: draws, into: buckets)
+    }
+
+    func decodeBuckets(_ buckets: UnsafeRawPointer, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>)
+        -> CodecError?
     {
-        try check(vector, bytes)
-        header.write(into: &bytes)
-        let draws = rounding == .nearest ? nil : draw.bits
-        let areFinite = unsafe bytes.withUnsafeMutableBytes { bytes in
-            unsafe vector.withUnsafeBufferPointer { vector in
-                guard let x = vector.baseAddress else { return true }
-                return unsafe coder.encode(x, draws: draws, into: bytes.baseAddress! + CodecHeader.byteCount)
-            }
-        }
-        guard areFinite else { throw .notFinite(in: vector) }
-        return maximumEncodedBytes
-    }
-
-    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
-        try decode(bytes, adding: false, scale: 1, into: &vector)
-    }
-
-    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
-        try decode(bytes, adding: true, scale: scale, into: &vector)
-    }
-
-    private func decode(_ bytes: RawSpan, adding: Bool, scale: Float, into vector: inout MutableSpan<Float>)
-        throws(CodecError)
-    {
-        try check(vector)
-        try header.check(bytes, length: maximumEncodedBytes)
-        let damage: Float8Coder.Damage? = unsafe bytes.withUnsafeBytes { bytes in
-            unsafe vector.withUnsafeMutableBufferPointer { vector in
-                guard let y = vector.baseAddress else { return nil }
-                return unsafe coder.decode(
-                    bytes.baseAddress! + CodecHeader.byteCount, adding: adding, scale: scale, into: y)
-            }
-        }
-        switch damage {
-        case nil: return
+        switch unsafe coder.decode(buckets, adding: adding, scale: scale, into: y) {
+        case nil: return nil
         case .scale(let offset):
-            throw .corrupt(
+            return .corrupt(
                 byte: CodecHeader.byteCount + offset, found: "an invalid scale",
                 expected: "at least 2^-126, and finite when multiplied by \(Int(coder.format.largest))")
         case .notFinite(let offset):
-            throw .corrupt(
+            return .corrupt(
                 byte: CodecHeader.byteCount + offset, found: "an infinity or a NaN",
                 expected: "a finite \(coder.format.rawValue)")
         }
