@@ -54,7 +54,7 @@ public struct BenchmarkRequest: Sendable {
     /// The numbers that codecs encode, repeated to each size, or the gradient that collectives exchange. Default:
     /// heavy-tailed random numbers.
     public var input: [Float]?
-    /// A kind of random numbers or a file, as for `--input`. Collectives also take one file for each worker.
+    /// A kind of random numbers or a file, as for `--input`. Collectives also take several files, or a folder.
     public var inputNames: [String] = []
     /// The tensors to take from a file, as for `--tensors`.
     public var tensors: String?

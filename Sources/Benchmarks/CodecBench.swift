@@ -66,6 +66,7 @@ package struct CodecBench: Sendable {
     ) throws -> [CodecSweep.Outcome?] {
         let rounds = harness.rounds
         let stop = harness.stop
+        let clock = harness.clock
         var stream = RandomStream(seed: sweeps.first?.seed ?? 0)
         var filled = 0
         let found = try harness.measure(sweeps, on: team.placement, label: \.label) { whole, round in
@@ -77,7 +78,8 @@ package struct CodecBench: Sendable {
                 share(range)
                 filled = range.upperBound
             }
-            let part = whole.part(ofRounds: rounds, isFirst: round == 0, stop: stop)
+            var part = whole.part(ofRounds: rounds, isFirst: round == 0, stop: stop)
+            part.limitClock = clock
             var result: (times: CodecSweep.Times, outcome: CodecSweep.Outcome?) = ([], nil)
             try guarding(whole.configuration) { result = try run(part, findsErrors: round == 0) }
             return result

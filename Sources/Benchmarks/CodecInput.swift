@@ -14,7 +14,7 @@ package enum CodecInput: Sendable {
     /// The numbers of a file, repeated as often as needed. Each further copy begins at a random place, because equal
     /// copies would make a matrix of low rank.
     case recorded([Float], path: String)
-    /// A file of `count` numbers for each worker of a collective. `read` returns the numbers of one worker.
+    /// Files of `count` numbers, which the workers of a collective take in turn. `read` returns the numbers of one file.
     case byWorker(count: Int, paths: [String], read: @Sendable (Int) throws -> [Float])
 
     private static let random = [Self.heavyTailed, .normal, .sparse]
@@ -48,6 +48,12 @@ package enum CodecInput: Sendable {
 
     /// Whether all workers have the same gradient.
     package var isShared: Bool { if case .recorded = self { true } else { false } }
+
+    /// The first rank that has the same gradient as `rank`.
+    func source(of rank: Int) -> Int {
+        if case .byWorker(_, let paths, _) = self { return rank % paths.count }
+        return isShared ? 0 : rank
+    }
 
     /// Writes the elements in `range`. `stream` must have made the elements before them.
     func fill(_ vector: UnsafeMutablePointer<Float>, _ range: Range<Int>, from stream: inout RandomStream) {

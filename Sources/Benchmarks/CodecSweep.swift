@@ -19,6 +19,7 @@ package struct CodecSweep: Sendable {
     let effort: CodecEffort
     /// After this request, the sweep throws `CancellationError`.
     var stop = StopRequest()
+    var limitClock = LimitClock()
 
     package init(configuration: CodecConfiguration, shape: [Int], seed: UInt64, effort: CodecEffort) {
         self.configuration = configuration
@@ -107,7 +108,9 @@ package struct CodecSweep: Sendable {
         let times = try unsafe measureSpeed(codec!, arena, message: bytes, rank: rank, in: lockstep)
         guard rank == 0, findsErrors else { return (times, nil) }
         // `take()` hands the codec over, so that its buffers are freed before `check` creates more codec instances.
-        let (accuracy, draws) = try unsafe measureAccuracy(codec.take()!, arena, message: bytes)
+        let (accuracy, draws) = try limitClock.measuringErrors {
+            try unsafe measureAccuracy(codec.take()!, arena, message: bytes)
+        }
         let wrong = effort.isChecked ? try unsafe check(arena, message: bytes) : nil
         let outcome = Outcome(
             configuration: configuration, name: name, isUnbiased: isUnbiased, count: count, workers: lockstep.count,

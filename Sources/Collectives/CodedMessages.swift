@@ -127,8 +127,6 @@ public class CodedMessages {
 
     /// The bytes of the floats that were encoded, divided by the bytes of their messages; nil before the first message.
     package var compressionRatio: Double? { encodedBytes > 0 ? Double(uncompressedBytes) / Double(encodedBytes) : nil }
-    /// The compression ratio that predictions assume for messages of varying size, such as that of a `CodecTrial`.
-    package var assumedRatio: Double?
 
     let seed: UInt64
     let sites: CompressionSites
@@ -163,7 +161,6 @@ public class CodedMessages {
     func messageBytes(of site: Int, isTypical: Bool = false) -> Int {
         let codec = sites.codec(of: site)
         if codec.fixedBytes != nil { return codec.maximumEncodedBytes }
-        if let assumedRatio { return Int(Double(4 * codec.codec.count) / assumedRatio) }
         if exchangedMessages > 0 { return (exchangedBytes + exchangedMessages / 2) / exchangedMessages }
         return isTypical ? codec.typicalBytes : codec.maximumEncodedBytes
     }

@@ -47,9 +47,11 @@ public final class CompressedAverage: CodedMessages {
         case multiServer, parameterServer, ring
         case gathered
         case sums(SummedAverage)
+        case halves(HalfAdder, SumCollective)
     }
 
     let scheme: Scheme
+    private let rankCount: Int
 
     /// Creates one rank's part for averaging vectors of `elements` floats over N `workers`.
     ///
@@ -60,20 +62,22 @@ public final class CompressedAverage: CodedMessages {
         rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime = .none
     ) throws(InputError) {
         try self.init(
-            exchange: CompressedExchange(collective), codec: configuration, hasFeedback: hasFeedback,
-            elements: elements, rank: rank,
-            workers: workers, seed: seed, codecTime: codecTime)
+            CompressedExchange(configuration, by: .coded(collective), hasFeedback: hasFeedback), elements: elements,
+            rank: rank, workers: workers, seed: seed, codecTime: codecTime)
     }
 
-    /// Like the public initialiser, but also for `all-gather`.
+    /// Like the public initialiser, for any route.
     package init(
-        exchange: CompressedExchange, codec configuration: CodecConfiguration, hasFeedback: Bool, elements: Int,
-        rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime
+        _ exchange: CompressedExchange, elements: Int, rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime
     ) throws(InputError) {
-        let collective = exchange.collective
+        let configuration = exchange.codec
+        let ranks = exchange.route.ranks(workers: workers)
         precondition(workers >= 1 && elements >= 0, "\(elements) elements, \(workers) workers")
-        precondition((0..<collective.ranks(workers: workers)).contains(rank), "rank \(rank) of \(workers) workers")
-        self.collective = collective
+        precondition((0..<ranks).contains(rank), "rank \(rank) of \(workers) workers")
+        collective = exchange.route.collective
+        rankCount = ranks
+        // The server of a plain AllReduce contributes nothing, so it has no error to feed back.
+        let hasFeedback = exchange.hasFeedback && (exchange.sum == nil || rank < workers)
         func sites(_ places: CompressionSites.Elements) throws(InputError) -> CompressionSites {
             try CompressionSites(
                 places, length: elements, codec: configuration, hasFeedback: hasFeedback, rank: rank, workers: workers,
@@ -82,20 +86,37 @@ public final class CompressedAverage: CodedMessages {
         let share = 1 / Double(workers)
         let found: CompressionSites
         var slots: Int?
-        switch collective {
-        case .multiServer:
+        switch exchange.route {
+        case .coded(.multiServer):
             scheme = .multiServer
             found = try sites(.chunks(of: workers, sendsBack: true))
-        case .ring:
+        case .coded(.ring):
             scheme = .ring
             found = try sites(.chunks(of: workers, sendsBack: false))
-        case .parameterServer:
+        case .coded(.parameterServer):
             scheme = .parameterServer
             found = try sites(.whole(weight: rank == workers ? 1 : share))
-        case .natural:
-            switch exchange.gathers ? .gathered : try configuration.makeCodec(count: elements).aggregation {
+        case .summed, .hierarchical:
+            let codec = try configuration.makeCodec(count: elements)
+            if let sum = exchange.sum, let halves = codec as? HalfCodec {
+                scheme = .halves(try HalfAdder(for: halves), sum)
+                // The site gets the vector after its division by N.
+                found = try sites(.whole(weight: 1))
+            } else if let sum = exchange.sum, case .sums(let linear) = codec.aggregation {
+                scheme = .sums(try SummedAverage(linear, over: sum, hasFeedback: hasFeedback, workers: workers))
+                found = try sites(.chunks(of: 0, sendsBack: false))
+            } else {
+                throw InputError(
+                    at: .collective, found: "\(exchange.route.name) with the codec \(configuration)",
+                    expected: """
+                        a codec whose messages can be added: fp16, bf16, low-rank, count-sketch or random-k; \
+                        multi-server, parameter-server and all-gather take any codec
+                        """)
+            }
+        case .coded(.natural), .allGather:
+            switch exchange.route == .allGather ? .gathered : try configuration.makeCodec(count: elements).aggregation {
             case .sums(let codec):
-                scheme = .sums(try SummedAverage(codec, hasFeedback: hasFeedback, workers: workers))
+                scheme = .sums(try SummedAverage(codec, over: .flat(.ring), hasFeedback: hasFeedback, workers: workers))
                 found = try sites(.chunks(of: 0, sendsBack: false))
             case .gathered:
                 scheme = .gathered
@@ -164,6 +185,8 @@ public final class CompressedAverage: CodedMessages {
             case .ring: try unsafe payload(vector, iteration, communicator).runRingSteps(0..<2 * (workers - 1))
             case .gathered: try unsafe gather(vector, iteration, communicator)
             case .sums(let sums): try unsafe average(vector, iteration, communicator, by: sums)
+            case .halves(let adder, let sum):
+                try unsafe average(vector, iteration, communicator, with: adder, over: sum)
             }
         }
     }
@@ -206,7 +229,7 @@ public final class CompressedAverage: CodedMessages {
     private func run(_ vector: FloatVector, over communicator: Communicator, _ body: () throws -> Void) throws {
         precondition(vector.count == elements, "\(vector.count) elements, not \(elements)")
         precondition(
-            communicator.rank == rank && communicator.count == collective.ranks(workers: workers),
+            communicator.rank == rank && communicator.count == rankCount,
             "rank \(communicator.rank) of \(communicator.count), not \(rank) with \(workers) workers")
         try exchange(over: communicator, body)
     }

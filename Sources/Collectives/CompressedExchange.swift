@@ -1,25 +1,73 @@
-// Names the ways to average compressed vectors, for training and for the benchmarks.
+// Describes a compressed exchange in one value, which training runs and which the benchmarks and the advice price.
 
 package import Compression
-internal import SwitchModel
+package import Platform
+package import SwitchModel
 
-/// A `CompressedCollective`, or `all-gather`, in which each worker sends its message to all, whatever the codec.
-package struct CompressedExchange: Hashable, Sendable {
-    package static let allGather = CompressedExchange(collective: .natural, gathers: true)
-    package static let all = CompressedCollective.allCases.map(Self.init) + [allGather]
+/// A collective, a codec, and whether the codec's errors are fed back.
+package struct CompressedExchange: Sendable {
+    package var route: ExchangeRoute
+    package let codec: CodecConfiguration
+    package let hasFeedback: Bool
+    /// The groups, which a hierarchical route requires.
+    private let hierarchy: Hierarchy?
 
-    package let collective: CompressedCollective
-    let gathers: Bool
+    package init(
+        _ codec: CodecConfiguration, by route: ExchangeRoute, in hierarchy: Hierarchy? = nil, hasFeedback: Bool
+    ) {
+        self.route = route
+        self.codec = codec
+        self.hasFeedback = hasFeedback
+        self.hierarchy = hierarchy
+    }
 
-    package var name: String { gathers ? Pattern.allGather.rawValue : collective.rawValue }
+    /// The plain AllReduce that the route names; nil for other routes.
+    package var sum: SumCollective? {
+        switch route {
+        case .summed(let algorithm): .flat(algorithm)
+        case .hierarchical: .hierarchical(hierarchy!)
+        case .coded, .allGather: nil
+        }
+    }
+
+    /// Whether a plain AllReduce adds 16-bit floats.
+    package var sumsHalves: Bool { sum != nil && codec.hasHalfFloats }
+
+    // MARK: Options of training
+
+    /// The algorithm that trains with this exchange. `ec-sgd` does not run on a ring that compresses at every hop.
+    package var algorithm: String { hasFeedback && route != .coded(.ring) ? "ec-sgd" : "csgd" }
+
+    /// The value of `--collective`; nil if the route is the codec's default for every model.
+    package var collectiveOption: String? {
+        route == .coded(.multiServer) && !(codec.specimen is any LayeredCodec) ? nil : route.name
+    }
+
+    /// The options of `relaxed train`, each with its value.
+    package var options: [String] {
+        [
+            "\(Setting.algorithm) \(algorithm)", hasFeedback && algorithm == "csgd" ? "\(Setting.errorFeedback)" : nil,
+            "\(Setting.codec) \(codec)", collectiveOption.map { "\(Setting.collective) \($0)" },
+        ].compactMap(\.self)
+    }
 }
 
-extension CompressedExchange {
-    package init(_ collective: CompressedCollective) { self.init(collective: collective, gathers: false) }
+extension CodecConfiguration {
+    /// An instance for the properties that do not depend on the length of the vector.
+    package var specimen: (any Codec)? { try? makeCodec(count: 1) }
 
-    /// The default for a codec that knows the model's tensors, because chunks would cut across them. Nil without such
-    /// a codec.
-    package static func usual(forLayered codec: (any Codec)?) -> CompressedExchange? {
-        codec.map { $0 is any SummedCodec ? CompressedExchange(.natural) : .allGather }
+    package var hasHalfFloats: Bool { specimen is HalfCodec }
+
+    /// Whether a plain AllReduce can add the encoded vectors.
+    package var isSummable: Bool { if case .sums? = specimen?.aggregation { true } else { hasHalfFloats } }
+
+    /// Whether the codec is biased on vectors of `count` floats, so that an exchange needs error feedback.
+    package func needsFeedback(count: Int) throws(InputError) -> Bool { try !makeCodec(count: count).isUnbiased }
+
+    /// The codec for a model with tensors of these shapes, and the route that training takes by default.
+    package func usualRoute(shapes: [[Int]]) throws(InputError) -> (route: ExchangeRoute, codec: CodecConfiguration) {
+        let layered = shapes.isEmpty ? nil : try layered(shapes)
+        let codec = try layered?.makeCodec(count: shapes.reduce(0) { $0 + $1.reduce(1, *) })
+        return (.usual(forLayered: codec) ?? .coded(.multiServer), layered ?? self)
     }
 }

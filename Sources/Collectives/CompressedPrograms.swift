@@ -11,15 +11,16 @@ public struct CompressedPrograms: RankPrograms {
         case ring(messageBytes: [Int])
         case parameterServer(messageBytes: Int)
         case gathered(messageBytes: Int)
-        /// Several ring AllReduces in a row. Each entry of `floats` is the vector length of one AllReduce. The codec
-        /// runs before each AllReduce and after the last one.
-        case sums(floats: [Int])
+        /// Plain AllReduces in a row. Each entry of `counts` is the vector length of one AllReduce. The codec runs
+        /// before each AllReduce and after the last one.
+        case sums(counts: [Int], bytesPerElement: Int, SumCollective)
     }
 
     private let scheme: Scheme
-    /// The sends and receives. With `sums`, these are only for the first AllReduce, and `otherRings` has the rest.
-    private let messages: PatternPrograms
-    private let otherRings: [PatternPrograms]
+    /// The sends and receives. With `sums`, the codec's times are among them.
+    private let messages: any RankPrograms
+    /// The sizes that replace those of `scheme`.
+    private var sizes = MessageSizes()
     private let workers: Int
     private let elements: Int
     private let isPush: Bool
@@ -37,20 +38,21 @@ public struct CompressedPrograms: RankPrograms {
         func pattern(_ pattern: Pattern, _ bytes: [Int]) -> PatternPrograms {
             PatternPrograms(pattern, workers: workers, chunks: VectorChunks(byteCounts: bytes))
         }
-        let patterns =
-            switch scheme {
-            case .multiServer(let bytes): [pattern(.multiServer, bytes)]
-            case .ring(let bytes): [pattern(.ringAllReduce, bytes)]
-            case .parameterServer(let bytes): [pattern(.parameterServer, [bytes])]
-            case .gathered(let bytes): [pattern(.allGather, Array(repeating: bytes, count: workers))]
-            case .sums(let counts):
-                counts.map {
-                    PatternPrograms(
-                        .ringAllReduce, workers: workers, chunks: VectorChunks(elements: $0, count: workers))
-                }
+        switch scheme {
+        case .multiServer(let bytes): messages = pattern(.multiServer, bytes)
+        case .ring(let bytes): messages = pattern(.ringAllReduce, bytes)
+        case .parameterServer(let bytes): messages = pattern(.parameterServer, [bytes])
+        case .gathered(let bytes): messages = pattern(.allGather, Array(repeating: bytes, count: workers))
+        case .sums(let counts, let width, let sum):
+            let whole = codecSecondsPerMegabyte * Double(4 * elements) / 1e6
+            let coding = CodingPrograms(
+                seconds: (0..<sum.ranks(workers: workers)).map { $0 < factors.count ? factors[$0] * whole : whole })
+            var stages: [any RankPrograms] = [coding]
+            for count in counts {
+                stages += [sum.programs(elements: count, bytesPerElement: width, workers: workers), coding]
             }
-        messages = patterns[0]
-        otherRings = Array(patterns.dropFirst())
+            messages = IterationPrograms(stages, workers: workers) { _, _ in 0 }
+        }
         self.scheme = scheme
         self.workers = workers
         self.elements = elements
@@ -61,10 +63,17 @@ public struct CompressedPrograms: RankPrograms {
 
     public var rankCount: Int { messages.rankCount }
 
+    /// The same operations, in which each message has the size that was measured for it.
+    package func sending(_ sizes: MessageSizes) -> any RankPrograms {
+        var programs = self
+        programs.sizes = sizes
+        return programs
+    }
+
     /// The seconds of one average, computed by a formula. The result is exact if all chunks are equally long, and
     /// approximate if they differ by one float.
     ///
-    /// Returns nil if the ranks differ in speed, for a parameter server, and with `isPush`.
+    /// Returns nil if the ranks differ in speed or do not finish together, for groups, and with `isPush`.
     public func closedForm(over cost: NetworkCost) -> Double? {
         guard !isPush, Set(factors).count <= 1 else { return nil }
         let n = Double(workers)
@@ -82,7 +91,11 @@ public struct CompressedPrograms: RankPrograms {
         case .parameterServer: nil
         case .gathered(let bytes):
             (1 + n) * whole + seconds(.allGather, bytes.multipliedReportingOverflow(by: workers).partialValue)
-        case .sums(let counts): counts.reduce(whole) { $0 + whole + seconds(.ringAllReduce, 4 * $1) }
+        case .sums(let counts, let width, let sum):
+            sum.pattern.flatMap { pattern -> Double? in
+                guard pattern.isEven(workers: workers) else { return nil }
+                return counts.reduce(whole) { $0 + whole + seconds(pattern, width * $1) }
+            }
         }
     }
 
@@ -130,7 +143,8 @@ public struct CompressedPrograms: RankPrograms {
         case .multiServer(let bytes), .ring(let bytes): share * 2 * (n - 1) * Double(bytes.reduce(0, +)) / 1e6
         case .parameterServer(let bytes): share * 2 * n * Double(bytes) / 1e6
         case .gathered(let bytes): n * (n - 1) * Double(bytes) / 1e6
-        case .sums(let counts): counts.reduce(0) { $0 + 2 * (n - 1) * Double(4 * $1) / 1e6 }
+        case .sums(let counts, let width, let sum):
+            (sum.pattern ?? .ringAllReduce).vectorCount(workers: workers) * Double(width * counts.reduce(0, +)) / 1e6
         }
     }
 
@@ -141,7 +155,7 @@ public struct CompressedPrograms: RankPrograms {
         case .parameterServer: throughServer(rank, &steps)
         case .ring: ring(rank, &steps)
         case .gathered: gathered(rank, &steps)
-        case .sums: sums(rank, &steps)
+        case .sums: messages.operation(of: rank, at: step)
         }
     }
 
@@ -158,7 +172,27 @@ public struct CompressedPrograms: RankPrograms {
         }
     }
 
-    private func message(_ rank: Int, _ index: Int) -> RankOperation? { messages.operation(of: rank, at: index) }
+    private func message(_ rank: Int, _ index: Int) -> RankOperation? {
+        let operation = messages.operation(of: rank, at: index)
+        guard !sizes.isEmpty, case .send(let peer, _) = operation,
+            let bytes = measuredBytes(from: rank, to: peer, at: index)
+        else { return operation }
+        return .send(to: peer, megabytes: Double(bytes) / 1e6)
+    }
+
+    /// The size of the message that operation `index` of `messages` sends.
+    private func measuredBytes(from rank: Int, to peer: Int, at index: Int) -> Int? {
+        let round = index / 2
+        func left(by distance: Int) -> Int { (rank + 2 * workers - distance) % workers }
+        switch scheme {
+        case .multiServer: return sizes[rank: rank, site: index < 3 * (workers - 1) ? peer : workers]
+        case .parameterServer: return sizes[rank: rank, site: 0]
+        // A finished sum travels on as the last rank of its ring has encoded it.
+        case .ring: return sizes[rank: round < workers ? rank : left(by: round + 1), site: left(by: round)]
+        case .gathered: return sizes[rank: left(by: round), site: 0]
+        case .sums: return nil
+        }
+    }
 
     private func sendToServers(_ rank: Int, _ steps: inout Steps) -> RankOperation? {
         let rounds = workers - 1
@@ -234,16 +268,6 @@ public struct CompressedPrograms: RankPrograms {
         return steps.isAmong(1) ? code(workers * elements, rank) : nil
     }
 
-    private func sums(_ rank: Int, _ steps: inout Steps) -> RankOperation? {
-        if steps.isAmong(1) { return code(elements, rank) }
-        if steps.isAmong(4 * (workers - 1)) { return message(rank, steps.left) }
-        for ring in otherRings {
-            if steps.isAmong(1) { return code(elements, rank) }
-            if steps.isAmong(4 * (workers - 1)) { return ring.operation(of: rank, at: steps.left) }
-        }
-        return steps.isAmong(1) ? code(elements, rank) : nil
-    }
-
     private func code(chunk: Int, _ rank: Int) -> RankOperation {
         code(elements * (chunk + 1) / workers - elements * chunk / workers, rank)
     }
@@ -301,7 +325,8 @@ extension CompressedAverage {
         case .ring: .ring(messageBytes: (0..<workers).map(messageBytes))
         case .parameterServer: .parameterServer(messageBytes: messageBytes(of: 0))
         case .gathered: .gathered(messageBytes: messageBytes(of: 0))
-        case .sums(let sums): .sums(floats: sums.rounds.map(\.count))
+        case .sums(let sums): .sums(counts: sums.rounds.map(\.count), bytesPerElement: 4, sums.collective)
+        case .halves(_, let sum): .sums(counts: [elements], bytesPerElement: 2, sum)
         }
     }
 }

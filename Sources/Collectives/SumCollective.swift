@@ -10,6 +10,9 @@ package enum SumCollective: Sendable {
 
     package var name: String { if case .flat(let algorithm) = self { algorithm.rawValue } else { Hierarchy.name } }
 
+    /// Nil for `direct` and for the hierarchical exchange.
+    package var pattern: Pattern? { if case .flat(let algorithm) = self { algorithm.pattern } else { nil } }
+
     /// The number of ranks that N workers need: one more if there is a dedicated server.
     package func ranks(workers: Int) -> Int {
         if case .flat(let algorithm) = self { algorithm.ranks(workers: workers) } else { workers }
@@ -28,6 +31,42 @@ package enum SumCollective: Sendable {
         switch self {
         case .flat(let algorithm): try unsafe communicator.allReduce(vector, by: algorithm)
         case .hierarchical(let hierarchy): try unsafe communicator.hierarchicalAllReduce(vector, in: hierarchy)
+        }
+    }
+
+    /// The messages for a vector of `elements` numbers. `direct` sends none, and counts as a ring.
+    package func programs(elements: Int, bytesPerElement: Int = 4, workers: Int) -> any RankPrograms {
+        func chunks(_ count: Int) -> VectorChunks {
+            VectorChunks(elements: elements, bytesPerElement: bytesPerElement, count: count)
+        }
+        if case .hierarchical(let hierarchy) = self { return hierarchy.programs(chunks(workers)) }
+        let pattern = pattern ?? .ringAllReduce
+        return PatternPrograms(pattern, workers: workers, chunks: chunks(pattern.chunks(workers: workers)))
+    }
+
+    /// Sums a payload whose messages are copies. `direct` has no schedule of chunks.
+    func run(_ payload: some ExactPayload) throws {
+        switch self {
+        case .hierarchical(let hierarchy): try payload.runRounds(of: hierarchy)
+        case .flat(.ring): try payload.runRingSteps(0..<2 * (payload.communicator.count - 1))
+        case .flat(.ringUnpartitioned): try payload.passAroundRing()
+        case .flat(.multiServer), .flat(.direct):
+            try payload.sendToServers()
+            try payload.receiveFromServers()
+        case .flat(.parameterServer):
+            try payload.sendToServer()
+            try payload.receiveFromServer()
+        case .flat(.tree):
+            try payload.sumUpTree()
+            try payload.sendDownTree()
+        case .flat(.halvingDoubling): try payload.halveAndDouble()
+        case .flat(.recursiveDoubling):
+            try payload.folded { position in
+                for round in 0..<position.bits {
+                    _ = try payload.post(payload.whole, to: position.peer(inRound: round))
+                    try payload.receive(payload.whole, from: position.peer(inRound: round), adding: true)
+                }
+            }
         }
     }
 }

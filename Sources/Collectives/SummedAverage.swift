@@ -1,4 +1,4 @@
-// Averages vectors with a linear codec, whose compressed forms can be summed by `ringAllReduce`.
+// Averages vectors with a linear codec, whose compressed forms can be summed by any plain AllReduce.
 //
 // All ranks use the same random draws. In each round every rank contributes some floats, which are replaced by their
 // sums. After the last round, each rank recovers the mean from these sums (see `SummedCodec`).
@@ -11,13 +11,15 @@ internal import Platform
 /// One rank's codec, residual and contributions.
 final class SummedAverage {
     private let codec: any SummedCodec
+    let collective: SumCollective
     let residual: VectorResidual?
     /// The range of each round's floats in `memory`.
     let rounds: [Range<Int>]
     private let share: Float
     private let memory: PageBuffer<Float>
 
-    init(_ codec: any SummedCodec, hasFeedback: Bool, workers: Int) throws(InputError) {
+    init(_ codec: any SummedCodec, over collective: SumCollective, hasFeedback: Bool, workers: Int) throws(InputError) {
+        self.collective = collective
         self.codec = codec
         share = 1 / Float(workers)
         residual = hasFeedback ? try VectorResidual(count: codec.count) : nil
@@ -70,7 +72,7 @@ extension CompressedAverage {
             try code(elements, communicator) { () throws(CodecError) in
                 try unsafe sums.contribute(vector, to: round, iteration, draw)
             }
-            try unsafe communicator.ringAllReduce(sums.floats(of: range))
+            try unsafe sums.collective.sum(sums.floats(of: range), over: communicator)
         }
         try code(elements, communicator) { () throws(CodecError) in try unsafe sums.finish(vector, draw) }
     }

@@ -26,7 +26,7 @@ public final class SweepSection: OptionSection {
         """, [.benchCodecs, .benchCollectives],
         OptionTraits(help: [
             .benchCollectives:
-                "The gradient: heavy-tailed, normal or sparse random numbers, or a safetensors, .npy, .npz or float32 file. For one file per worker, separate them by commas. Default: heavy-tailed."
+                "The gradient: heavy-tailed, normal or sparse random numbers, or a safetensors, .npy, .npz or float32 file. Several files, or a folder of them, give each worker its own. Default: heavy-tailed."
         ]), example: "normal")
 
     public let tensors = text(
@@ -38,11 +38,11 @@ public final class SweepSection: OptionSection {
 
     public let maxError = number(
         "max-error", "alpha",
-        "Recommend only codecs with at most this error in each tensor, and name the one with the smallest messages. Default: 1 for csgd, 0.9 for ec-sgd. The limit for ec-sgd is never above 1.",
+        "Recommend only codecs with at most this error in each tensor, and name the one with the smallest messages. Default: 1 for csgd, 0.5 for ec-sgd. The limit for ec-sgd is never above 1.",
         [.benchCodecs, .benchCollectives],
         OptionTraits(help: [
             .benchCollectives:
-                "Let only codecs win whose mean has at most this relative squared error. Default: 1, or 0.9 for a biased codec, whose limit is never above 1."
+                "Let only codecs win whose mean has at most this relative squared error. Default: 1, or 0.5 for a biased codec, whose limit is never above 1."
         ]),
         expected: "a number of at least 0"
     ) { $0 >= 0 }

@@ -78,8 +78,24 @@ public struct Advisor {
             } else {
                 try Candidate.all(workers: workers, over: cost, parameters: advice.parameters)
             }
-        guard let codecs else { return all }
-        return try Candidate.replacingCodecs(of: all, by: codecs)
+        let compressing = try (codecs ?? all.filter { $0.relaxation == .compression }.compactMap(\.codec)).map {
+            codec throws(InputError) in try Candidate(exchange(with: codec, workers: workers, over: cost))
+        }
+        return all.filter { $0.relaxation == .none } + compressing
+            + all.filter { ![.none, .compression].contains($0.relaxation) }
+    }
+
+    /// The exchange that the benchmark of collectives also chooses for a codec.
+    private func exchange(with named: CodecConfiguration, workers: Int, over cost: NetworkCost) throws(InputError)
+        -> CompressedExchange
+    {
+        var (route, codec) = try named.usualRoute(shapes: runs?.parameterShapes ?? [])
+        // A model of another size does not have the trained model's layers.
+        if runs?.parameterCount != advice.parameters { codec = named }
+        if codec.isSummable {
+            route = try PlainExchange.fastestRoute(for: codec, workers: workers, floats: advice.parameters, over: cost)
+        }
+        return CompressedExchange(codec, by: route, hasFeedback: try named.needsFeedback(count: 1_024))
     }
 
     /// The candidates that average the models only rarely (see `Candidate.withLongPeriods`). Empty if the user has

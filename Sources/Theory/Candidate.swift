@@ -1,3 +1,4 @@
+internal import Collectives
 public import Compression
 public import Platform
 public import SwitchModel
@@ -158,15 +159,12 @@ public struct Candidate: Sendable, CustomStringConvertible {
         return chosen
     }
 
-    /// Replaces the compressing candidates of `all` by one for each of `codecs`. A biased codec gets error feedback.
-    static func replacingCodecs(of all: [Candidate], by codecs: [CodecConfiguration]) throws(InputError) -> [Candidate]
-    {
-        let own = try codecs.map { codec throws(InputError) in
-            let algorithm = try codec.makeCodec(count: 1_024).isUnbiased ? "csgd" : "ec-sgd"
-            return try Candidate(.compression, algorithm, codec: codec.description)
-        }
-        return all.filter { $0.relaxation == .none } + own
-            + all.filter { ![.none, .compression].contains($0.relaxation) }
+    /// The candidate that trains with an exchange.
+    init(_ exchange: CompressedExchange) throws(InputError) {
+        relaxation = .compression
+        algorithm = try Algorithm(parsing: exchange.algorithm)
+        collective = exchange.collectiveOption
+        codec = exchange.codec
     }
 
     private init(_ other: Candidate, with algorithm: Algorithm) {
@@ -210,7 +208,7 @@ public struct Candidate: Sendable, CustomStringConvertible {
         var options = ExchangeOptions()
         options.collective = collective
         options.codec = codec
-        options.sendsZeros = collective != nil
+        options.sendsZeros = collective != nil && codec == nil
         return options
     }
 }

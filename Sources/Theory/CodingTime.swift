@@ -22,19 +22,16 @@ extension CodecConfiguration {
 
     /// Measures the time to encode and decode vectors of `elements` normally distributed numbers.
     public func measuredCodingTime(elements: Int) throws(InputError) -> CodingTime {
-        let trial = CodecTrial(
-            self, by: CompressedExchange(.multiServer), hasFeedback: false, parameters: min(elements, 1 << 18),
-            workers: 1)
-        return try codingTime(in: trial)
+        let exchange = CompressedExchange(self, by: .coded(.multiServer), hasFeedback: false)
+        return try codingTime(in: CodecTrial(exchange, parameters: min(elements, 1 << 18), workers: 1))
     }
 
     /// Measures the coding time as it is in training with N `workers`, where a biased codec has error feedback.
     package func codingTime(parameters: Int, workers: Int) throws(InputError) -> CodingTime {
-        let isUnbiased = try makeCodec(count: min(max(1, parameters / workers), 1 << 18)).isUnbiased
-        let trial = CodecTrial(
-            self, by: CompressedExchange(.multiServer), hasFeedback: !isUnbiased, parameters: parameters,
-            workers: workers)
-        return try codingTime(in: trial)
+        let exchange = CompressedExchange(
+            self, by: isSummable ? .summed(.halvingDoubling) : .coded(.multiServer),
+            hasFeedback: try needsFeedback(count: min(max(1, parameters / workers), 1 << 18)))
+        return try codingTime(in: CodecTrial(exchange, parameters: parameters, workers: workers))
     }
 
     /// The mean of the faster half of the iterations, because other programs can only slow an iteration down.
@@ -44,7 +41,7 @@ extension CodecConfiguration {
         let work = trial.size.workers * (trial.size.elements + 1_024 * trial.size.workers)
         let iterations = min(max((1 << 22) / work, 4), 16)
         do {
-            let times = try trial.run(iterations: iterations, findsError: false) { _ in numbers }.secondsPerMegabyte
+            let times = try trial.secondsPerMegabyte(iterations: iterations) { _ in numbers }
             let time = EstimatedConstant(meanOf: Array(times.sorted().prefix(iterations / 2)))
             return CodingTime(secondsPerMegabyte: time.value, standardError: time.standardError)
         } catch let error as InputError {

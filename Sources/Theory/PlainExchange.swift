@@ -1,16 +1,17 @@
 // Finds the fastest AllReduce without a codec. The advice and the benchmarks compare codecs with it.
 
-internal import Collectives
-internal import Platform
+package import Collectives
+package import Compression
+package import Platform
 package import SwitchModel
+internal import Training
 
 /// An AllReduce of floats that training can use on a modelled network.
 package struct PlainExchange {
     /// The name for `--collective`.
     package let name: String
     private let workers: Int
-    private let pattern: Pattern?
-    private let hierarchy: Hierarchy?
+    private let sum: SumCollective
 
     /// Times within this factor differ only by rounding.
     private static let rounding = 1 + 1e-6
@@ -18,8 +19,8 @@ package struct PlainExchange {
     /// All that suit N `workers` on the network. Of equally fast ones, the first is preferred.
     package static func all(workers: Int, over cost: NetworkCost) -> [PlainExchange] {
         let usual: [AllReduceAlgorithm] = [.ring, .halvingDoubling, .recursiveDoubling]
-        let flat = (usual + AllReduceAlgorithm.allCases.filter { !usual.contains($0) }).compactMap(\.pattern).map {
-            PlainExchange(name: $0.rawValue, workers: workers, pattern: $0, hierarchy: nil)
+        let flat = (usual + AllReduceAlgorithm.allCases.filter { !usual.contains($0) }).filter { $0 != .direct }.map {
+            PlainExchange(name: $0.rawValue, workers: workers, sum: .flat($0))
         }
         // On equal links, about sqrt(N) groups need the fewest steps.
         let root = (1...workers).prefix { $0 * $0 <= workers }.last(where: workers.isMultiple) ?? 1
@@ -27,16 +28,35 @@ package struct PlainExchange {
             guard let found = try? Hierarchy(parsing: name, workers: workers, links: cost.links, at: name),
                 found.groups.count > 1, found.groups.count < workers
             else { return nil }
-            return PlainExchange(name: name, workers: workers, pattern: nil, hierarchy: found)
+            return PlainExchange(name: name, workers: workers, sum: .hierarchical(found))
         }
         return flat + grouped
     }
 
-    /// The fastest for vectors of `floats` elements, if all workers begin together.
-    package static func fastest(workers: Int, floats: Int, over cost: NetworkCost) -> PlainExchange {
+    /// The fastest for vectors of `floats` elements, if all workers begin together. With `isBackToBack`, a worker begins
+    /// each exchange as soon as it has finished the one before, as in training.
+    package static func fastest(workers: Int, floats: Int, over cost: NetworkCost, isBackToBack: Bool = false)
+        -> PlainExchange
+    {
         let cost = cost.placingServers(after: workers)
         let all = all(workers: workers, over: cost)
-        return all[indexOfFastest(all.map { $0.seconds(floats: floats, over: cost) })]
+        let alone = all.map { $0.seconds(floats: floats, over: cost, isBackToBack: false) }
+        guard isBackToBack, let least = alone.min() else { return all[indexOfFastest(alone)] }
+        // No exchange ends before all workers have begun it, so overlap saves at most half of the time.
+        let close = zip(all, alone).filter { $1 <= 2 * least }.map(\.0)
+        return close[indexOfFastest(close.map { $0.seconds(floats: floats, over: cost, isBackToBack: true) })]
+    }
+
+    /// The fastest plain AllReduce for what a codec makes of `floats` elements. The codec must be summable.
+    package static func fastestRoute(for codec: CodecConfiguration, workers: Int, floats: Int, over cost: NetworkCost)
+        throws(InputError) -> ExchangeRoute
+    {
+        var sent = (floats + 1) / 2
+        if !codec.hasHalfFloats, case .sums(let linear) = try codec.makeCodec(count: min(floats, 1 << 30)).aggregation {
+            sent = linear.roundFloats / linear.roundCounts.count
+        }
+        let best = fastest(workers: workers, floats: sent, over: cost, isBackToBack: true)
+        return if case .flat(let algorithm) = best.sum { .summed(algorithm) } else { .hierarchical(name: best.name) }
     }
 
     /// The first of the shortest times, apart from rounding.
@@ -45,18 +65,18 @@ package struct PlainExchange {
         return seconds.firstIndex { $0 <= rounding * least } ?? 0
     }
 
-    private func seconds(floats: Int, over cost: NetworkCost) -> Double {
+    private func seconds(floats: Int, over cost: NetworkCost, isBackToBack: Bool) -> Double {
         let megabytes = Double(floats) * 4e-6
-        let programs: any RankPrograms
-        if let pattern {
-            if cost.links == nil {
-                return pattern.closedForm(workers: workers, megabytes: megabytes, over: cost).seconds
-            }
-            let chunks = VectorChunks(elements: floats, count: pattern.chunks(workers: workers))
-            programs = PatternPrograms(pattern, workers: workers, chunks: chunks)
-        } else {
-            if let form = hierarchy?.closedForm(megabytes: megabytes, over: cost) { return form.seconds }
-            programs = hierarchy!.programs(VectorChunks(elements: floats, count: workers))
+        if let pattern = sum.pattern, cost.links == nil, !isBackToBack || pattern.isEven(workers: workers) {
+            return pattern.closedForm(workers: workers, megabytes: megabytes, over: cost).seconds
+        }
+        if case .hierarchical(let hierarchy) = sum, let form = hierarchy.closedForm(megabytes: megabytes, over: cost) {
+            return form.seconds
+        }
+        let programs = sum.programs(elements: floats, workers: workers)
+        if isBackToBack {
+            let steps = IterationPrograms([programs], workers: workers) { _, _ in 0 }
+            return steps.steady(over: cost, iterations: 8, areAlike: true).seconds
         }
         let timeline = Timeline(running: programs, cost: cost, keepingPassages: false)
         return max(timeline.lastEnd, timeline.programsEnd)

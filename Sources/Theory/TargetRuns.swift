@@ -104,6 +104,7 @@ public struct TargetRuns {
 
     /// The number of parameters of the trained model.
     var parameterCount: Int { problem.parameterCount }
+    var parameterShapes: [[Int]] { problem.parameterShapes }
 
     /// A clock on which messages take no time and a gradient takes one second.
     private static func free(_ straggler: Straggler = .none) throws(InputError) -> ClockOptions {
@@ -132,8 +133,9 @@ public struct TargetRuns {
         }
         var best: Progress?
         let clock = try Self.free(straggler)
-        // The result does not depend on the collective, so this uses the one with the fewest messages.
-        let collective = candidate.collective == nil ? nil : "parameter-server"
+        // An exact sum does not depend on the collective, so it uses the one with the fewest messages.
+        let isExactSum = candidate.collective != nil && candidate.codec == nil
+        let collective = isExactSum ? "parameter-server" : candidate.collective
         try Self.search(from: candidate.stepShare(workers: workers) * stepSize) { size in
             let least = best?.updates ?? limit
             let (found, isSlow) = try self.progress(

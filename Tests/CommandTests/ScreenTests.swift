@@ -99,6 +99,15 @@ import Testing
         expectFit(BenchmarkResult.text(of: outcome.errorLines.map(String.init)) + outcome.output)
     }
 
+    @Test(arguments: ["--workers 2,5 --bandwidth 1Mbps-100Gbps", "--workers 2,4,5,8 --bandwidth 1Mbps,100Mbps,10Gbps"])
+    func `the choices for several N and networks fit on a screen`(options: String) throws {
+        try FixedGradients(.layers).write(to: workspace)
+        let outcome = try workspace.relaxed(
+            "bench collectives --input g0,g1,g2 --clock virtual --codec-time 1ms \(options)")
+        #expect(outcome.output.contains("with 2 workers at") && outcome.output.contains("with 5 workers at"))
+        expectFit(BenchmarkResult.text(of: outcome.errorLines.map(String.init)) + outcome.output)
+    }
+
     @Test func `a full screen counts the codecs that it leaves out, and keeps those that were named`() throws {
         let all = CodecKind.builtIn.flatMap(\.facts.examples)
         func missing(_ options: String) throws -> (codecs: [String], output: String) {

@@ -42,9 +42,11 @@ extension BenchHarness {
     ) throws -> [[CollectiveRow]] {
         let stop = stop
         let machine = machine
+        let clock = clock
         func run(_ part: CollectivePart, sizes: [Int], round: Int) throws -> [CollectiveRound] {
             var sweep = part.sweep.restricted(to: sizes)
             sweep.stop = stop
+            sweep.limitClock = clock
             // A program's own collective must not win without a check.
             let isChecked = round == 0 && (isChecked || sweep.collective.isOwn)
             if let pricing = part.pricing { return try pricing.round(round, of: sweep, isChecked: isChecked) }

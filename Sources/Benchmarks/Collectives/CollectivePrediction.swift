@@ -18,7 +18,7 @@ extension CollectiveSweep {
     /// The collective's message pattern. For a compressed collective, this is the pattern of the uncompressed exchange.
     private var boundingPattern: Pattern? {
         switch collective {
-        case .compressed(let exchange, _): exchange.collective.pattern ?? .ringAllReduce
+        case .compressed(let route, _): route.pattern
         case .lists(let algorithm, _): algorithm.pattern
         default: collective.pattern
         }
@@ -39,11 +39,31 @@ extension CollectiveSweep {
     /// - Precondition: the collective sends messages.
     package func predictedSeconds(over cost: NetworkCost, bytes: Int, steps: Range<UInt64>) -> [Double] {
         let exchanges = programs(bytes: bytes)
+        if collective.isPredictable { return stepSeconds(over: cost, steps: steps) { _ in exchanges } }
         return predictedSeconds(over: cost, steps: steps) { _ in exchanges }
     }
 
-    /// The same for any `exchanges` of a cycle, which get the slowdown factor of each worker.
-    func predictedSeconds(over cost: NetworkCost, steps: Range<UInt64>, exchanges: ([Double]) -> [any RankPrograms])
+    /// Like `predictedSeconds`. But with `isBackToBack`, it is the time from step to step, as training forecasts it.
+    func stepSeconds(over cost: NetworkCost, steps: Range<UInt64>, exchanges: ([Double]) -> [any RankPrograms])
+        -> [Double]
+    {
+        guard isBackToBack else { return predictedSeconds(over: cost, steps: steps, exchanges: exchanges) }
+        let factors = (0..<workers).map { straggler.factor(rank: $0, step: 0) }
+        let computeSeconds = computeSeconds
+        let programs = IterationPrograms(exchanges(factors), workers: workers) { rank, _ in
+            factors[rank] * computeSeconds
+        }
+        // Measured times are priced in every round, and vary by more than a longer simulation would gain.
+        let mostOperations = codecTime == .measured ? 20_000 : 500_000
+        let iterations = min(32, mostOperations / programs.operationCount)
+        let pace = programs.steady(over: cost, iterations: iterations, areAlike: straggler == .none)
+        return Array(repeating: pace.seconds, count: steps.count)
+    }
+
+    /// The time from a common start for any `exchanges` of a cycle, which get the slowdown factor of each worker.
+    private func predictedSeconds(
+        over cost: NetworkCost, steps: Range<UInt64>, exchanges: ([Double]) -> [any RankPrograms]
+    )
         -> [Double]
     {
         func seconds(_ step: UInt64) -> Double {

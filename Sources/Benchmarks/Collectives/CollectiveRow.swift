@@ -1,5 +1,6 @@
 // Stores the measurements of one collective at one size.
 
+package import Collectives
 import Messaging
 package import Platform
 import SwitchModel
@@ -51,12 +52,17 @@ package struct CollectiveRow: Sendable {
     package let lateSeconds: [Double]
     /// The number of wrong elements in a separate verification run; nil if there was no such run.
     package let wrong: Int?
-    /// `compressionRatio` says how many times smaller the codec makes rank 0's messages. `relativeSquaredError` is
+    /// `compressionRatio` says how many times smaller the codec makes the messages. `relativeSquaredError` is
     /// |result - mean|^2 / |mean|^2 in the verification run. Both are nil without a codec.
     package let compressionRatio: Double?
     package let relativeSquaredError: Double?
-    package let hasFeedback: Bool
-    /// Whether that error is within the limit; nil if it was not measured.
+    /// That error, or 0 without a codec and if the codec loses nothing.
+    package let codecError: Double?
+    /// Nil unless the collective is an AllReduce with a codec.
+    package let exchange: CompressedExchange?
+    /// See `CollectiveSweep.sendsInputAsStored`.
+    package let sendsInputAsStored: Bool
+    /// Whether the codec's error is within the limit; nil if it was not measured.
     package let isWithinErrorLimit: Bool?
     /// The memcpy rate of the slowest worker while all workers copy vectors of this size; nil on modelled clocks and
     /// for size 0.
@@ -96,8 +102,11 @@ package struct CollectiveRow: Sendable {
         lateSeconds = rounds.flatMap(\.lateSeconds)
         wrong = rounds[0].wrong
         relativeSquaredError = rounds[0].relativeSquaredError
-        hasFeedback = sweep.hasFeedback
-        isWithinErrorLimit = relativeSquaredError.map { part.errorLimit.allows($0, isUnbiased: !sweep.hasFeedback) }
+        exchange = sweep.exchange
+        sendsInputAsStored = sweep.sendsInputAsStored
+        let lost = rounds[0].relativeSquaredError.map { sweep.isLossless || $0 <= ErrorLimit.rounding ? 0 : $0 }
+        codecError = sweep.collective.codec == nil ? 0 : lost
+        isWithinErrorLimit = lost.map { part.errorLimit.allows($0, isUnbiased: !sweep.hasFeedback) }
         compressionRatio = rounds[0].compressionRatio
         let copy = Samples(rounds.map(\.copySeconds)).p50Seconds
         copyBytesPerSecond = bytes > 0 && copy > 0 ? Double(bytes) / copy : nil

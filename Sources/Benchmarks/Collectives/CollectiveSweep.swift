@@ -39,12 +39,24 @@ package struct CollectiveSweep: Sendable {
     /// The numbers that codecs encode.
     package var input = CodecInput.heavyTailed
     package var codecTime = CodecTime.measured
+    /// Whether the input already has the codec's 16-bit format, so that `codecTime` is `none`.
+    package var sendsInputAsStored = false
+    /// Whether a priced worker begins each step as soon as it has finished the one before, as in training.
+    package var isBackToBack = false
+    var limitClock = LimitClock()
     /// After this request, the sweep ends with the sizes that it has finished.
     var stop = StopRequest()
     /// The graph of gossip and its figures. `prepare` sets them.
     private(set) var gossip: (mixing: Mixing, figures: GraphMixing)?
     /// Whether the codec is biased, and so has error feedback. `prepare` sets it.
-    private(set) var hasFeedback = false
+    package private(set) var hasFeedback = false
+    /// Whether the codec loses nothing. `prepare` sets it.
+    private(set) var isLossless = false
+    /// The exchange of an AllReduce with a codec; nil for other collectives.
+    var exchange: CompressedExchange? {
+        guard case .compressed(let route, let codec) = collective else { return nil }
+        return CompressedExchange(codec, by: route, in: hierarchy, hasFeedback: hasFeedback)
+    }
     /// The exchanges in one iteration. A graph that changes from round to round goes through its whole cycle, and its
     /// times and bytes are the mean of that cycle.
     var cycle: Int { gossip?.mixing.graph.period ?? 1 }
@@ -112,8 +124,12 @@ package struct CollectiveSweep: Sendable {
             // `ring-exchange` is also run with thousands of workers, whose eigenvalues would take long.
             gossip = (mixing, GraphMixing(mixing, findsRho: collective != .ringExchange))
         }
+        if let codec = exchange?.codec, let largest = sizes.max() {
+            hasFeedback = try codec.needsFeedback(count: largest / 4)
+            isLossless = try codec.makeCodec(count: largest / 4).relativeErrorBound == 0
+        }
         for bytes in sizes {
-            do { hasFeedback = try codedMessages(rank: 0, elements: bytes / 4)?.hasFeedback ?? false } catch {
+            do { _ = try codedMessages(rank: 0, elements: bytes / 4) } catch {
                 guard error.place == "\(Setting.collective)" else { throw error }
                 throw InputError(at: place, found: error.found, expected: error.expected)
             }
@@ -136,12 +152,13 @@ package struct CollectiveSweep: Sendable {
         return sweep
     }
 
-    /// The same sweep with one iteration on vectors of at most `bytes`.
+    /// The same sweep with one iteration on random vectors of at most `bytes`.
     func shortened(to bytes: Int) -> CollectiveSweep {
         var sweep = self
         sweep.sizes = [min(bytes, sizes.max() ?? 0)]
         sweep.iterations = [1]
         sweep.warmups = 0
+        sweep.input = .normal
         return sweep
     }
 
@@ -166,19 +183,19 @@ package struct CollectiveSweep: Sendable {
         return (ranks * vectors).multiplied(by: sizes.max() ?? 0)
     }
 
-    /// One rank's codecs; nil without a codec. As in training, the average of a biased codec has error feedback.
-    private func codedMessages(rank: Int, elements: Int) throws(InputError) -> CodedMessages? {
-        let time = clock.isModel ? codecTime : .none
-        switch collective {
-        case .compressed(let exchange, let codec):
-            return try CompressedAverage(
-                exchange: exchange, codec: codec, hasFeedback: !codec.makeCodec(count: elements).isUnbiased,
-                elements: elements, rank: rank, workers: workers, seed: seed, codecTime: time)
-        case .gossip(_, let codec?):
-            return try CompressedGossip(
-                codec: codec, elements: elements, rank: rank, workers: workers, seed: seed, codecTime: time)
-        default: return nil
-        }
+    /// One rank's codecs; nil without a codec.
+    func codedMessages(rank: Int, elements: Int) throws(InputError) -> CodedMessages? {
+        if let exchange { return try average(by: exchange, rank: rank, elements: elements) }
+        guard let codec = collective.codec else { return nil }
+        return try CompressedGossip(
+            codec: codec, elements: elements, rank: rank, workers: workers, seed: seed,
+            codecTime: clock.isModel ? codecTime : .none)
+    }
+
+    func average(by exchange: CompressedExchange, rank: Int, elements: Int) throws(InputError) -> CompressedAverage {
+        try CompressedAverage(
+            exchange, elements: elements, rank: rank, workers: workers, seed: seed,
+            codecTime: clock.isModel ? codecTime : .none)
     }
 
     /// Runs one round, and returns a result for each size that was finished. `placement` places this process's ranks;
@@ -246,7 +263,9 @@ package struct CollectiveSweep: Sendable {
                     times.copySeconds = try unsafe measureCopy(
                         communicator, from: vector.floats, to: spare.floats, times.ends.count)
                 }
-                if isChecked { times.check = try timed.check() }
+                if isChecked {
+                    times.check = try communicator.rank == 0 ? limitClock.measuringErrors(timed.check) : timed.check()
+                }
                 return times
             }
             guard let times = try measureAll(part(of: communicator, vector: vector, spare: spare)) else { break }
@@ -264,8 +283,10 @@ package struct CollectiveSweep: Sendable {
                 mixing, through: coded as? CompressedGossip, input: gradient, communicator, vector: vector, spare: spare
             )
         }
-        if let average = coded as? CompressedAverage, let gradient {
-            return CompressedAllReduce(average, input: gradient, communicator, vector: vector, spare: spare)
+        if let average = coded as? CompressedAverage, let gradient, let exchange {
+            return CompressedAllReduce(average, input: gradient, communicator, vector: vector, spare: spare) {
+                try self.average(by: exchange, rank: communicator.rank, elements: vector.count)
+            }
         }
         guard case .lists(let algorithm, let density) = collective else {
             return ExactCollective(self, communicator, vector: vector, spare: spare)

@@ -7,16 +7,20 @@ import Platform
 
 /// Averages the workers' compressed vectors.
 final class CompressedAllReduce: TimedCollective {
-    private let average: CompressedAverage
+    private var average: CompressedAverage
+    private let makeAverage: () throws -> CompressedAverage
     private let communicator: Communicator
     private let vector: Vector
     private let spare: Vector
     private let input: SampleGradient
 
-    /// `spare` is as long as `vector`.
+    /// `spare` is as long as `vector`. `makeAverage` returns a new instance, which remembers no earlier step.
     init(
-        _ average: CompressedAverage, input: SampleGradient, _ communicator: Communicator, vector: Vector, spare: Vector
+        _ average: CompressedAverage, input: SampleGradient, _ communicator: Communicator, vector: Vector,
+        spare: Vector,
+        makeAverage: @escaping () throws -> CompressedAverage
     ) {
+        self.makeAverage = makeAverage
         self.average = average
         self.communicator = communicator
         self.vector = vector
@@ -36,6 +40,7 @@ final class CompressedAllReduce: TimedCollective {
     /// Counts the elements that are not finite or that differ from rank 0's result.
     func check() throws -> CollectiveCheck {
         prepare(iteration: 0)
+        average = try makeAverage()
         let error = try average.errorOfFirstStep(vector, spare: spare, over: communicator)
         let vector = unsafe vector.floats
         let spare = unsafe spare.floats

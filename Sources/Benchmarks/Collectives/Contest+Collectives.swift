@@ -5,10 +5,9 @@ import Reporting
 
 extension Contest {
     /// A contest among the collectives that make the workers agree. Gossip competes by its time to a tenth, and a codec
-    /// only within the limit on the error. The answer is about the largest N.
+    /// only within the limit on the error.
     package init(ofCollectives rows: [CollectiveRow]) {
-        let most = rows.map(\.workers).max()
-        let namesWorkers = rows.contains { $0.workers != most }
+        let namesWorkers = Set(rows.map(\.workers)).count > 1
         let namesDensity = Set(rows.compactMap(\.algorithm.density)).count > 1
         let hasGossip = rows.contains { $0.mixing != nil && $0.exchangesToTenth != nil }
         self.init(
@@ -22,7 +21,7 @@ extension Contest {
                     row.compared.map { " at \($0.rule)" },
                 ]
                 entry.field = parts.compactMap(\.self).joined()
-                entry.isInAnswer = row.workers == most && row.compared == nil
+                entry.isInAnswer = row.compared == nil
                 return entry
             })
     }

@@ -1,7 +1,8 @@
-// Measures the error of a compressed average of whole gradients, without running its ranks. The main thread starts it.
+// Measures the error and the messages of a compressed average of whole gradients, without running its ranks.
+// The main thread starts it.
 
 package import Collectives
-package import Compression
+import Compression
 import Kernels
 import Messaging
 import Platform
@@ -18,6 +19,8 @@ package struct ExchangeError: Sendable {
         fileprivate var squaredNorm = 0.0
         fileprivate var plainBytes = 0
         fileprivate var encodedBytes = 0
+        /// Empty if the messages have a fixed size.
+        fileprivate(set) var sizes = MessageSizes()
 
         /// |result - mean|^2 / |mean|^2; nil if the mean is 0.
         package var relativeSquaredError: Double? { squaredNorm > 0 ? squaredError / squaredNorm : nil }
@@ -28,10 +31,10 @@ package struct ExchangeError: Sendable {
             squaredNorm += other.squaredNorm
             plainBytes += other.plainBytes
             encodedBytes += other.encodedBytes
+            sizes.merge(other.sizes)
         }
     }
 
-    private let configuration: CodecConfiguration
     private let exchange: CompressedExchange
     private let input: CodecInput
     private let count: Int
@@ -40,12 +43,10 @@ package struct ExchangeError: Sendable {
 
     /// In a chunk of at least this length, equal messages of three workers show that the codec draws nothing.
     private static let tellingLength = 4_096
+    /// The floats of all workers together on which a sum in 16 bits runs.
+    private static let mostHalves = 1 << 21
 
-    package init(
-        _ codec: CodecConfiguration, by exchange: CompressedExchange, of input: CodecInput, count: Int, workers: Int,
-        seed: UInt64
-    ) {
-        configuration = codec
+    package init(_ exchange: CompressedExchange, of input: CodecInput, count: Int, workers: Int, seed: UInt64) {
         self.exchange = exchange
         self.input = input
         self.count = count
@@ -53,8 +54,13 @@ package struct ExchangeError: Sendable {
         self.seed = seed
     }
 
-    private var isRing: Bool { exchange.collective == .ring }
-    private var chunkCount: Int { isRing || exchange.collective == .multiServer ? workers : 1 }
+    /// Whether the error is that of some elements only.
+    var isSample: Bool { exchange.sumsHalves && count > Self.mostHalves / workers }
+
+    private var configuration: CodecConfiguration { exchange.codec }
+    private var collective: CompressedCollective { exchange.route.collective }
+    private var isRing: Bool { collective == .ring }
+    private var chunkCount: Int { isRing || collective == .multiServer ? workers : 1 }
     private func chunk(_ site: Int) -> Range<Int> { count * site / chunkCount..<count * (site + 1) / chunkCount }
 
     /// The threads that work on chunks. Together they hold at most half of the chunks. A delegating codec has only one
@@ -67,13 +73,17 @@ package struct ExchangeError: Sendable {
     /// The memory besides a shared input: the result, a message, and the codec's buffers. Different gradients also need
     /// their sum, and room to read one.
     package var memoryBytes: Int {
-        (count / chunkCount + 1).multiplied(by: 4 * 4 * threads) + (input.isShared ? 0 : count.multiplied(by: 4 * 5))
+        let floats =
+            exchange.sumsHalves ? 2 * min(count.multiplied(by: workers), Self.mostHalves) : count / chunkCount + 1
+        return floats.multiplied(by: 4 * 4 * threads) + (input.isShared ? 0 : count.multiplied(by: 4 * 5))
     }
 
     /// Throws if the codec refuses the length or the values of a chunk, and `CancellationError` after a stop request.
     package func measure(stop: StopRequest) throws -> Totals {
         var totals = Totals()
-        if exchange == CompressedExchange(.natural),
+        if exchange.sumsHalves {
+            try sumHalves(into: &totals, stop: stop)
+        } else if collective == .natural, exchange.route != .allGather,
             case .sums(let codec) = try configuration.makeCodec(count: count).aggregation
         {
             try sum(by: codec, into: &totals, stop: stop)
@@ -105,45 +115,71 @@ package struct ExchangeError: Sendable {
         func part(_ site: Int) -> UnsafeMutablePointer<Float> {
             unsafe result.floats.baseAddress! + (chunk(site).lowerBound - range.lowerBound)
         }
-        func draw(rank: Int, site: Int) -> CodecDraw {
-            CompressedAverage.draw(seed: seed, rank: rank, site: site, step: 0)
+        func encode(_ values: UnsafePointer<Float>, count: Int, rank: Int, site: Int) throws {
+            try unsafe coder.encode(
+                values, count: count, CompressedAverage.draw(seed: seed, rank: rank, site: site, step: 0))
+            coder.countMessage(rank: rank, site: site)
         }
         let mayRepeat = input.isShared && range.count >= Self.tellingLength
         var firstMessage: [UInt8]?
         // On the ring, chunk c starts at rank c and goes round once.
-        for turn in 0..<(isRing ? 2 * workers - 1 : workers) {
+        for turn in isRing ? Array(0..<2 * workers - 1) : gradients.ranksByFile {
             let own = used.filter { !isRing || ($0..<$0 + workers).contains(turn) }
             if own.isEmpty { continue }
             if stop.isRequested { throw CancellationError() }
             let rank = turn % workers
+            if rank == 3, firstMessage != nil {
+                for other in rank..<workers { coder.countMessage(rank: other, site: own[0]) }
+                try unsafe coder.add(Float(workers - rank) / Float(workers), to: part(own[0]))
+                break
+            }
             try unsafe gradients.read(rank) { gradient in
                 for site in own {
                     let values = unsafe gradient + chunk(site).lowerBound
                     let length = chunk(site).count
                     if isRing {
                         unsafe addScaled(into: part(site), values, scale: 1, count: length)
-                        try unsafe coder.replace(part(site), count: length, draw(rank: rank, site: site))
+                        try unsafe encode(part(site), count: length, rank: rank, site: site)
+                        try unsafe coder.decode(into: part(site))
                         continue
                     }
-                    if rank < 3 || firstMessage == nil {
-                        try unsafe coder.encode(values, count: length, draw(rank: rank, site: site))
-                        if mayRepeat && rank == 0 { firstMessage = coder.message }
-                        if let first = firstMessage, first != coder.message { firstMessage = nil }
-                    }
+                    try unsafe encode(values, count: length, rank: rank, site: site)
+                    if mayRepeat && rank == 0 { firstMessage = coder.message }
+                    if let first = firstMessage, first != coder.message { firstMessage = nil }
                     try unsafe coder.add(1 / Float(workers), to: part(site))
                 }
             }
         }
         // A server compresses the mean once more.
-        for site in used where exchange.collective.hasServers {
-            let own =
-                exchange.collective == .multiServer ? draw(rank: site, site: workers) : draw(rank: workers, site: 0)
-            try unsafe coder.replace(part(site), count: chunk(site).count, own)
+        for site in used where collective.hasServers {
+            let server = collective == .multiServer ? (rank: site, site: workers) : (rank: workers, site: 0)
+            try unsafe encode(part(site), count: chunk(site).count, rank: server.rank, site: server.site)
+            try unsafe coder.decode(into: part(site))
         }
         if isRing { result.scale(by: 1 / Float(workers)) }
-        totals.plainBytes += coder.plainBytes
-        totals.encodedBytes += coder.encodedBytes
+        totals.add(coder.totals)
         try gradients.compare(result, in: range, into: &totals)
+    }
+
+    /// Runs a sum in 16 bits, whose error depends on the order of its additions. It treats all elements alike, so evenly
+    /// spaced ones can stand for a long vector.
+    private func sumHalves(into totals: inout Totals, stop: StopRequest) throws {
+        guard count > 0 else { return }
+        let length = min(count, Self.mostHalves / workers)
+        let sources = Set((0..<workers).map(input.source)).count
+        let samples = try (0..<sources).map { rank in
+            if stop.isRequested { throw CancellationError() }
+            return try input.gradient(count: length, seed: seed, rank: rank).thinned(to: length)
+        }
+        let error = try exchange.errorOfFirstStep(elements: length, workers: workers, seed: seed) {
+            samples[$0 % sources]
+        }
+        if let error {
+            totals.squaredError = error
+            totals.squaredNorm = 1
+        }
+        totals.plainBytes = 4 * count
+        totals.encodedBytes = 2 * count
     }
 
     /// Averages with a linear codec, whose contributions are summed. Equal gradients then count as one.
@@ -158,7 +194,7 @@ package struct ExchangeError: Sendable {
         for (round, length) in codec.roundCounts.enumerated() {
             let before = floats
             var sums = [Float](repeating: 0, count: length)
-            for rank in 0..<workers {
+            for rank in gradients.ranksByFile {
                 if stop.isRequested { throw CancellationError() }
                 floats = before
                 // Each worker begins with a codec that remembers nothing.
@@ -196,6 +232,11 @@ private final class Gradients {
     private let own: Vector
     private let sum: Vector
     private var summed: Set<Int> = []
+    /// The first rank whose gradient is `own`.
+    private var loaded: Int?
+
+    /// All ranks, in an order that reads each file once.
+    var ranksByFile: [Int] { (0..<workers).sorted { (input.source(of: $0), $0) < (input.source(of: $1), $1) } }
 
     init(_ input: CodecInput, count: Int, workers: Int, seed: UInt64) throws {
         self.input = input
@@ -210,7 +251,10 @@ private final class Gradients {
         if case .recorded(let values, _) = input {
             return try unsafe values.withUnsafeBufferPointer { try unsafe body($0.baseAddress!) }
         }
-        try input.gradient(count: own.count, seed: seed, rank: rank).fill(own, iteration: 0)
+        if loaded != input.source(of: rank) {
+            try input.gradient(count: own.count, seed: seed, rank: rank).fill(own, iteration: 0)
+            loaded = input.source(of: rank)
+        }
         if summed.insert(rank).inserted { sum.add(times: own) }
         try unsafe body(own.floats.baseAddress!)
     }
@@ -240,8 +284,8 @@ private final class Gradients {
 
 /// Encodes one chunk after the other into one message, each as a codec's first vector.
 private final class Coder {
-    private(set) var plainBytes = 0
-    private(set) var encodedBytes = 0
+    /// The sizes of the counted messages.
+    private(set) var totals = ExchangeError.Totals()
     private let configuration: CodecConfiguration
     private var codec: any Codec
     private var buffer: PageBuffer<UInt8>
@@ -260,8 +304,13 @@ private final class Coder {
         if codec.maximumEncodedBytes > buffer.count { buffer = try PageBuffer(count: codec.maximumEncodedBytes) }
         var bytes = unsafe MutableRawSpan(_unsafeStart: buffer.pointer, byteCount: buffer.count)
         length = try unsafe codec.encode(Span(_unsafeStart: values, count: count), draw: draw, into: &bytes)
-        plainBytes += 4 * count
-        encodedBytes += length
+    }
+
+    /// Counts the last message as that of a rank's site.
+    func countMessage(rank: Int, site: Int) {
+        totals.plainBytes += 4 * codec.count
+        totals.encodedBytes += length
+        if !codec.hasFixedSize { totals.sizes[rank: rank, site: site] = length }
     }
 
     /// Adds the last message, decoded and times `scale`.
@@ -269,9 +318,8 @@ private final class Coder {
         try unsafe codec.decode(buffer.pointer, length, adding: scale, to: target)
     }
 
-    /// Encodes the values, and decodes them in place.
-    func replace(_ values: UnsafeMutablePointer<Float>, count: Int, _ draw: CodecDraw) throws {
-        try unsafe encode(values, count: count, draw)
+    /// Decodes the last message.
+    func decode(into values: UnsafeMutablePointer<Float>) throws {
         try unsafe codec.decode(buffer.pointer, length, into: values)
     }
 }

@@ -3,6 +3,7 @@
 import Collectives
 import Compression
 import Glibc
+import Graphs
 import Messaging
 import Platform
 import SwitchModel
@@ -10,14 +11,19 @@ import Training
 
 /// The times of one collective on any virtual network, for models too large to hold N times.
 ///
-/// A codec is timed in a `CodecTrial`, once for each round and size. Its error and the size of its messages are those of
-/// the whole input at the true N. A collective without a codec is checked on a short vector. All networks share these
-/// measurements.
+/// A codec is timed in a `CodecTrial`, once for each round and size. Its error and the size of each message are those of
+/// the whole input at the true N. Gossip, and a collective without a codec, are checked on a short vector. All networks
+/// share these measurements.
 package final class ExchangePricing {
+    /// What decides the error and the messages. The route matters only for a sum in 16 bits.
+    private struct Case: Hashable {
+        let bytes: Int
+        let route: ExchangeRoute?
+    }
+
     /// The latest trial of each size.
-    private var trials: [Int: (round: Int, result: CodecTrial.Result, secondsPerMegabyte: Double)] = [:]
-    /// The figures of the whole input, for the sizes whose trial does not have them.
-    private var totals: [Int: ExchangeError.Totals] = [:]
+    private var trials: [Int: (round: Int, secondsPerMegabyte: Double)] = [:]
+    private var totals: [Case: ExchangeError.Totals] = [:]
     private var wrong: Int?
 
     /// The size of the vector on which sums are checked. Its length is prime, so that the chunks differ.
@@ -27,103 +33,126 @@ package final class ExchangePricing {
 
     /// Whether the messages of this collective can be predicted.
     package static func suits(_ collective: SweptCollective) -> Bool {
-        if case .compressed = collective { true } else { collective.isPredictable }
+        switch collective {
+        case .compressed: true
+        case .gossip(_, let codec?): codec.hasFixedSize
+        default: collective.isPredictable
+        }
     }
 
     package func memoryBytes(of sweep: CollectiveSweep) -> Int {
         let bytes = sweep.sizes.max() ?? 0
-        guard let trial = Trial(of: sweep, bytes: bytes) else {
-            return sweep.shortened(to: Self.checkedBytes).memoryBytes
-        }
-        return max(trial.timed.memoryBytes, trial.isWhole ? 0 : trial.error.memoryBytes)
+        let check = sweep.error(bytes: bytes)?.memoryBytes ?? sweep.shortened(to: Self.checkedBytes).memoryBytes
+        return max(check, sweep.trial(bytes: bytes)?.memoryBytes ?? 0)
     }
 
-    /// Whether the sweep's codec is timed on fewer workers or floats than the exchange has.
-    package func timesSample(of sweep: CollectiveSweep) -> Bool {
-        sweep.codecTime == .measured && Trial(of: sweep, bytes: sweep.sizes.max() ?? 0)?.isSample == true
+    /// What the prices of a prepared sweep do not take from the whole exchange.
+    package func notes(on sweep: CollectiveSweep) -> [String] {
+        guard let codec = sweep.collective.codec, let bytes = sweep.sizes.max() else { return [] }
+        var notes: [String] = []
+        if sweep.codecTime == .measured, let size = sweep.trial(bytes: bytes)?.size, size != (sweep.workers, bytes / 4)
+        {
+            notes.append("codecs are timed on a sample")
+        }
+        if sweep.error(bytes: bytes)?.isSample == true {
+            notes.append("the error in 16 bits is that of a sample; others are of the whole input")
+        }
+        if sweep.hasFeedback && !codec.hasFixedSize {
+            notes.append("error feedback changes the size of later messages of \(codec); its time is for the first")
+        }
+        return notes
     }
 
     /// One round of a sweep on the virtual clock.
     func round(_ round: Int, of sweep: CollectiveSweep, isChecked: Bool) throws -> [CollectiveRound] {
-        let cost = sweep.clock.cost ?? .free
+        if isChecked, wrong == nil, sweep.exchange == nil {
+            wrong = try sweep.shortened(to: Self.checkedBytes).run(placement: nil, isChecked: true).round.first?.wrong
+        }
         return try sweep.sizes.enumerated().map { size, bytes in
-            let steps = sweep.steps(size: size)
-            guard let trial = Trial(of: sweep, bytes: bytes) else {
-                if isChecked && wrong == nil {
-                    let short = sweep.shortened(to: Self.checkedBytes)
-                    wrong = try short.run(placement: nil, isChecked: true).round.first?.wrong
-                }
-                let sent = sweep.programs(bytes: bytes).reduce(0) { $0 + $1.sentBytes } / Double(sweep.cycle)
-                return CollectiveRound(
-                    bytes: bytes, done: sweep.predictedSeconds(over: cost, bytes: bytes, steps: steps), sentBytes: sent,
-                    wrong: wrong)
-            }
-            if !trial.isWhole && totals[bytes] == nil { totals[bytes] = try trial.error.measure(stop: sweep.stop) }
-            let (_, result, measured) = try timing(of: trial, sweep, bytes: bytes, round: round)
-            let average = try trial.real.average(assuming: result)
-            average.assumedRatio = totals[bytes]?.compressionRatio ?? result.compressionRatio
+            let messages = try messages(of: sweep, bytes: bytes)
             func seconds(perMegabyte: Double) -> [Double] {
-                sweep.predictedSeconds(over: cost, steps: steps) {
-                    [average.programs(codecSecondsPerMegabyte: perMegabyte, factors: $0)]
+                sweep.stepSeconds(over: sweep.clock.cost ?? .free, steps: sweep.steps(size: size)) {
+                    messages.programs(perMegabyte, $0)
                 }
             }
+            let cycle = messages.programs(0, Array(repeating: 1, count: sweep.workers))
+            let coding =
+                try sweep.codecTime.seconds(floats: 250_000) ?? measuredSeconds(sweep, bytes: bytes, round: round)
             var found = CollectiveRound(
-                bytes: bytes, done: seconds(perMegabyte: sweep.codecTime.seconds(floats: 250_000) ?? measured),
-                sentBytes: average.programs().sentBytes)
-            if sweep.codecTime == .measured { found.codingSeconds = found.done[0] - seconds(perMegabyte: 0)[0] }
-            found.compressionRatio = average.assumedRatio
-            found.relativeSquaredError = totals[bytes]?.relativeSquaredError ?? result.relativeSquaredError
+                bytes: bytes, done: seconds(perMegabyte: coding),
+                sentBytes: cycle.reduce(0) { $0 + $1.sentBytes } / Double(sweep.cycle), wrong: wrong)
+            // Rows take the measured share from the first round.
+            if round == 0, sweep.codecTime == .measured, coding > 0 {
+                found.codingSeconds = found.done[0] - seconds(perMegabyte: 0)[0]
+            }
+            found.compressionRatio = messages.compressionRatio
+            found.relativeSquaredError = messages.relativeSquaredError
             return found
         }
     }
 
-    private func timing(of trial: Trial, _ sweep: CollectiveSweep, bytes: Int, round: Int) throws -> (
-        round: Int, result: CodecTrial.Result, secondsPerMegabyte: Double
-    ) {
-        if let known = trials[bytes], known.round == round { return known }
-        // With a file for each worker, the first stands for all, so that only one is in memory.
-        let size = trial.timed.size
-        let gradients = try (0..<(sweep.input.recordedCount == nil ? size.workers + 1 : 1)).map {
-            try sweep.input.gradient(count: size.elements, seed: sweep.seed, rank: $0)
+    /// What the ranks send for vectors of one size.
+    private struct Messages {
+        var compressionRatio, relativeSquaredError: Double?
+        /// Returns the exchanges of a cycle. `factors` has each worker's slowdown.
+        let programs: (_ codecSecondsPerMegabyte: Double, _ factors: [Double]) -> [any RankPrograms]
+    }
+
+    private func messages(of sweep: CollectiveSweep, bytes: Int) throws -> Messages {
+        if let exchange = sweep.exchange, let error = sweep.error(bytes: bytes) {
+            let key = Case(bytes: bytes, route: exchange.sumsHalves ? exchange.route : nil)
+            let found = try totals[key] ?? sweep.limitClock.measuringErrors { try error.measure(stop: sweep.stop) }
+            totals[key] = found
+            let average = try sweep.average(by: exchange, rank: 0, elements: bytes / 4)
+            return Messages(compressionRatio: found.compressionRatio, relativeSquaredError: found.relativeSquaredError)
+            {
+                [average.programs(codecSecondsPerMegabyte: $0, factors: $1).sending(found.sizes)]
+            }
+        }
+        guard let graph = sweep.gossip?.mixing.graph,
+            let gossip = try sweep.codedMessages(rank: 0, elements: bytes / 4) as? CompressedGossip
+        else { return Messages { _, _ in sweep.programs(bytes: bytes) } }
+        return Messages(compressionRatio: Double(bytes) / Double(gossip.messageBytes)) { seconds, factors in
+            let stages = gossip.programs(on: graph, codecSecondsPerMegabyte: seconds, factors: factors)
+            return [IterationPrograms(stages, workers: sweep.workers) { _, _ in 0 }]
+        }
+    }
+
+    /// The codec's seconds per megabyte in this round; 0 without a codec.
+    private func measuredSeconds(_ sweep: CollectiveSweep, bytes: Int, round: Int) throws -> Double {
+        if let known = trials[bytes], known.round == round { return known.secondsPerMegabyte }
+        guard let trial = sweep.trial(bytes: bytes) else { return 0 }
+        // The first worker's gradient stands for all if they are files, so that only one is in memory.
+        let gradients = try (0..<(sweep.input.recordedCount == nil ? trial.size.workers + 1 : 1)).map {
+            try sweep.input.gradient(count: trial.size.elements, seed: sweep.seed, rank: $0)
         }
         let start = (real: monotonicNanoseconds(), used: Glibc.clock())
-        let result = try trial.timed.run(iterations: 1, findsError: trial.isWhole && round == 0) {
-            gradients[$0 % gradients.count]
-        }
-        var seconds = result.secondsPerMegabyte[0]
+        var seconds = try trial.secondsPerMegabyte(iterations: 1) { gradients[$0 % gradients.count] }[0]
         if sweep.collective.codec?.delegatesCoding == true {
             // The trial has only the real time of such a codec. Leave out the share in which this process did not run.
             let used = Double(Glibc.clock() - start.used) / 1e6
             seconds *= min(1, used / (Double(monotonicNanoseconds() - start.real) / 1e9))
         }
-        trials[bytes] = (round, result, seconds)
-        return (round, result, seconds)
+        trials[bytes] = (round, seconds)
+        return seconds
+    }
+}
+
+extension CollectiveSweep {
+    /// Nil unless the collective is an AllReduce with a codec.
+    fileprivate func error(bytes: Int) -> ExchangeError? {
+        exchange.map { ExchangeError($0, of: input, count: bytes / 4, workers: workers, seed: seed) }
     }
 
-    /// The measurements that a compressed exchange of one size needs.
-    private struct Trial {
-        let real, timed: CodecTrial
-        let error: ExchangeError
-        let isSample: Bool
-        /// Whether `timed` is the real exchange, and so has its error.
-        let isWhole: Bool
-
-        init?(of sweep: CollectiveSweep, bytes: Int) {
-            guard case .compressed(let exchange, let codec) = sweep.collective else { return nil }
-            func trial(workers: Int) -> CodecTrial {
-                CodecTrial(
-                    codec, by: exchange, hasFeedback: sweep.hasFeedback, parameters: bytes / 4, workers: workers,
-                    seed: sweep.seed)
-            }
-            real = trial(workers: sweep.workers)
-            isSample = real.size != (sweep.workers, bytes / 4)
-            // A layered codec needs the whole model. A second worker would only take memory.
-            timed = isSample && codec.isLayered ? trial(workers: 1) : real
-            // The trial's warm-up would change the error of a codec that remembers earlier vectors.
-            let hasMemory = (try? codec.makeCodec(count: 1))?.hasMemory == true
-            isWhole = !isSample && !hasMemory && (sweep.input.isShared || sweep.input.recordedCount == nil)
-            error = ExchangeError(
-                codec, by: exchange, of: sweep.input, count: bytes / 4, workers: sweep.workers, seed: sweep.seed)
-        }
+    /// The trial that times the codec; nil without one.
+    fileprivate func trial(bytes: Int) -> CodecTrial? {
+        guard let codec = collective.codec else { return nil }
+        // Gossip codes like an all-gather among a worker and its neighbours.
+        let timed = exchange ?? CompressedExchange(codec, by: .allGather, hasFeedback: false)
+        let peers = gossip.map { 1 + Int($0.figures.degree.rounded()) } ?? workers
+        let trial = CodecTrial(timed, parameters: bytes / 4, workers: peers, seed: seed)
+        guard codec.isLayered, trial.size.workers < peers else { return trial }
+        // A layered codec needs the whole model. A second worker would only take memory.
+        return CodecTrial(timed, parameters: bytes / 4, workers: 1, seed: seed)
     }
 }

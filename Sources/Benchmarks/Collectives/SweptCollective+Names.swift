@@ -1,6 +1,6 @@
 // Finds the collectives that a list of names stands for. The names and settings are those of training.
 
-import Collectives
+package import Collectives
 package import Compression
 import Graphs
 package import Platform
@@ -19,9 +19,8 @@ extension SweptCollective {
         }
         var all: [SweptCollective] = []
         for name in names {
-            if let exchange = CompressedExchange.all.first(where: { $0.name == name }), !codecs.isEmpty {
-                all +=
-                    [.allReduce(AllReduceAlgorithm(rawValue: name) ?? .ring)] + codecs.map { .compressed(exchange, $0) }
+            if let route = ExchangeRoute(named: name), !codecs.isEmpty {
+                all += [try SweptCollective(withoutCodec: route, at: place)] + codecs.map { .compressed(route, $0) }
                 continue
             }
             let plain = try SweptCollective(parsing: name, at: place)
@@ -30,11 +29,20 @@ extension SweptCollective {
             guard case .gossip(let name, _) = plain else {
                 throw InputError(
                     at: place, found: "\(name), which takes no \(Setting.codec)",
-                    expected: (CompressedExchange.all.map(\.name) + [gossipName]).listed("or"))
+                    expected: "an AllReduce, natural, all-gather or \(gossipName)")
             }
             all += codecs.map { .gossip(name: name, $0) }
         }
         return all.distinct
+    }
+
+    /// The plain AllReduce that is most like a route.
+    package init(withoutCodec route: ExchangeRoute, at place: String) throws(InputError) {
+        switch route {
+        case .summed(let algorithm): self = .allReduce(algorithm)
+        case .hierarchical(let name): self = try SweptCollective(parsing: name, at: place)
+        case .coded, .allGather: self = .allReduce(AllReduceAlgorithm(rawValue: route.name) ?? .ring)
+        }
     }
 
     private init(parsing text: String, at place: String) throws(InputError) {

@@ -11,7 +11,7 @@ package enum SweptCollective: Hashable, Sendable {
     /// AllReduce within groups, then between them. If `groups` is nil, the groups follow the workers' placement.
     case hierarchical(groups: Int?)
     /// The mean of compressed vectors, with all encoding and decoding.
-    case compressed(CompressedExchange, CodecConfiguration)
+    case compressed(ExchangeRoute, CodecConfiguration)
     /// The sum of lists of nonzeros, as in sparse steps. `density` is the share of a vector's elements that they have.
     case lists(AllReduceAlgorithm, density: Double)
     /// A round of gossip. `name` is `gossip` with the graph's settings, or `ring-exchange`.
@@ -70,7 +70,7 @@ package enum SweptCollective: Hashable, Sendable {
         switch self {
         case .allReduce(let algorithm): algorithm.rawValue
         case .hierarchical(let groups): Hierarchy.name + (groups.map { ":groups=\($0)" } ?? "")
-        case .compressed(let exchange, _): exchange.name
+        case .compressed(let route, _): route.name
         case .lists(let algorithm, let density): "\(algorithm.rawValue):density=\(Quantity.plain(density))"
         case .gossip(let name, _): name
         case .own(let own): own.name
@@ -116,7 +116,7 @@ package enum SweptCollective: Hashable, Sendable {
 
     package func ranks(workers: Int) -> Int {
         switch self {
-        case .compressed(let exchange, _): exchange.collective.ranks(workers: workers)
+        case .compressed(let route, _): route.ranks(workers: workers)
         case .lists(let algorithm, _): algorithm.ranks(workers: workers)
         default: pattern?.ranks(workers: workers) ?? workers
         }
@@ -154,7 +154,10 @@ extension SweptCollective: Encodable {
 
 extension CodecConfiguration {
     /// Whether another thread runs the codec, as for a codec in Python.
-    package var delegatesCoding: Bool { (try? makeCodec(count: 1)) is any DelegatingCodec }
+    package var delegatesCoding: Bool { specimen is any DelegatingCodec }
+
+    /// Whether the size of a message does not depend on its values.
+    package var hasFixedSize: Bool { (try? makeCodec(count: 1_024))?.hasFixedSize == true }
 }
 
 /// An AllReduce of another package. Two are equal if their names are.

@@ -23,6 +23,7 @@ package struct BenchHarness {
     /// After this request, the benchmark ends with what it has measured.
     package let stop: StopRequest
     package let machine: BenchMachine
+    let clock: LimitClock
     /// Whether `measureFurther` may add rounds.
     package var addsRounds = false
     /// Whether a case that runs out of memory is left out, instead of ending the benchmark.
@@ -34,7 +35,7 @@ package struct BenchHarness {
     /// Called before each case, with its name and the share of the work that is done.
     package var progress: (_ label: String, _ fraction: Double) -> Void = { _, _ in }
     /// Whether the time limit has passed.
-    package var isOverdue: Bool { machine.now() >= deadline }
+    package var isOverdue: Bool { clock.now >= deadline }
 
     private let start: UInt64
     /// No round begins that would probably end after this time.
@@ -50,11 +51,16 @@ package struct BenchHarness {
     /// What other programs did to the first process of MPI that noticed them.
     private var loadOfProcesses: String?
 
-    package init(rounds: Int, mostSeconds: Double = .infinity, stop: StopRequest, on machine: BenchMachine) {
+    /// `countsErrors` says whether the measurement of errors counts towards `mostSeconds`.
+    package init(
+        rounds: Int, mostSeconds: Double = .infinity, countsErrors: Bool = true, stop: StopRequest,
+        on machine: BenchMachine
+    ) {
         self.rounds = rounds
         self.stop = stop
         self.machine = machine
-        start = machine.now()
+        clock = LimitClock(on: machine, countsErrors: countsErrors)
+        start = clock.now
         deadline = start + UInt64(1e9 * min(mostSeconds, 1e9))
         fewestRounds = rounds
     }
@@ -73,7 +79,7 @@ package struct BenchHarness {
         var expected: UInt64 = 0
         var dropped: Set<Int> = []
         for round in 0..<rounds where !stop.isRequested {
-            let begin = machine.now()
+            let begin = clock.now
             if round > 0 && begin + expected > deadline {
                 fewestRounds = min(fewestRounds, round)
                 break
@@ -95,7 +101,7 @@ package struct BenchHarness {
             }
             try probe(placement, isForced: probes.count < 2 && round == rounds - 1)
             // The first round also checks the results and estimates errors.
-            expected = (machine.now() - begin) / (round == 0 ? 2 : 1)
+            expected = (clock.now - begin) / (round == 0 ? 2 : 1)
         }
         return found
     }
@@ -104,13 +110,13 @@ package struct BenchHarness {
     package func measureFurther<Case>(
         _ undecided: () -> [Case], _ body: (_ cases: [Case], _ round: Int) throws -> Void
     ) throws {
-        let spent = machine.now() - start
+        let spent = clock.now - start
         // A further round may take as long as a planned one.
-        guard addsRounds, isComplete, machine.now() + spent / UInt64(fewestRounds) < deadline else { return }
-        let end = min(deadline, machine.now() + UInt64(max(1e9, Self.shareOfFurtherRounds * Double(spent))))
+        guard addsRounds, isComplete, clock.now + spent / UInt64(fewestRounds) < deadline else { return }
+        let end = min(deadline, clock.now + UInt64(max(1e9, Self.shareOfFurtherRounds * Double(spent))))
         var expected: UInt64 = 0
         for round in rounds..<max(rounds, Self.mostRounds) {
-            let begin = machine.now()
+            let begin = clock.now
             guard !stop.isRequested, begin + expected < end, case let cases = undecided(), !cases.isEmpty else {
                 return
             }
@@ -120,7 +126,7 @@ package struct BenchHarness {
             } catch let error as InputError where outlives(error) {
                 return
             }
-            expected = machine.now() - begin
+            expected = clock.now - begin
         }
     }
 
@@ -137,12 +143,12 @@ package struct BenchHarness {
     /// Probes the load, unless that was done just now. A file of many small tensors would otherwise mostly wait for
     /// this.
     private mutating func probe(_ placement: Placement?, isForced: Bool = false) throws {
-        guard let placement, isForced || machine.now() >= nextProbe, let shares = try machine.lostShares(placement)
+        guard let placement, isForced || clock.now >= nextProbe, let shares = try machine.lostShares(placement)
         else {
             return
         }
         probes.append(shares)
-        nextProbe = machine.now() + Self.nanosecondsBetweenProbes
+        nextProbe = clock.now + Self.nanosecondsBetweenProbes
     }
 
     /// Why the times may be wrong or incomplete; empty if there is no reason to think so.

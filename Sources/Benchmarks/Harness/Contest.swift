@@ -119,9 +119,12 @@ package struct Contest {
     /// A line for each field and range of sizes; empty without two contestants.
     package var lines: [String] { linesByField.flatMap(\.self) }
 
-    /// The lines between those of each field's smallest and largest sizes. Noise can give every size a line of its own.
+    /// The lines between those of each field's smallest and largest sizes, and then those of the smallest sizes. Noise can
+    /// give every size a line of its own.
     package var extras: [BenchmarkResult.Extra] {
-        linesByField.flatMap { $0.dropFirst().dropLast() }.map { ("answer", BenchmarkResult.text(of: [$0])) }
+        let smaller = linesByField.map { $0.dropLast() }
+        let lines = smaller.flatMap { $0.dropFirst() } + smaller.dropFirst().compactMap(\.first)
+        return lines.map { ("answer", BenchmarkResult.text(of: [$0])) }
     }
 
     private var linesByField: [[String]] {

@@ -70,31 +70,3 @@ struct SparsePayload: ExactPayload {
         }
     }
 }
-
-extension SumCollective {
-    /// Runs the collective's messages for lists of nonzeros. `direct` has no schedule of chunks.
-    func run(_ payload: SparsePayload) throws {
-        switch self {
-        case .hierarchical(let hierarchy): try payload.runRounds(of: hierarchy)
-        case .flat(.ring): try payload.runRingSteps(0..<2 * (payload.communicator.count - 1))
-        case .flat(.ringUnpartitioned): try payload.passAroundRing()
-        case .flat(.multiServer), .flat(.direct):
-            try payload.sendToServers()
-            try payload.receiveFromServers()
-        case .flat(.parameterServer):
-            try payload.sendToServer()
-            try payload.receiveFromServer()
-        case .flat(.tree):
-            try payload.sumUpTree()
-            try payload.sendDownTree()
-        case .flat(.halvingDoubling): try payload.halveAndDouble()
-        case .flat(.recursiveDoubling):
-            try payload.folded { position in
-                for round in 0..<position.bits {
-                    _ = try payload.post(payload.whole, to: position.peer(inRound: round))
-                    try payload.receive(payload.whole, from: position.peer(inRound: round), adding: true)
-                }
-            }
-        }
-    }
-}

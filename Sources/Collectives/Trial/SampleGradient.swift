@@ -26,6 +26,11 @@ package struct SampleGradient: Sendable {
         isReal = false
     }
 
+    /// `count` evenly spaced elements of a real gradient. Random numbers stay as they are.
+    package func thinned(to count: Int) -> SampleGradient {
+        isReal ? SampleGradient(real: (0..<count).map { numbers[$0 * numbers.count / count] }) : self
+    }
+
     /// Random numbers start at a different offset in each iteration. Otherwise the processor would learn to predict the
     /// codec's branches.
     package func fill(_ vector: Vector, iteration: Int) {

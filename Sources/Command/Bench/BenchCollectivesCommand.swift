@@ -20,7 +20,10 @@ struct BenchCollectivesCommand: VerbCommand {
             With --input and several values of --bandwidth, it names the best codec for your gradient on each network.
             """)
 
+    /// The files after the first, as a shell expands `--input w/*.npz`.
+    @Argument(help: .private) var furtherInputs: [String] = []
+
     @OptionGroup var arguments: VerbArguments<Self>
 
-    func run() throws { try runBenchmark(of: .collectives) }
+    func run() throws { try runBenchmark(of: .collectives, furtherInputs: furtherInputs) }
 }

@@ -20,9 +20,13 @@ struct BenchCommand: ParsableCommand {
 
 extension VerbCommand {
     /// Throws exit code 1 if a result is wrong or missing, or the signal's exit code after an interruption.
-    func runBenchmark(of subject: BenchmarkRequest.Subject) throws {
+    func runBenchmark(of subject: BenchmarkRequest.Subject, furtherInputs: [String] = []) throws {
         let grid = try arguments.grid()
         var request = try BenchmarkRequest(subject, grid)
+        if let stray = furtherInputs.first, request.inputNames.isEmpty {
+            throw InputError(at: stray, "needs \(Options.sweep.input) before it")
+        }
+        request.inputNames += furtherInputs
         request.timelineEvents = try OutputPlan(given).keptEvents
         let plan = try BenchmarkPlan(request, notes: grid.compared?.notes ?? [])
         let output = try OutputPlan(given, inputs: plan.inputPaths, skipsWriteCheck: true)

@@ -59,7 +59,7 @@ public final class HalfCodec: ResizableCodec {
     }
 
     public var name: String { "\(header.name):rounding=\(rounding.rawValue)" }
-    private var headerBytes: Int { CodecHeader.byteCount + (format == .fp16 ? 2 : 0) }
+    var headerBytes: Int { CodecHeader.byteCount + (format == .fp16 ? 2 : 0) }
     public var maximumEncodedBytes: Int { headerBytes + 2 * count }
     public var hasFixedSize: Bool { true }
     public var isUnbiased: Bool { rounding == .stochastic }

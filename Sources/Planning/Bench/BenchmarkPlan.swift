@@ -44,7 +44,7 @@ package struct BenchmarkPlan {
     private let request: BenchmarkRequest
     private let planned: any PlannedBenchmark
 
-    /// Unless the request fixes the rounds, none begins that would end after this time.
+    /// Unless the request fixes the rounds, none begins that would end after this time. Errors do not count.
     private static let usualSeconds = 40.0
 
     /// `notes` are those of the front end.
@@ -71,7 +71,7 @@ package struct BenchmarkPlan {
         var harness = BenchHarness(
             rounds: request.rounds(usual: planned.usualRounds),
             mostSeconds: min(hasFixedRounds ? .infinity : Self.usualSeconds, 0.9 * (request.maxSeconds ?? .infinity)),
-            stop: isAlone ? stop : StopRequest(), on: machine)
+            countsErrors: request.maxSeconds != nil, stop: isAlone ? stop : StopRequest(), on: machine)
         harness.addsRounds = planned.isNoisy && !hasFixedRounds && request.iterations == nil
         harness.outlivesLackOfMemory = isAlone
         harness.progress = progress

@@ -32,7 +32,7 @@ struct CodecPlan {
     func comparison() throws -> any PlannedBenchmark {
         if let numbers = try request.inputWithoutFile() { return try VectorComparison(self, input: numbers) }
         let name = request.inputNames[0]
-        let checkpoint = try request.firstInputFile()
+        let checkpoint = try BenchmarkRequest.inputFile(name)
         guard let file = checkpoint.vector, file.isRaw || request.hasSizes else {
             return try TensorComparison(self, file: checkpoint, path: name)
         }

@@ -26,14 +26,15 @@ extension CollectivePlan: PlannedBenchmark {
             CollectiveFit(of: $0, ports: cost.ports, isOverMPI: request.clock == .mpi)
         }
         let contest = Contest(ofCollectives: rows)
-        let choices = request.asksForChoice && harness.isComplete ? try ExchangeChoices(rows, halves: halves()) : nil
+        let choices = request.asksForChoice && harness.isComplete ? ExchangeChoices(rows) : nil
         result.answer = choices?.answer ?? contest.lines
         if choices == nil && harness.isComplete { result.extras = contest.extras }
         if let choices, !request.isDetailed {
             let latency = isModel && cost.links == nil ? cost.latencySeconds : nil
             result.tables = choices.text(limit: ErrorLimit(request.maxError), latency: latency)
+            result.extras = choices.extras(mayOmitCodecs: request.codecs.isEmpty)
         } else {
-            result.tables = table(of: sweeps)
+            result.tables = table(of: sweeps) + (choices?.nextSteps ?? "")
         }
         if rows.contains(where: { $0.algorithm == .broadcast }) {
             result.tables += "broadcast sends the whole vector down a binomial tree\n"

@@ -32,6 +32,10 @@ struct CollectivePlan {
     let timesCodecs: Bool
     /// Whether the switch model prices the exchanges that it can, so that they need not run.
     private let isPriced: Bool
+    /// Whether AllReduces are priced as steps of training, because the answer recommends one for it.
+    private var isBackToBack: Bool {
+        isPriced && !hasRandomDelays && collectives.contains(where: \.isCompressedAllReduce)
+    }
     private var rounds: Int { request.rounds(usual: usualRounds) }
     /// The number of messages that one round of the benchmark sends on a modelled clock. `modelledSeconds` is the
     /// duration of that round.
@@ -63,7 +67,7 @@ struct CollectivePlan {
         if networks.count > 1, Set(networks.compactMap(\.namedBandwidth)).count < networks.count {
             throw InputError(at: "networks", "need different bandwidths, and equal links within each")
         }
-        collectives = try request.sweptCollectives(shapes: gradient.shapes)
+        collectives = try request.sweptCollectives(for: gradient)
         timesCodecs = request.codecTime ?? .measured == .measured && collectives.contains { $0.codec != nil }
         isPriced = request.clock == .virtual && request.asksForChoice && request.timelineEvents == 0
         usualRounds = request.clock == .native || isPriced && timesCodecs ? BenchHarness.usualRounds : 1
@@ -71,7 +75,7 @@ struct CollectivePlan {
             throw InputError(at: "--rounds", "needs measured times, but these virtual times are exact")
         }
         let asked = try Self.askedSizes(request, collectives, gradient)
-        let counts = try Self.workerCounts(request, collectives, networks[0])
+        let counts = try Self.workerCounts(request, collectives, networks[0], files: gradient.fileCount)
         let placed = try request.place(workers: counts?.last)
         let most = placed.placements[0].workers.count
         placements = placed.placements
@@ -90,7 +94,7 @@ struct CollectivePlan {
         if let note = request.processes?.bindingNote { notes.append(note) }
         if sizes.count < asked.count { notes.append("with \(most) workers " + BenchmarkRequest.note(onEndOf: sizes)) }
         notes += request.notesOnTime(bytes: sizes[sizes.count - 1], contestants: contestants)
-        notes += gradient.notes + networks[0].notes(workers: most, servers: 0)
+        notes += gradient.notes + gradient.notes(onWorkers: workerCounts) + networks[0].notes(workers: most, servers: 0)
         if gradient.numbers.isShared, most > 1, collectives.contains(where: \.isCompressedAllReduce) {
             notes.append("all workers have the same gradient; different ones can have much larger errors")
         }
@@ -127,16 +131,10 @@ struct CollectivePlan {
     /// The worker counts in ascending order. By default, there is a worker for each input file if there are several, as
     /// many workers as fit over MPI, and 8 on the virtual clock. Otherwise the default is nil.
     private static func workerCounts(
-        _ request: BenchmarkRequest, _ collectives: [SweptCollective], _ network: NetworkCost
+        _ request: BenchmarkRequest, _ collectives: [SweptCollective], _ network: NetworkCost, files: Int
     ) throws(InputError) -> [Int]? {
         var counts = request.workerCounts.isEmpty ? nil : Set(request.workerCounts).sorted()
-        if case let files = request.inputNames.count, files > 1 {
-            if let other = counts?.first(where: { $0 != files }) {
-                throw InputError(
-                    at: "\(Setting.workers)", found: "\(other)", expected: "\(files), one for each file of --input")
-            }
-            counts = [files]
-        }
+        if counts == nil, files > 1 { counts = [files] }
         if counts == nil, request.clock == .virtual {
             if try request.placementRules()[0].hasOwnCPUs { return nil }
             return [max(WorkerCount.usual, (network.links?.namedRanks.max() ?? 0) + 1)]
@@ -187,7 +185,9 @@ struct CollectivePlan {
             return usual.filter { request.clock == .native || $0 != .direct }.map { .allReduce($0) }
         }
         let fastest = networks.flatMap { network in
-            sizes.map { PlainExchange.fastest(workers: workers, floats: $0 / 4, over: network).name }
+            sizes.map {
+                PlainExchange.fastest(workers: workers, floats: $0 / 4, over: network, isBackToBack: isBackToBack).name
+            }
         }
         // Slow workers can change the order.
         let names = PlainExchange.all(workers: workers, over: networks[0]).map(\.name)
@@ -195,17 +195,18 @@ struct CollectivePlan {
         return try SweptCollective.all(named: names, codecs: [], at: "\(Setting.algorithm)")
     }
 
-    /// For each modelled network, the fastest AllReduce of the largest vector if its floats had 16 bits.
-    func halves() throws(InputError) -> [ExchangeChoices.Rival] {
-        let workers = workerCounts[workerCounts.count - 1]
-        let floats = (sizes[sizes.count - 1] / 4 + 1) / 2
-        return try (request.clock.isModel ? networks : []).map { network throws(InputError) in
-            let name = PlainExchange.fastest(workers: workers, floats: floats, over: network).name
-            let collective = try SweptCollective.all(named: [name], codecs: [], at: name)[0]
-            let seconds = try sweep(of: collective, workers: workers, on: nil, over: network).predictedSeconds(
-                over: network.placingServers(after: workers), bytes: 4 * floats, steps: 0..<20)
-            return .init(name: name, seconds: Samples(seconds).p50Seconds, bitsPerSecond: network.namedBandwidth)
-        }
+    /// Gives a codec whose messages can be added the fastest plain AllReduce, unless the user has named both.
+    private func routed(_ collective: SweptCollective, workers: Int, over network: NetworkCost) throws(InputError)
+        -> SweptCollective
+    {
+        guard request.asksForChoice, case .compressed(_, let codec) = collective, codec.isSummable,
+            request.collectives.isEmpty || !request.names(codec)
+        else { return collective }
+        // No AllReduce sends fewer bytes, and only recursive doubling has fewer steps.
+        guard request.clock.isModel else { return .compressed(.summed(.halvingDoubling), codec) }
+        let floats = sizes[sizes.count - 1] / 4
+        return .compressed(
+            try PlainExchange.fastestRoute(for: codec, workers: workers, floats: floats, over: network), codec)
     }
 
     // MARK: Parts
@@ -216,12 +217,7 @@ struct CollectivePlan {
             let own = collectives.flatMap { $0.contestants(workers: workers, seed: request.seed ?? 1) }
             let all = try (rivals(workers: workers) + own).distinct
             for collective in all {
-                for rule in rules {
-                    let placement = try place(ranks: collective.ranks(workers: workers), by: rule)
-                    try add(collective, among: all.count, workers: workers, on: placement)
-                    // A parameter server is an extra rank, and may get a CPU of its own only at some distances.
-                    if rules.count > 1 { notes += (placement?.notices ?? []).map { "\(rule): \($0)" } }
-                }
+                for rule in rules { try add(collective, among: all.count, workers: workers, by: rule) }
             }
         }
         notes = notes.distinct
@@ -235,21 +231,24 @@ struct CollectivePlan {
 
     /// Adds a part for each network. A default codec that does not fit into memory gets a note instead.
     private mutating func add(
-        _ collective: SweptCollective, among contestants: Int, workers: Int, on placement: Placement?
+        _ contestant: SweptCollective, among contestants: Int, workers: Int, by rule: PlacementRule
     )
         throws(InputError)
     {
-        let mayBePriced = request.clock == .virtual && request.timelineEvents == 0 && ExchangePricing.suits(collective)
+        let mayBePriced = request.clock == .virtual && request.timelineEvents == 0 && ExchangePricing.suits(contestant)
         let shared = ExchangePricing()
         let place = "\(Setting.algorithm)"
         for network in networks {
+            let collective = try routed(contestant, workers: workers, over: network)
+            let placement = try self.place(ranks: collective.ranks(workers: workers), by: rule)
+            if let placement { addNotes(on: placement, workers: workers) }
             var sweep = try sweep(of: collective, workers: workers, on: placement, over: network)
             // The memory depends on the graph. Codecs are made only after its check.
             if collective.codec == nil { try sweep.prepare(at: place) }
             let isTooLarge = sweep.memoryBytes > min(Self.mostBytesToRun, request.freeBytes ?? .max)
             let pricing = mayBePriced && (isPriced || isTooLarge) ? shared : nil
             let memory = pricing?.memoryBytes(of: sweep) ?? sweep.memoryBytes
-            if let codec = collective.codec, !request.codecs.contains(where: { $0.description == codec.description }),
+            if let codec = collective.codec, !request.names(codec),
                 request.processes == nil, memory > request.freeBytes ?? .max
             {
                 return notes.append("left out \(codec), which needs about \(Quantity.bytes(memory)) of memory")
@@ -264,9 +263,7 @@ struct CollectivePlan {
             if pricing != nil && !isPriced {
                 notes.append("the largest vectors are not sent: the switch model gives their exact times")
             }
-            if pricing?.timesSample(of: sweep) == true {
-                notes.append("codecs are timed on a sample; errors are those of the whole input and all workers")
-            }
+            notes += pricing?.notes(on: sweep) ?? []
             var predicted: [Double]?
             if request.clock.isModel {
                 predicted = try model(&sweep, Self.straggler(request, workers: workers), over: network)
@@ -280,6 +277,22 @@ struct CollectivePlan {
             part.comparesPlacements = request.comparesPlacements
             if request.asksForChoice && request.clock.isModel { part.bitsPerSecond = network.namedBandwidth }
             parts.append(part)
+        }
+    }
+
+    /// Says if ranks share cores. A parameter server is an extra rank, so it may be the only one without its own.
+    private mutating func addNotes(on placement: Placement, workers: Int) {
+        if placements.count > 1 {
+            notes += placement.notices.map { "\(placement.rule): \($0)" }
+            return
+        }
+        guard request.clock == .native || request.clock == .wall, placement.workers.count > workers else { return }
+        let server = placement.workers[workers]
+        let hasNeighbour = placement.workers[..<workers].contains {
+            $0.core == server.core && $0.package == server.package
+        }
+        if server.core == nil ? placement.oversubscription > 1 : hasNeighbour {
+            notes.insert("the parameter server shares a core with a worker", at: 0)
         }
     }
 
@@ -302,8 +315,14 @@ struct CollectivePlan {
         sweep.processes = request.processes
         sweep.seed = request.seed ?? 1
         sweep.input = gradient.numbers
-        sweep.codecTime = request.codecTime ?? .measured
-        if case .hierarchical(let groups) = collective {
+        sweep.sendsInputAsStored = clock.isModel && collective.codec.map(gradient.isStored) == true
+        sweep.codecTime = sweep.sendsInputAsStored ? CodecTime.none : request.codecTime ?? .measured
+        sweep.isBackToBack = isBackToBack && collective.isAllReduce
+        var plain = collective
+        if case .compressed(let route, _) = collective {
+            plain = try SweptCollective(withoutCodec: route, at: route.name)
+        }
+        if case .hierarchical(let groups) = plain {
             sweep.hierarchy = try hierarchy(groups: groups, workers: workers, placement)
         }
         return sweep

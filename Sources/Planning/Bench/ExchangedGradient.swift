@@ -1,7 +1,10 @@
 // Reads the input of the benchmarks. The main thread uses this code.
 
 import Benchmarks
+import Compression
 import Datasets
+import FoundationEssentials
+import Glibc
 import Platform
 import Reporting
 
@@ -16,9 +19,9 @@ extension BenchmarkRequest {
         return found
     }
 
-    func firstInputFile() throws(InputError) -> Checkpoint {
-        do { return try Checkpoint(inputNames[0]) } catch {
-            guard let nearest = CodecInput.names.nearest(to: inputNames[0]) else { throw error }
+    static func inputFile(_ name: String) throws(InputError) -> Checkpoint {
+        do { return try Checkpoint(name) } catch {
+            guard let nearest = CodecInput.names.nearest(to: name) else { throw error }
             throw InputError(
                 at: error.place, found: error.found, expected: error.expected + "; did you mean \(nearest)?")
         }
@@ -36,6 +39,13 @@ struct ExchangedGradient {
     private(set) var shapes: [[Int]] = []
     private(set) var paths: [String] = []
     private(set) var notes: [String] = []
+    /// The number of different gradients that files hold.
+    private(set) var fileCount = 0
+    /// `fp16` or `bf16`, if the gradient is stored in that format.
+    private(set) var halfFormat: String?
+
+    /// Mixed precision keeps a few tensors in float32, so this share of the elements decides the format.
+    private static let leastShareOfHalves = 0.95
 
     init(_ request: BenchmarkRequest) throws(InputError) {
         if let found = try request.inputWithoutFile() {
@@ -43,7 +53,8 @@ struct ExchangedGradient {
             numbers = found
             return
         }
-        let file = try request.firstInputFile()
+        let names = request.inputNames.flatMap(Self.files)
+        let file = try BenchmarkRequest.inputFile(names[0])
         try request.refuseSizes(besides: file.name)
         let (tensors, skipped) = try file.floats(matching: request.tensors)
         let count = tensors.reduce(0) { $0 + $1.count }
@@ -51,26 +62,59 @@ struct ExchangedGradient {
         shapes = tensors.map(\.shape)
         paths = file.paths
         notes = BenchmarkRequest.notes(onSkipped: skipped)
-        guard request.inputNames.count > 1 else {
+        fileCount = names.count
+        for (type, codec) in [("F16", "fp16"), ("BF16", "bf16")] {
+            let stored = tensors.filter { $0.type == TensorType(type) }.reduce(0) { $0 + $1.count }
+            if Double(stored) >= Self.leastShareOfHalves * Double(count) { halfFormat = codec }
+        }
+        guard names.count > 1 else {
             let (values, isZero) = try file.joined(tensors)
             if isZero {
                 throw InputError(at: file.name, found: "only zeros", expected: "a gradient whose error can be measured")
             }
-            numbers = .recorded(values, path: request.inputNames[0])
+            numbers = .recorded(values, path: names[0])
             return
         }
-        for name in request.inputNames {
+        for name in names {
             if name == "-" { throw InputError(at: "--input", "needs a file for each worker, not standard input") }
             let other = try Checkpoint(name)
             _ = try Self.tensors(of: other, like: tensors, matching: request.tensors)
             paths = (paths + other.paths).distinct
         }
-        let names = request.inputNames
         let pattern = request.tensors
         numbers = .byWorker(count: count, paths: names) { worker in
             let file = try Checkpoint(names[worker])
             return try file.joined(Self.tensors(of: file, like: tensors, matching: pattern)).values
         }
+    }
+
+    /// Whether the gradient already has the codec's format.
+    func isStored(as codec: CodecConfiguration) -> Bool { halfFormat != nil && codec.tree?.name == halfFormat }
+
+    /// Says which files the workers get, unless there is one for each.
+    func notes(onWorkers counts: [Int]) -> [String] {
+        guard fileCount > 1 else { return [] }
+        let more = counts.filter { $0 > fileCount }.map(String.init)
+        let fewer = counts.filter { $0 < fileCount }.map(String.init)
+        return [
+            more.isEmpty ? nil : "\(more.listed("and")) workers reuse the \(fileCount) files in turn",
+            fewer.isEmpty
+                ? nil : "with N = \(fewer.listed("and")), only the first N of the \(fileCount) files are used",
+        ].compactMap(\.self)
+    }
+
+    /// The files of a folder or of a pattern such as `w/*.npz`, with `9` before `10`. Any other name stands for itself,
+    /// and so does the folder of one checkpoint.
+    private static func files(of name: String) -> [String] {
+        let exists = FileManager.default.fileExists(atPath: name)
+        let folder = exists ? name : folderName(name)
+        guard name != "-", let all = try? FileManager.default.contentsOfDirectory(atPath: folder) else { return [name] }
+        func matches(_ pattern: String) -> [String] { all.filter { unsafe fnmatch(pattern, $0, FNM_PERIOD) == 0 } }
+        let isCheckpoint = !matches("*" + CheckpointLayout.indexSuffix).isEmpty || matches("*.safetensors").count == 1
+        if exists && isCheckpoint { return [name] }
+        let found = (exists ? ["*.npz", "*.npy", "*.safetensors", "*.f32"] : [baseName(name)]).flatMap(matches)
+        let prefix = folder.last == "/" ? folder : folder + "/"
+        return found.isEmpty ? [name] : found.sorted { ($0.count, $0) < ($1.count, $1) }.map { prefix + $0 }
     }
 
     /// The tensors of a worker's file, in the order of the first worker's. Throws unless names and shapes agree. A file

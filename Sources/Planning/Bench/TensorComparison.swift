@@ -103,15 +103,16 @@ struct TensorComparison: PlannedBenchmark {
         let gradient = CodecInput.recorded(try file.joined(tensors).values, path: path)
         for index in totals.indices where hasTime() {
             harness.progress("errors in training", Double(index) / Double(totals.count))
-            guard let (exchange, codec) = try? totals[index].configuration.usualExchange(shapes: tensors.map(\.shape))
+            guard let (route, codec) = try? totals[index].configuration.usualRoute(shapes: tensors.map(\.shape))
             else { continue }
             let step = ExchangeError(
-                codec, by: exchange, of: gradient, count: count, workers: WorkerCount.usual, seed: plan.seed)
+                CompressedExchange(codec, by: route, hasFeedback: true), of: gradient, count: count,
+                workers: WorkerCount.usual, seed: plan.seed)
             guard step.memoryBytes <= plan.request.freeBytes ?? .max, let found = try? step.measure(stop: harness.stop)
             else { continue }
             // Report a tiny error as 0: even with a lossless codec, averaging causes rounding errors.
             let error = found.relativeSquaredError ?? 0
-            totals[index].trainingError = error <= 1e-13 ? 0 : error
+            totals[index].trainingError = error <= ErrorLimit.rounding ? 0 : error
         }
     }
 

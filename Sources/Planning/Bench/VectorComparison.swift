@@ -50,6 +50,11 @@ struct VectorComparison: PlannedBenchmark {
         placement = placed.placements[0]
         notes = placed.notes + request.notesOnTime(bytes: largest, contestants: plan.configurations.count)
         if sizes.last != asked.last { notes.append(BenchmarkRequest.note(onEndOf: sizes)) }
+        if sizes.count > 1, !request.hasSizes, request.codecs.isEmpty, request.maxSeconds == nil {
+            notes.append(
+                "--json, --csv and --details time all codecs at \(sizes.count) sizes, which takes minutes; "
+                    + "-b 4M -e 4M times only the usual size")
+        }
     }
 
     func measure(in harness: inout BenchHarness) throws -> (rows: [any BenchRow], result: BenchmarkResult) {

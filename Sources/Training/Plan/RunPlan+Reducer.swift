@@ -44,7 +44,7 @@ extension RunPlan {
             if collective == .ring && !options.clock.sendsMessages { return plain }
             // This codec is lossless.
             return try CompressedMean(
-                CodecConfiguration(parsing: "nonzeros"), by: CompressedExchange(collective), hasFeedback: false,
+                CodecConfiguration(parsing: "nonzeros"), by: .coded(collective), hasFeedback: false,
                 for: self)
         }
     }
@@ -97,7 +97,7 @@ extension RunPlan {
     /// The compressed mean for an algorithm whose codec is optional. A biased codec gets error feedback, unless the
     /// algorithm compresses whole models, whose errors do not accumulate.
     private func chosen(_ codec: CodecConfiguration) throws(InputError) -> CompressedMean {
-        let isBiased = try !codec.makeCodec(count: problem.parameterCount).isUnbiased
+        let isBiased = try codec.needsFeedback(count: problem.parameterCount)
         return try compressedMean(codec, hasFeedback: isBiased && options.algorithm.facts.averaged != nil)
     }
 
@@ -115,20 +115,28 @@ extension RunPlan {
     ///
     /// The default collective is the first of `collectives`. For a codec that uses tensor shapes, the default is
     /// `natural` if its messages can be summed, and an all-gather otherwise. If the options name an unsupported
-    /// collective, `insteadOfOthers` is appended to the error.
+    /// collective, `insteadOfOthers` is appended to the error. With `natural`, all plain AllReduces are supported, too.
     func compressedMean(
         _ codec: CodecConfiguration, by collectives: [CompressedCollective] = CompressedCollective.allCases,
         insteadOfOthers: String = "", hasFeedback: Bool
     ) throws(InputError) -> CompressedMean {
-        var ways = collectives.map(CompressedExchange.init)
-        var standard = CompressedExchange(collectives[0])
+        var routes = collectives.map(ExchangeRoute.coded)
+        var standard = routes[0]
         if collectives.contains(.natural) {
-            ways.append(.allGather)
+            if let hierarchy = try hierarchy() {
+                return try CompressedMean(
+                    codec, by: .hierarchical(name: Hierarchy.name), in: hierarchy, hasFeedback: hasFeedback, for: self)
+            }
+            routes.append(.allGather)
+            if codec.isSummable {
+                let plain = AllReduceAlgorithm.allCases.filter { $0 != .direct || !options.clock.kind.isModel }
+                routes += plain.map(ExchangeRoute.summed)
+            }
             standard = .usual(forLayered: try layered(codec)?.makeCodec(count: problem.parameterCount)) ?? standard
         }
-        let name = try collectiveName(among: ways.map(\.name), or: insteadOfOthers)
+        let name = try collectiveName(among: routes.map(\.name), or: insteadOfOthers)
         return try CompressedMean(
-            codec, by: ways.first { $0.name == name } ?? standard, hasFeedback: hasFeedback, for: self)
+            codec, by: routes.first { $0.name == name } ?? standard, hasFeedback: hasFeedback, for: self)
     }
 
     /// The value of `--collective`, if it is given. Throws unless it is one of `names`.

@@ -179,7 +179,8 @@ struct BenchCollectivesTests {
     }
 
     @Test(arguments: [
-        ("--algorithm direct --codec sign", "direct, which takes no --codec"),
+        ("--algorithm direct --codec sign", "found direct with the codec sign"),
+        ("--algorithm pairs --codec sign", "pairs, which takes no --codec"),
         ("--algorithm natural --codec sign", "--algorithm: found natural with the codec sign"),
         ("--codec sign --fit", "--fit"), ("--clock virtual --codec-time 1ms", "needs --codec"),
         ("--clock virtual --algorithm barrier", "sends no messages"), ("--clock virtual --rounds 2", "--rounds"),

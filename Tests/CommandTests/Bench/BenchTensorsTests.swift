@@ -156,8 +156,8 @@ struct BenchTensorsTests {
 
     @Test func `the recommendation states its limit on the error, and sends tensors in their own type`() throws {
         let usual = try bench("--input model.safetensors --codec sign")
-        #expect(usual.results.choices.map(\.maxError) == [1, 0.9, 1, 0.9, 1, 0.9])
-        #expect(usual.outcome.output.replacing("\n  ", with: " ").contains("at most 1 for csgd and 0.9 for ec-sgd"))
+        #expect(usual.results.choices.map(\.maxError) == [1, 0.5, 1, 0.5, 1, 0.5])
+        #expect(usual.outcome.output.replacing("\n  ", with: " ").contains("at most 1 for csgd and 0.5 for ec-sgd"))
         let (results, outcome) = try bench("--input model.safetensors --codec sign --max-error 0.01")
         #expect(outcome.output.replacing("\n  ", with: " ").contains("at most 0.01 in each (--max-error)"))
         for choice in results.choices {

@@ -69,16 +69,20 @@ struct BestExchangeTests {
         // Every N here divides these vectors and their halves evenly.
         for floats in [672, 67_200] {
             let shared = "\(network) --workers \(workers)"
+            // Next to a codec, the plain collectives are priced as steps of training, too.
             func fastest(floats: Int) throws -> Double {
                 let options =
-                    "\(shared) -b \(4 * floats) --input normal -c 0 --algorithm \(plain.joined(separator: ","))"
-                return try bench(options).rows.map(\.seconds).min() ?? .nan
+                    "\(shared) -b \(4 * floats) --input sparse -c 0 --algorithm \(plain.joined(separator: ","))"
+                let rows = try bench(options + " --codec bf16 --codec-time none").rows
+                return rows.filter { $0.codec == nil }.map(\.seconds).min() ?? .nan
             }
             let record = try bench("\(shared) -b \(4 * floats) --input normal --codec fp16 --codec-time 0.1ms")
             let choice = try #require(record.choices?.first)
             let least = try fastest(floats: floats)
             #expect(choice.seconds <= 1.000_001 * least && abs(choice.uncompressedSeconds / least - 1) < 1e-6)
-            #expect(try abs(choice.halfSeconds / fastest(floats: floats / 2) - 1) < 1e-6)
+            // The codec converts the vector twice.
+            let conversion = 2 * 1e-4 * Double(4 * floats) / 1e6
+            #expect(try abs((choice.halfSeconds - conversion) / fastest(floats: floats / 2) - 1) < 1e-6)
             #expect(record.answer?[0].contains("plain " + choice.uncompressedCollective) == true)
 
             let advice = try workspace.relaxed(
@@ -86,12 +90,7 @@ struct BestExchangeTests {
             )
             let tier = try decode(Advice.self, advice.output).tiers[0]
             let advised = tier.candidates[tier.advised]
-            // The advice is for a long run. If ranks finish an exchange at different times, iterations overlap there.
-            let mayOverlap = workers.nonzeroBitCount > 1
-            #expect(
-                abs((advised.secondsPerIteration - 1e-3) / least - 1) < (mayOverlap ? 0.21 : 0.02), "\(floats) floats")
-            // On racks of 3 and 4 workers, that overlap changes the order of two collectives.
-            if network.contains("racks") && workers == 7 && floats > 672 { continue }
+            #expect(abs((advised.secondsPerIteration - 1e-3) / least - 1) < 0.02, "\(floats) floats")
             #expect(advised.exchange == choice.uncompressedCollective, "\(floats) floats")
         }
     }
@@ -108,25 +107,24 @@ struct BestExchangeTests {
         ("ring-allreduce", "quantize:bits=4"), ("ring-allreduce", "top-k:fraction=0.1"),
         ("parameter-server", "qsgd"), ("all-gather", "ternary"), ("natural", "top-k:fraction=0.1"),
         ("natural", "low-rank:start=random"), ("natural", "count-sketch"), ("natural", "random-k:fraction=0.1"),
+        ("tree-allreduce", "low-rank"), ("halving-doubling", "bf16"),
     ]
 
     @Test(arguments: exchanges, [(1, 100), (3, 2), (7, 1_000), (5, 25_003)])
     func `the error of one result at a time is that of the real exchange`(
         parts: (collective: String, codec: String), size: (workers: Int, count: Int)
     ) throws {
-        let exchange = try #require(CompressedExchange.all.first { $0.name == parts.collective })
         let codec = try CodecConfiguration(parsing: parts.codec)
+        let exchange = try CompressedExchange(
+            codec, by: #require(ExchangeRoute(named: parts.collective)),
+            hasFeedback: codec.needsFeedback(count: size.count))
         for input in [CodecInput.heavyTailed, .recorded(TensorFixtures.noise(size.count), path: "")] {
-            let real = try CodecTrial(
-                codec, by: exchange, hasFeedback: !codec.makeCodec(count: size.count).isUnbiased,
-                parameters: size.count,
-                workers: size.workers
-            ).run(iterations: 1, findsError: true) { try! input.gradient(count: size.count, seed: 1, rank: $0) }
-            let found = try ExchangeError(
-                codec, by: exchange, of: input, count: size.count, workers: size.workers, seed: 1
-            )
-            .measure(stop: StopRequest())
-            let expected = try #require(real.relativeSquaredError)
+            let real = try exchange.errorOfFirstStep(elements: size.count, workers: size.workers, seed: 1) {
+                try input.gradient(count: size.count, seed: 1, rank: $0)
+            }
+            let found = try ExchangeError(exchange, of: input, count: size.count, workers: size.workers, seed: 1)
+                .measure(stop: StopRequest())
+            let expected = try #require(real)
             // The order of a sum can change the rounding of single elements.
             #expect(try abs(#require(found.relativeSquaredError) - expected) <= 0.01 * expected + 1e-9, "\(input.name)")
         }
@@ -174,7 +172,6 @@ struct BestExchangeTests {
         #expect(row.workers == 2 && abs((row.resultRelativeSquaredError ?? 0) - 0.9) < 1e-6)
         #expect(!outcome.errors.contains("same gradient"))
         try expectRefusal(line + "a,c", in: workspace, ["c: found no \"v\""])
-        try expectRefusal(line + "a,b --workers 3", in: workspace, ["2, one for each file"])
         try expectRefusal(line + "a,b --json b", in: workspace, ["--json"])
     }
 

@@ -48,6 +48,18 @@ struct CodecChoiceTests {
             ])
     }
 
+    @Test func `a tie goes to the smaller error, and a faster codec above the limit is named`() throws {
+        let totals = [
+            try row("sign", bytes: 31_250, seconds: 3e-4, error: 0.6, isUnbiased: false),
+            try row("mxfp4", bytes: 125_000, seconds: 6.7e-4, error: 0.02, isUnbiased: false),
+            try row("nf4", bytes: 130_000, seconds: 6.7e-4, error: 0.01, isUnbiased: false),
+        ].map { CodecTotal([$0]) }
+        let choices = CodecChoices(totals, largestError: nil)
+        // At 10 Gbit/s, both take about 770 us, and plain floats 800 us.
+        #expect(choices.all.map(\.best?.codec) == [nil, "nf4", nil, nil, nil, nil])
+        #expect(choices.text(of: "it").contains("sign is faster (550 us at 1.00 Gbps)"))
+    }
+
     @Test func `a codec with a large error in one tensor is not advised`() throws {
         let rows = try [0.81, 0, 0, 0].map {
             try row("sign", bytes: 31_250, seconds: 3e-4, error: $0, isUnbiased: true)
@@ -82,7 +94,7 @@ struct CodecChoiceTests {
         let text = choices.text(of: "it").replacing("\n  ", with: " ")
         #expect(choices.all.allSatisfy { $0.best == nil })
         let veto = "would be ec-sgd with sign (14.0 us); its error is 0.97 in \"bias\""
-        #expect(text.contains(veto) == (count == 4) && !text.contains("--codec"), "\(text)")
+        #expect(text.contains(veto) == (count == 4) && !text.contains("--algorithm"), "\(text)")
         #expect(CodecChoices([total], largestError: 1).text(of: "it").contains("0.25: --algorithm ec-sgd --codec sign"))
     }
 }

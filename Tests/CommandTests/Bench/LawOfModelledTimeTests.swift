@@ -124,7 +124,8 @@ struct LawOfModelledTimeTests {
         let isFixed = try CodecConfiguration(parsing: name).makeCodec(count: 168).hasFixedSize
         let options = "--codec \(name) --codec-time 10 --workers 5"
         let run = try #require(try bench("\(options) -b 3360 -e 3360").rows.last)
-        let priced = try #require(try bench("\(options) -b 3360 --input heavy-tailed").rows.last)
+        let priced = try #require(
+            try bench("\(options) -b 3360 --input heavy-tailed --algorithm multi-server").rows.last)
         let slack = isFixed ? 1e-9 : 0.2
         #expect(agree(run.time, priced.time, within: slack) && agree(run.sentBytes, priced.sentBytes, within: slack))
         guard isFixed else { return }

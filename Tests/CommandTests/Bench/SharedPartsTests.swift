@@ -45,12 +45,12 @@ struct SharedPartsTests {
         let names = AllReduceAlgorithm.allCases.map(\.rawValue) + ["hierarchical:groups=2"]
         let accepted = try names.filter { try compare("gradient-aggregation --dense-messages --collective \($0)", $0) }
         #expect(accepted.count >= names.count - 1)
-        let compressing = CompressedExchange.all.map(\.name)
+        let compressing = ExchangeRoute.all.map(\.name)
         let acceptedWithCodec = try Set(names + compressing).filter {
             try compare("csgd --codec fp16 --allow-bias --collective \($0)", "\($0) --codec fp16")
         }
-        // `natural` needs a codec whose messages can be added.
-        #expect(acceptedWithCodec == Set(compressing).subtracting(["natural"]))
+        // `natural` needs a codec with an aggregation of its own, and `direct` needs threads.
+        #expect(acceptedWithCodec == Set(names + compressing).subtracting(["natural", "direct"]))
     }
 
     @Test(arguments: GraphChoice.builtIn.map { $0.facts.name }) func `every graph`(name: String) throws {

@@ -86,14 +86,16 @@ struct WinnerTests {
         let allowed = slow.filter { $0.resultRelativeSquaredError ?? 0 <= 0.01 }.compactMap {
             $0.doneSeconds?["p50Seconds"]
         }
-        #expect(choices[0].seconds == allowed.min() && allowed.count < slow.count)
+        #expect(
+            try (1...1.05).contains(#require(choices[0].seconds) / #require(allowed.min()))
+                && allowed.count < slow.count)
         // Halving-doubling has four messages, with six quarters of the vector in all.
         let expected: Double = 4e-6 + 6 * 4_096.0 * 8 / 1e7
         let plain = try #require(choices[0].uncompressedSeconds)
         let half = try #require(choices[0].halfSeconds)
         #expect(abs(plain - expected) < 1e-9)
         #expect((1.9...2).contains(plain / half))
-        #expect(slow.contains { $0.algorithm == "natural" && $0.codec == "low-rank:rank=4" })
+        #expect(slow.contains { $0.algorithm == "halving-doubling" && $0.codec == "low-rank:rank=4" })
 
         struct Run: Decodable {
             struct Exchange: Decodable { let secondsPerIteration: Double }

@@ -79,13 +79,13 @@ import Testing
                 "asked.latencySeconds": 0.001, "candidates.0.secondsPerIteration": 0.08,
                 "candidates.0.bytesPerIteration": 56e6, "candidates.0.secondsPerGradient": 0.01,
                 "candidates.0.speedUp": 0.9, "candidates.3.codingSecondsPerMegabyte": 0.002,
-                "candidates.3.paysBelowBitsPerSecond": 1.27994e9, "candidates.9.paysAboveLatencySeconds": 0.00200003,
+                "candidates.3.paysBelowBitsPerSecond": 1.75004e9, "candidates.9.paysAboveLatencySeconds": 0.00200003,
             ])
         expectLines(
             try output(one + " --details"),
             [
                 "relaxation|algorithm|exchange|8 gradients|sent|speed-up|pays",
-                "compression|csgd|fp16:rounding=stochastic|65.0 ms|26.7 MiB|1.11|below 1.28 Gbps",
+                "compression|csgd|fp16:rounding=stochastic|60 ms|26.7 MiB|1.20|below 1.75 Gbps",
                 "decentralization|dsgd:topology=ring|76 ms|61.0 MiB|0.947|above 2.00 ms",
             ])
         // diloco wins. It uses the ring in every 32nd iteration.

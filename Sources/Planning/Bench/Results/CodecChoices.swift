@@ -7,7 +7,7 @@ import Platform
 import Reporting
 import Training
 
-/// For each bandwidth and algorithm, the codec that delivers the input in the shortest time.
+/// For each bandwidth and algorithm, the codec to deliver the input with: see `Recommendation`.
 struct CodecChoices {
     struct Choice: JSONRecord {
         let bitsPerSecond: Double
@@ -17,11 +17,17 @@ struct CodecChoices {
         let plainSeconds: Double
         /// The codec, and its time to encode, send and decode; nil if no suitable codec saves time.
         let best: (codec: String, seconds: Double)?
+        /// The error of that codec; 0 without one.
+        let error: Double
+        /// See `Recommendation.fasterExcluded`.
+        let fasterExcluded: (codec: String, seconds: Double)?
         /// How the choice stands against the alternatives.
         let place: Contest.Place
         /// The bytes of floats per second, for encoding and decoding together, from which the codec saves time. Without
         /// a choice, it is that of the suitable codec with the smallest messages. Nil if no speed suffices.
         let neededBytesPerSecond: Double?
+
+        var seconds: Double { best?.seconds ?? plainSeconds }
 
         var json: JSONObject {
             [
@@ -72,16 +78,23 @@ struct CodecChoices {
             algorithms.map { algorithm in
                 let limit = ErrorLimit(largestError).value(withFeedback: algorithm.hasFeedback)
                 let plain = 8 * Double(input.storedBytes) / rate
-                let suitable = totals.filter { ($0.isUnbiased || algorithm.hasFeedback) && error($0) <= limit }
+                let usable = totals.filter { $0.isUnbiased || algorithm.hasFeedback }
+                let suitable = usable.filter { error($0) <= limit }
                 func seconds(_ total: CodecTotal) -> Double {
                     total.seconds.encode + 8 * total.encodedBytes / rate + total.seconds.decode
                 }
-                let best = suitable.filter { seconds($0) < plain }.min { seconds($0) < seconds($1) }
+                // Nil stands for no codec, which ranks before a lossless one.
+                let found = Recommendation<CodecTotal?>(
+                    among: [nil] + suitable, excluded: usable.filter { error($0) > limit },
+                    seconds: { $0.map(seconds) ?? plain }, error: { $0.map(error) ?? -1 })
+                let best = found.flatMap(\.best)
+                let faster = found?.fasterExcluded?.map { (codec: $0.configuration.description, seconds: seconds($0)) }
                 let fewestBytes = best?.encodedBytes ?? suitable.map(\.encodedBytes).min() ?? .infinity
                 let saved = plain - 8 * fewestBytes / rate
                 return Choice(
                     bitsPerSecond: rate, algorithm: algorithm.name, largestError: limit, plainSeconds: plain,
-                    best: best.map { ($0.configuration.description, seconds($0)) },
+                    best: best.map { ($0.configuration.description, seconds($0)) }, error: best.map(error) ?? 0,
+                    fasterExcluded: faster,
                     place: placeOfLeader(suitable, bitsPerSecond: rate, plainSeconds: plain),
                     neededBytesPerSecond: saved > 0 ? Double(4 * input.count) / saved : nil)
             }
@@ -126,23 +139,39 @@ struct CodecChoices {
         let remarks = (doubts.isEmpty ? [] : [doubts.joined(separator: "; ")]) + vetoes
         return BenchmarkResult.text(of: lines) + table.rendered(width: Terminal.shortWidth)
             + BenchmarkResult.text(of: remarks)
-            + trainingOptions
+            + remarkOnExcluded + trainingOptions
     }
 
-    /// A line for each bandwidth, with the algorithm whose codec is faster. Of equal ones, it has the first.
-    private var table: TextTable {
-        let fastest = all.grouped(by: \.bitsPerSecond).compactMap { own in
-            func key(_ choice: Choice) -> (Double, Double) {
-                (choice.best?.seconds ?? .infinity, choice.neededBytesPerSecond ?? .infinity)
-            }
-            return own.min { key($0) < key($1) }
+    /// For each bandwidth, the choice of the better algorithm. Of equal ones, it is the first.
+    private var recommended: [Choice] {
+        all.grouped(by: \.bitsPerSecond).compactMap { own in
+            let ordered = own.sorted { $0.neededBytesPerSecond ?? .infinity < $1.neededBytesPerSecond ?? .infinity }
+            return Recommendation(among: ordered, excluded: [], seconds: \.seconds, error: \.error)?.best
         }
-        return TextTable(
-            fastest,
+    }
+
+    /// Names an excluded codec that beats the choices of all algorithms at some bandwidth; empty if there is none.
+    private var remarkOnExcluded: String {
+        for own in all.grouped(by: \.bitsPerSecond) {
+            // The last algorithm can use every codec.
+            let faster = own.reversed().compactMap(\.fasterExcluded)
+            guard let found = faster.first(where: { other in own.allSatisfy { other.seconds < $0.seconds } }) else {
+                continue
+            }
+            let place = " at \(Quantity.bitRate(own[0].bitsPerSecond))"
+            return Recommendation<Choice>.remark(onExcluded: found.codec, seconds: found.seconds, place: place)
+                .wrapped() + "\n"
+        }
+        return ""
+    }
+
+    private var table: TextTable {
+        TextTable(
+            recommended,
             [
                 .number("network") { Quantity.bitRate($0.bitsPerSecond) }, .text("codec") { $0.best?.codec ?? "none" },
                 .text("for") { $0.best == nil ? "-" : $0.algorithm },
-                .number("time") { Quantity.seconds($0.best?.seconds ?? $0.plainSeconds) },
+                .number("time") { Quantity.seconds($0.seconds) },
                 .number("plain") { Quantity.seconds($0.plainSeconds) },
                 .number("needs") { $0.neededBytesPerSecond.map { Quantity.number($0 / 1e9, digits: 2) } ?? "-" },
             ])

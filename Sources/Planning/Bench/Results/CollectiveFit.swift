@@ -30,7 +30,9 @@ struct CollectiveFit: Encodable {
                 let share = algorithm.busFactor(workers: workers)
                 return NetworkFit.Sample(seconds: seconds, latencies: Double(rounds), megabytes: share * megabytes)
             }
-            guard let pattern = algorithm.pattern ?? (isOverMPI && algorithm != .pairs ? .multiServer : nil) else {
+            // On a ring of two workers, each has one neighbour and sends one message.
+            let isPair = algorithm == .pairs || algorithm.pattern == .ringExchange && workers == 2
+            guard !isPair, let pattern = algorithm.pattern ?? (isOverMPI ? .multiServer : nil) else {
                 return NetworkFit.Sample(seconds: seconds, latencies: 1, megabytes: megabytes)
             }
             return NetworkFit.Sample(

@@ -37,7 +37,17 @@ extension CollectiveRow: PlacedBenchRow {
             "resultRelativeSquaredError": relativeSquaredError, "distance": distance, "cpus": compared?.cpuList,
             "rho": mixing?.rho, "secondsToTenth": secondsToTenth, "sentBytes": sentBytes, "doneSeconds": done,
             "bitsPerSecond": bitsPerSecond, "isWithinErrorLimit": isWithinErrorLimit,
+            "arguments": trainingOptions?.joined(separator: " "),
         ]
+    }
+
+    /// The options of `relaxed train` for this exchange, each with its value; nil unless it is one of our AllReduces.
+    var trainingOptions: [String]? {
+        switch algorithm {
+        case .allReduce, .hierarchical:
+            ["\(Setting.algorithm) gradient-aggregation", "\(Setting.collective) \(algorithm.name)"]
+        default: exchange.map { $0.options + (sendsInputAsStored ? ["\(Setting.codecTime) none"] : []) }
+        }
     }
 
     var summary: BenchmarkResult.Row {

@@ -1,111 +1,79 @@
-// Names the best codec for each bandwidth, for `relaxed bench collectives`. The main thread uses this code.
+// Words the recommended exchanges of `relaxed bench collectives`. The main thread uses this code.
 
 import Benchmarks
+import Collectives
 import Compression
-import Measurement
 import Platform
 import Reporting
-import Theory
 
-/// The fastest AllReduce on each network, at the largest size and N, against the fastest without a codec.
+/// The recommended AllReduce for each N and network, at the largest size.
 struct ExchangeChoices {
-    /// An exchange that the choice is compared with.
-    struct Rival {
-        let name: String
-        let seconds: Double
-        let bitsPerSecond: Double?
-    }
-
-    struct Choice: JSONRecord {
-        let best: CollectiveRow
-        /// The fastest exchange without a codec, and with 16-bit floats.
-        let plain: CollectiveRow?
-        let half: Rival?
-        let place: Contest.Place
-        /// The other contestants that are not clearly slower.
-        let rivals: [CollectiveRow]
-
-        var json: JSONObject {
-            [
-                "bitsPerSecond": best.bitsPerSecond, "collective": best.algorithm,
-                "givenCodec": best.algorithm.codec?.description, "algorithm": best.trainingAlgorithm,
-                "seconds": best.done.p50Seconds, "uncompressedSeconds": plain?.done.p50Seconds,
-                "uncompressedCollective": plain?.algorithm, "halfSeconds": half?.seconds, "halfCollective": half?.name,
-                "standing": place,
-            ]
-        }
-    }
-
-    let all: [Choice]
-    /// The rows of each collective and codec, by bandwidth.
-    private let contestants: [[CollectiveRow]]
+    /// The choices of the largest N come first.
+    let all: [ExchangeChoice]
+    /// The rows of the largest N.
+    private let shown: [CollectiveRow]
     /// Whether the names of codecs need the collective, because the user has chosen several.
     private let namesCollectives: Bool
-    private let hasModelledHalves: Bool
 
-    /// Nil unless all rows are AllReduces on one placement, and some have a codec. `halves` has the modelled times of
-    /// 16-bit floats. On a real clock it is empty, and a 16-bit codec stands for them.
-    init?(_ rows: [CollectiveRow], halves: @autoclosure () throws -> [Rival]) rethrows {
+    /// Nil unless all rows are AllReduces on one placement, and some have a codec.
+    init?(_ rows: [CollectiveRow]) {
         guard rows.allSatisfy({ $0.algorithm.isAllReduce && $0.compared == nil }),
             rows.contains(where: { $0.algorithm.codec != nil })
         else { return nil }
-        let halves = try halves()
-        let workers = rows.map(\.workers).max()
         let bytes = rows.map(\.bytes).max()
-        let largest = rows.filter { $0.workers == workers && $0.bytes == bytes }
-        let wrong = Set(rows.filter { $0.wrong ?? 0 > 0 }.map(\.algorithm))
-        contestants = largest.grouped(by: \.algorithm)
-        let codecs = contestants.compactMap(\.[0].algorithm.codec?.description)
-        namesCollectives = codecs.count > Set(codecs).count
-        hasModelledHalves = !halves.isEmpty
-        all = largest.filter { !wrong.contains($0.algorithm) }.grouped(by: \.bitsPerSecond).compactMap { own in
-            Self.choice(among: own, half: halves.first { $0.bitsPerSecond == own[0].bitsPerSecond })
+        let byWorkers = rows.filter { $0.bytes == bytes }.grouped(by: \.workers).sorted {
+            $0[0].workers > $1[0].workers
         }
+        let heats = byWorkers.flatMap { $0.grouped(by: \.bitsPerSecond) }
+        let codecs = heats[0].compactMap(\.algorithm.codec?.description)
+        let wrong = Set(rows.filter { $0.wrong ?? 0 > 0 }.map(\.algorithm))
+        shown = byWorkers[0]
+        namesCollectives = codecs.count > Set(codecs).count
+        all = heats.compactMap { heat in ExchangeChoice(among: heat.filter { !wrong.contains($0.algorithm) }) }
     }
 
-    private static func choice(among rows: [CollectiveRow], half: Rival?) -> Choice? {
-        let exact = rows.filter { $0.algorithm.codec == nil }
-        let plain = exact.isEmpty ? nil : exact[PlainExchange.indexOfFastest(exact.map(\.done.p50Seconds))]
-        let ranked = ([plain].compactMap(\.self) + rows.filter { $0.algorithm.codec != nil })
-            .sorted { $0.done.p50Seconds < $1.done.p50Seconds }
-        let allowed = Contest(ofCollectives: ranked).judging(ranked).filter { $0.row.entry != nil }
-        // A codec must be clearly faster than plain floats to be worth its error.
-        let tied = allowed.first { $0.row.algorithm.codec == nil && $0.standing?.place == .equal }
-        guard let best = tied ?? allowed.first else { return nil }
-        let measuredHalf = ranked.first { $0.algorithm.codec?.hasHalfFloats == true }.map {
-            Rival(name: $0.algorithm.name, seconds: $0.done.p50Seconds, bitsPerSecond: nil)
-        }
-        return Choice(
-            best: best.row, plain: plain, half: half ?? measuredHalf, place: best.standing?.place ?? .fastest,
-            rivals: allowed.filter { $0.row.algorithm != best.row.algorithm && $0.standing?.place != .slower }.map(
-                \.row))
-    }
+    private var namesWorkers: Bool { Set(all.map(\.best.workers)).count > 1 }
+    /// The rows of each line of the table, by bandwidth. A codec's collective may differ between them.
+    private var contestants: [[CollectiveRow]] { shown.grouped(by: name) }
 
     private func name(_ row: CollectiveRow) -> String {
         guard let codec = row.algorithm.codec else { return "plain \(row.algorithm.name)" }
         return namesCollectives ? row.algorithm.label : codec.description
     }
 
-    /// A line for each bandwidth.
-    var answer: [String] {
-        all.map { choice in
-            var line = choice.best.bitsPerSecond.map { "at \(Quantity.bitRate($0))" } ?? "best"
-            line += ": \(name(choice.best)), \(Quantity.seconds(choice.best.done.p50Seconds))"
-            if let plain = choice.plain, plain.algorithm != choice.best.algorithm,
-                case let gain = plain.done.p50Seconds / choice.best.done.p50Seconds, gain.isFinite
-            {
-                line += ", \(Contest.range(gain, gain)) times as fast as \(name(plain))"
-            }
-            let rivals = Contest.shortList(choice.rivals.map(name))
-            if choice.place == .equal { line += "; tie with \(rivals), within 5%" }
-            if choice.place == .undecided { line += "; undecided against \(rivals)" }
-            return line + (choice.half.map { "; \($0.name) in 16 bits: \(Quantity.seconds($0.seconds))" } ?? "")
-        }
+    /// The words that tell a row's N and network from the others.
+    private func place(_ row: CollectiveRow) -> [String] {
+        [
+            namesWorkers ? "with \(Quantity.plural(row.workers, "worker"))" : nil,
+            row.bitsPerSecond.map { "at \(Quantity.bitRate($0))" },
+        ]
+        .compactMap(\.self)
     }
 
-    /// The table of all contestants at up to three bandwidths, its legend, and the options that train with the winners.
-    func text(limit: ErrorLimit, latency: Double?) -> String {
-        guard let first = contestants.first else { return "" }
+    /// A line for each N and bandwidth.
+    var answer: [String] { all.map(line) }
+
+    private func line(_ choice: ExchangeChoice) -> String {
+        let best = choice.best
+        var line = place(best).isEmpty ? "best" : place(best).joined(separator: " ")
+        // The collective of such a codec depends on N and on the network.
+        let route = best.exchange?.sum != nil && !namesCollectives ? " on \(best.algorithm.name)" : ""
+        line += ": \(name(best))\(route), \(Quantity.seconds(best.done.p50Seconds))"
+        if let baseline = choice.baseline, baseline.algorithm != best.algorithm,
+            case let gain = baseline.done.p50Seconds / best.done.p50Seconds, gain.isFinite, gain > 1
+        {
+            line += ", \(Contest.range(gain, gain)) times as fast as \(name(baseline))"
+        }
+        let rivals = choice.rivals.count > 2 ? "\(choice.rivals.count) others" : choice.rivals.map(name).listed("and")
+        if choice.place == .equal { line += "; smallest error in a tie with \(rivals)" }
+        if choice.place == .undecided { line += "; undecided against \(rivals)" }
+        return line
+    }
+
+    /// All contestants at up to three bandwidths.
+    private var table: String {
+        let contestants = contestants
+        let first = contestants[0]
         let names = Dictionary(uniqueKeysWithValues: contestants.map { ($0[0].algorithm, name($0[0])) })
         var fields: [TableField<[CollectiveRow]>] = [
             .text("exchange") { (names[$0[0].algorithm] ?? "") + ($0[0].isWithinErrorLimit == false ? " *" : "") }
@@ -118,32 +86,71 @@ struct ExchangeChoices {
                 index < $0.count ? Quantity.seconds($0[index].done.p50Seconds) : "-"
             }
         }
-        let limits = [false, true].map { Quantity.plain(limit.value(withFeedback: $0)) }
-        let excluded =
-            "; *: above the limit of \(limits[0])" + (limits[0] == limits[1] ? "" : ", or \(limits[1]) if biased")
+        return TextTable(contestants, fields).rendered(width: Terminal.shortWidth)
+    }
+
+    /// The table, its legend, and the next steps.
+    func text(limit: ErrorLimit, latency: Double?) -> String {
         var legend =
-            "An average of \(Quantity.bytes(first[0].bytes)) among \(Quantity.plural(first[0].workers, "worker"))"
-            + ". Times include the codec"
-            + (latency.map { " and a latency of \(Quantity.seconds($0)) per message" } ?? "")
+            "An average of \(Quantity.bytes(shown[0].bytes)) of float32 among \(Quantity.plural(shown[0].workers, "worker"))"
         legend +=
-            "; error: |result - mean|^2 / |mean|^2"
-            + (contestants.contains { $0[0].isWithinErrorLimit == false } ? excluded : "")
-            + (hasModelledHalves ? ". \"In 16 bits\" is for gradients that need no conversion" : "")
-        let options = all.map(\.best.trainingOptions).distinct.map { "  " + $0 + "\n" }
-        return TextTable(contestants, fields).rendered(width: Terminal.shortWidth) + legend.wrapped() + "\n"
-            + "options that train with the winners:\n" + options.joined()
+            ". Times include the codec"
+            + (latency.map { " and a latency of \(Quantity.seconds($0)) per message" } ?? "")
+        legend += "; error: |result - mean|^2 / |mean|^2"
+        if shown.contains(where: { $0.isWithinErrorLimit == false }) {
+            let limits = [false, true].map { Quantity.plain(limit.value(withFeedback: $0)) }
+            legend +=
+                "; *: above the limit of \(limits[0])" + (limits[0] == limits[1] ? "" : ", or \(limits[1]) if biased")
+        }
+        if let format = shown.first(where: \.sendsInputAsStored)?.algorithm.codec?.tree?.name {
+            legend += ". The input is stored as \(format), so that codec takes no time"
+        }
+        return table + legend.wrapped() + "\n" + nextSteps
     }
-}
 
-extension CollectiveRow {
-    fileprivate var trainingAlgorithm: String {
-        if algorithm.codec == nil { return "gradient-aggregation" }
-        return hasFeedback ? "ec-sgd" : "csgd"
+    /// A faster codec that the limit excludes, and the options that train with the winners.
+    var nextSteps: String {
+        let remarks = all.compactMap(\.fasterExcluded).prefix(1).map { row in
+            Recommendation<CollectiveRow>.remark(
+                onExcluded: row.algorithm.codec?.description ?? "", seconds: row.done.p50Seconds,
+                place: place(row).map { " " + $0 }.joined())
+        }
+        let options = all.compactMap(options).distinct
+        return remarks.map { $0.wrapped() + "\n" }.joined()
+            + (options.isEmpty ? "" : "options that train with the winners:\n" + options.joined())
     }
 
-    fileprivate var trainingOptions: String {
-        let isUsual = algorithm.codec != nil && algorithm.name == "multi-server"
-        return "\(Setting.algorithm) \(trainingAlgorithm)" + (algorithm.codec.map { " \(Setting.codec) \($0)" } ?? "")
-            + (isUsual ? "" : " \(Setting.collective) \(algorithm.name)")
+    /// Lines that a shell can read.
+    private func options(of choice: ExchangeChoice) -> String? {
+        guard let options = choice.best.trainingOptions else { return nil }
+        var lines = [" "]
+        for option in options {
+            if lines[lines.count - 1].count + option.count + " \\".count >= Terminal.shortWidth { lines.append("   ") }
+            lines[lines.count - 1] += " " + option
+        }
+        return lines.joined(separator: " \\\n") + "\n"
+    }
+
+    /// What a full screen may leave out: first the answers for bandwidths that the table lacks, then the lines of losers
+    /// with the largest errors, the answers for middle bandwidths, and last the lines of winners.
+    func extras(mayOmitCodecs: Bool) -> [BenchmarkResult.Extra] {
+        var unlisted: [ExchangeChoice] = []
+        var middle: [ExchangeChoice] = []
+        for own in all.grouped(by: \.best.workers) {
+            let listed = own.map(\.best).evenlySpacedIndices(atMost: 3)
+            unlisted += own.indices.filter { !listed.contains($0) }.map { own[$0] }
+            middle += listed.dropFirst().dropLast().map { own[$0] }
+        }
+        func answers(_ choices: [ExchangeChoice]) -> [BenchmarkResult.Extra] {
+            choices.map { ("answer", BenchmarkResult.text(of: [line($0)])) }
+        }
+        let named = Set(all.flatMap { [$0.best, $0.baseline] }.compactMap { $0.map(name) })
+        let lines = zip(contestants.map { $0[0] }, table.split(separator: "\n").suffix(contestants.count))
+            .filter { mayOmitCodecs || $0.0.algorithm.codec == nil }
+            .sorted { $0.0.relativeSquaredError ?? .infinity > $1.0.relativeSquaredError ?? .infinity }
+        func exchanges(isNamed: Bool) -> [BenchmarkResult.Extra] {
+            lines.filter { named.contains(name($0.0)) == isNamed }.map { ("exchange", "\($0.1)\n") }
+        }
+        return answers(unlisted) + exchanges(isNamed: false) + answers(middle) + exchanges(isNamed: true)
     }
 }

@@ -39,7 +39,7 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
         }
         // Ignore `--collective`, which is meant for the other algorithms of a comparison. Any other collective would
         // compress the sum a second time.
-        compressed = try CompressedMean(codec, by: CompressedExchange(.natural), hasFeedback: false, for: run)
+        compressed = try CompressedMean(codec, by: .coded(.natural), hasFeedback: false, for: run)
     }
 
     /// Each message corrects the error of the earlier ones, so the codec must suit error feedback.

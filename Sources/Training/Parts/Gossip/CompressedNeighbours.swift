@@ -3,10 +3,10 @@
 
 public import Collectives
 public import Compression
-internal import Graphs
+package import Graphs
 internal import Messaging
 public import Platform
-internal import SwitchModel
+package import SwitchModel
 
 /// A fixed graph, and the codec for the messages between neighbours.
 @_documentation(visibility: internal)
@@ -71,29 +71,28 @@ public struct CompressedNeighbours: Sendable {
         shape.coding = MessageCoding(codec: codec, length: elements, hasFeedback: hasFeedback)
         shape.programs = { worker, coding in
             guard let messages = worker.map(messages(of:)) ?? (try? messages(rank: 0)) else { return [] }
-            func code(_ times: (_ rank: Int) -> Int) -> any RankPrograms {
-                CodingPrograms(
-                    seconds: (0..<graph.workers).map { rank in
-                        let megabytes = Double(4 * elements * times(rank)) / 1e6
-                        return megabytes * coding.secondsPerMegabyte * coding.factors[rank]
-                    })
-            }
-            return [
-                code { _ in 1 },
-                NeighbourPrograms(graph, round: 0, megabytes: Double(messages.typicalMessageBytes) / 1e6),
-                code { 1 + graph.sources(of: $0, round: 0).count },
-            ]
+            return messages.programs(
+                on: graph, codecSecondsPerMegabyte: coding.secondsPerMegabyte, factors: coding.factors)
         }
         return shape
     }
 }
 
-/// A step of the switch model in which every rank encodes or decodes, each at its own speed.
-private struct CodingPrograms: RankPrograms {
-    let seconds: [Double]
-
-    var rankCount: Int { seconds.count }
-    func operation(of rank: Int, at step: Int) -> RankOperation? {
-        step == 0 ? .compute(seconds: seconds[rank]) : nil
+extension CompressedGossip {
+    /// The stages of a round for the switch model: encoding, the messages, and decoding. `factors` has each worker's
+    /// slowdown.
+    package func programs(on graph: any Graph, codecSecondsPerMegabyte: Double, factors: [Double]) -> [any RankPrograms]
+    {
+        func code(_ times: (_ rank: Int) -> Int) -> any RankPrograms {
+            CodingPrograms(
+                seconds: (0..<graph.workers).map { rank in
+                    let megabytes = Double(4 * elements * times(rank)) / 1e6
+                    return megabytes * codecSecondsPerMegabyte * factors[rank]
+                })
+        }
+        return [
+            code { _ in 1 }, NeighbourPrograms(graph, round: 0, megabytes: Double(typicalMessageBytes) / 1e6),
+            code { 1 + graph.sources(of: $0, round: 0).count },
+        ]
     }
 }

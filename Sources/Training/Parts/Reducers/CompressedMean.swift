@@ -11,9 +11,9 @@ internal import SwitchModel
 /// A codec, and the collective that averages compressed vectors.
 struct CompressedMean: Reducer {
     private let way: CompressedExchange
-    var collective: CompressedCollective { way.collective }
-    let codec: CodecConfiguration
-    private let hasFeedback: Bool
+    var collective: CompressedCollective { way.route.collective }
+    var codec: CodecConfiguration { way.codec }
+    private var hasFeedback: Bool { way.hasFeedback }
     /// Whether the codec compresses a whole model layer by layer, using the shapes of its tensors.
     private let usesLayers: Bool
     private let plan: RunPlan
@@ -21,22 +21,20 @@ struct CompressedMean: Reducer {
 
     /// Throws if the codec does not suit the collective.
     init(
-        _ codec: CodecConfiguration, by way: CompressedExchange, hasFeedback: Bool,
+        _ codec: CodecConfiguration, by route: ExchangeRoute, in hierarchy: Hierarchy? = nil, hasFeedback: Bool,
         for plan: RunPlan
     ) throws(InputError) {
         let layered = try plan.layered(codec)
-        self.codec = layered ?? codec
+        way = CompressedExchange(layered ?? codec, by: route, in: hierarchy, hasFeedback: hasFeedback)
         usesLayers = layered != nil
         elements = plan.problem.parameterCount
-        self.way = way
-        self.hasFeedback = hasFeedback
         self.plan = plan
         if collective == .natural { _ = try average(rank: 0) }
     }
 
     var terms: Int { 1 }
     var isExact: Bool { false }
-    func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
+    func ranks(workers: Int) -> Int { way.route.ranks(workers: workers) }
 
     func resized(to elements: Int) -> any Reducer {
         var resized = self
@@ -46,7 +44,7 @@ struct CompressedMean: Reducer {
 
     private func average(rank: Int) throws(InputError) -> CompressedAverage {
         try CompressedAverage(
-            exchange: way, codec: codec, hasFeedback: hasFeedback, elements: elements, rank: rank,
+            way, elements: elements, rank: rank,
             workers: plan.workers, seed: plan.options.seed, codecTime: plan.options.clock.codecTime)
     }
 
@@ -105,9 +103,8 @@ struct CompressedMean: Reducer {
     func exchange(toServersThen pull: any RankPrograms) -> ExchangeShape { shape(isPush: true, then: [pull]) }
 
     private func shape(isPush: Bool, then rest: [any RankPrograms]) -> ExchangeShape {
-        var shape = ExchangeShape(
-            name: way.name,
-            pattern: collective.pattern ?? .ringAllReduce)
+        var shape = ExchangeShape(name: way.route.name, pattern: way.route.pattern)
+        if case .hierarchical = way.route { shape.pairs = 2 * plan.workers }
         shape.bytes = (try? average(rank: 0).largestEncodedBytes) ?? 4 * plan.problem.parameterCount
         shape.varies = true
         let chunks = collective.pattern?.chunks(workers: plan.workers) ?? 1

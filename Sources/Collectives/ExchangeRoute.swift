@@ -1,0 +1,64 @@
+// Names the ways to average compressed vectors, for training, the advice and the benchmarks.
+
+package import Compression
+package import SwitchModel
+
+/// A value of `--collective` in a run with a codec.
+package enum ExchangeRoute: Hashable, Sendable {
+    case coded(CompressedCollective)
+    /// Each worker sends its message to all, whatever the codec.
+    case allGather
+    /// A plain AllReduce adds the encoded vectors: 16-bit floats, or the floats of a `SummedCodec`.
+    case summed(AllReduceAlgorithm)
+    /// The same with the hierarchical AllReduce. `name` includes its settings.
+    case hierarchical(name: String)
+
+    /// All routes but the hierarchical ones.
+    package static let all =
+        CompressedCollective.allCases.map(Self.coded) + [.allGather] + AllReduceAlgorithm.allCases.map(Self.summed)
+
+    /// Nil for an unknown name. The settings of `hierarchical` are checked once N is known.
+    package init?(named name: String) {
+        if name.prefix(while: { $0 != ":" }) == Hierarchy.name {
+            self = .hierarchical(name: name)
+        } else if let found = Self.all.first(where: { $0.name == name }) {
+            self = found
+        } else {
+            return nil
+        }
+    }
+
+    /// The default for a codec that knows the model's tensors, because chunks would cut across them. Nil without such
+    /// a codec.
+    package static func usual(forLayered codec: (any Codec)?) -> ExchangeRoute? {
+        codec.map { $0 is any SummedCodec ? .coded(.natural) : .allGather }
+    }
+
+    package var name: String {
+        switch self {
+        case .coded(let collective): return collective.rawValue
+        case .allGather: return Pattern.allGather.rawValue
+        case .hierarchical(let name): return name
+        case .summed(let algorithm):
+            let isTaken = CompressedCollective(rawValue: algorithm.rawValue) != nil
+            return isTaken ? "natural:by=\(algorithm.rawValue)" : algorithm.rawValue
+        }
+    }
+
+    /// The public name of the route's kind. All routes that never encode a sum again count as `natural`.
+    package var collective: CompressedCollective {
+        if case .coded(let collective) = self { collective } else { .natural }
+    }
+
+    /// A pattern in which the same ranks exchange messages; nil for `hierarchical`.
+    package var pattern: Pattern? {
+        switch self {
+        case .coded, .allGather: collective.pattern ?? .ringAllReduce
+        case .summed(let algorithm): algorithm.pattern ?? .ringAllReduce
+        case .hierarchical: nil
+        }
+    }
+
+    /// The number of ranks that N workers need: one more if there is a dedicated server.
+    package func ranks(workers: Int) -> Int { pattern?.ranks(workers: workers) ?? workers }
+}

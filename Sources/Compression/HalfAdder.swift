@@ -1,0 +1,42 @@
+// Adds 16-bit floats within the messages of a `HalfCodec`. Only one thread at a time uses an instance.
+
+internal import CodecKernels
+internal import Kernels
+package import Platform
+
+/// Adds in float32, and rounds each sum to the nearest 16-bit float. So a + b has the same bits as b + a.
+package final class HalfAdder {
+    private let headerBytes: Int
+    private var halves: HalfFloats
+    private let sums: PageBuffer<Float>
+
+    /// The floats that are added at a time. They fit into the first-level cache.
+    private static let block = 2_048
+
+    package init(for codec: HalfCodec) throws(InputError) {
+        sums = try PageBuffer(count: Self.block)
+        headerBytes = codec.headerBytes
+        halves = HalfFloats(codec.format, count: Self.block, instructions: .best)
+    }
+
+    /// The 16-bit floats of a message. Throws `tooLarge` if the codec had to scale them, because the messages of other
+    /// workers may have other scales.
+    package func terms(of message: UnsafeMutableRawBufferPointer) throws(CodecError) -> UnsafeMutableRawBufferPointer {
+        for byte in CodecHeader.byteCount..<headerBytes where unsafe message[byte] != 0 { throw .tooLarge }
+        return unsafe UnsafeMutableRawBufferPointer(rebasing: message[headerBytes...])
+    }
+
+    /// Adds `count` floats of `source` to those of `target`. Returns false if a sum exceeds the format.
+    package func add(_ source: UnsafeRawPointer, to target: UnsafeMutableRawPointer, count: Int) -> Bool {
+        let sums = unsafe sums.pointer
+        for start in stride(from: 0, to: count, by: Self.block) {
+            halves.count = min(Self.block, count - start)
+            let own = unsafe target + 2 * start
+            guard unsafe halves.decode(own, exponent: 0, adding: false, scale: 1, into: sums) == nil,
+                unsafe halves.decode(source + 2 * start, exponent: 0, adding: true, scale: 1, into: sums) == nil,
+                unsafe halves.encode(sums, draws: nil, into: own) == 0
+            else { return false }
+        }
+        return true
+    }
+}

@@ -1,0 +1,76 @@
+// Recommends an exchange for one network and one number of workers. The main thread uses this code.
+
+import Benchmarks
+import Collectives
+import Compression
+import Measurement
+import Reporting
+import Theory
+
+/// The recommended AllReduce, and those that it is compared with.
+struct ExchangeChoice: JSONRecord {
+    let best: CollectiveRow
+    /// The fastest exchange without a codec, and with 16-bit floats.
+    let plain, half: CollectiveRow?
+    /// The best that the user can do without converting the gradient.
+    let baseline: CollectiveRow?
+    /// See `Recommendation.fasterExcluded`.
+    let fasterExcluded: CollectiveRow?
+    let place: Contest.Place
+    /// The contestants that noise could make the choice, or else those that tie with it.
+    let rivals: [CollectiveRow]
+
+    /// Nil if no row competes.
+    init?(among rows: [CollectiveRow]) {
+        let exact = rows.filter { $0.algorithm.codec == nil }
+        let plain = exact.isEmpty ? nil : exact[PlainExchange.indexOfFastest(exact.map(\.done.p50Seconds))]
+        let ranked = ([plain].compactMap(\.self) + rows.filter { $0.algorithm.codec != nil })
+            .sorted { $0.done.p50Seconds < $1.done.p50Seconds }
+        let allowed = ranked.filter { $0.entry != nil }
+        guard
+            let found = Recommendation(
+                among: allowed, excluded: ranked.filter { $0.isWithinErrorLimit == false }, seconds: \.done.p50Seconds,
+                error: \.rankedError)
+        else { return nil }
+        best = found.best
+        fasterExcluded = found.fasterExcluded
+        self.plain = plain
+        half = ranked.first { $0.algorithm.codec?.hasHalfFloats == true }
+        baseline = allowed.first { $0.algorithm.codec == nil || $0.sendsInputAsStored }
+
+        let others = allowed.filter { $0.algorithm != found.best.algorithm }
+        let doubtful = others.filter { $0.mayDisplace(found.best, fastest: allowed[0]) }
+        let tied = others.filter {
+            $0.done.p50Seconds <= Recommendation<CollectiveRow>.tie * allowed[0].done.p50Seconds
+        }
+        place = if !doubtful.isEmpty { .undecided } else if tied.isEmpty { .fastest } else { .equal }
+        rivals = doubtful.isEmpty ? tied : doubtful
+    }
+
+    var json: JSONObject {
+        [
+            "workers": best.workers, "bitsPerSecond": best.bitsPerSecond, "collective": best.algorithm,
+            "givenCodec": best.algorithm.codec?.description,
+            "algorithm": best.exchange?.algorithm ?? "gradient-aggregation",
+            "arguments": best.trainingOptions?.joined(separator: " "),
+            "seconds": best.done.p50Seconds, "uncompressedSeconds": plain?.done.p50Seconds,
+            "uncompressedCollective": plain?.algorithm, "halfSeconds": half?.done.p50Seconds,
+            "halfCollective": half?.algorithm, "standing": place,
+        ]
+    }
+}
+
+extension CollectiveRow {
+    /// The error by which ties are broken. No codec ranks before a lossless one.
+    fileprivate var rankedError: Double { algorithm.codec == nil ? -1 : codecError ?? .infinity }
+
+    /// Whether noise leaves open that this row should be the choice. A more accurate one only has to tie with the
+    /// fastest, and a less accurate one has to beat the choice by more than a tie.
+    fileprivate func mayDisplace(_ choice: CollectiveRow, fastest: CollectiveRow) -> Bool {
+        guard let own = timing, let chosen = choice.timing, let leader = fastest.timing, fastest.done.p50Seconds > 0
+        else { return false }
+        if rankedError < choice.rankedError { return own.ratio(over: leader).verdict() == .undecided }
+        let ratio = chosen.ratio(over: own)
+        return ratio.verdict() == .undecided && ratio.interval.upperBound > Recommendation<Self>.tie
+    }
+}

@@ -1,0 +1,68 @@
+import Collectives
+import Compression
+import Messaging
+import Platform
+import SwitchModel
+import Testing
+
+/// Plain AllReduces of 16-bit floats and of the factors of `low-rank`.
+struct SummedExchangeConcurrencyTests {
+    private static let routes = AllReduceAlgorithm.allCases.map(ExchangeRoute.summed) + [.hierarchical(name: "")]
+
+    private static func value(_ rank: Int, _ i: Int) -> Float { 1 + Float((rank + 3) * (i * i + 1) % 101) / 101 }
+
+    /// Each worker's sum of the results of `steps` averages on real threads.
+    private func results(
+        _ codec: String, by route: ExchangeRoute, workers: Int, length: Int, steps: UInt64 = 1,
+        value: @Sendable (Int, Int) -> Float = value
+    ) throws -> [[Float]] {
+        let groups = try Hierarchy(following: Placement.unpinned(workers: workers).workers, at: "")
+        let exchange = CompressedExchange(
+            try CodecConfiguration(parsing: codec), by: route, in: groups, hasFeedback: true)
+        let placement = Placement.unpinned(workers: route.ranks(workers: workers))
+        let fabric = try Fabric(count: placement.workers.count, clock: .native)
+        let all = try fabric.run(on: WorkerTeam(placement: placement)) { communicator in
+            let average = try CompressedAverage(
+                exchange, elements: length, rank: communicator.rank, workers: workers, seed: 1, codecTime: .none)
+            var sum = [Float](repeating: 0, count: length)
+            for step in 0..<steps {
+                var vector = (0..<length).map { value(communicator.rank, $0) }
+                try vector.withUnsafeMutableBufferPointer { try average.average($0, step: step, over: communicator) }
+                sum = zip(sum, vector).map(+)
+            }
+            return sum
+        }
+        return Array(all.prefix(workers))
+    }
+
+    @Test(arguments: routes, [("fp16", Float(0x1p-10)), ("bf16:rounding=stochastic", 0x1p-7)])
+    func `all workers get the same mean in 16 bits`(route: ExchangeRoute, format: (codec: String, gap: Float)) throws {
+        for (workers, length) in [(1, 5), (2, 0), (2, 4_500), (3, 2), (5, 6), (6, 100), (7, 1_000), (8, 8)] {
+            let found = try results(format.codec, by: route, workers: workers, length: length)
+            let errors = (0..<length).map { i in
+                abs(found[0][i] - (0..<workers).reduce(0) { $0 + Self.value($1, i) } / Float(workers))
+            }
+            #expect(found.allSatisfy { $0 == found[0] }, "N = \(workers)")
+            #expect(errors.max() ?? 0 <= format.gap * (1 + Float(workers) / 2), "N = \(workers)")
+        }
+    }
+
+    @Test(arguments: routes, [1, 3, 6]) func `low-rank gets the result of the ring`(route: ExchangeRoute, workers: Int)
+        throws
+    {
+        let expected = try results("low-rank:rank=2", by: .coded(.natural), workers: workers, length: 90, steps: 3)[0]
+        let found = try results("low-rank:rank=2", by: route, workers: workers, length: 90, steps: 3)
+        #expect(found.allSatisfy { $0 == found[0] } && zip(found[0], expected).allSatisfy { abs($0 - $1) < 1e-3 })
+    }
+
+    @Test func `error feedback sends what 16 bits have lost`() throws {
+        let found = try results("bf16", by: .summed(.tree), workers: 2, length: 1, steps: 8) { _, _ in 1 + 0x1p-10 }
+        #expect(found[0] == [8 + 0x1p-7])
+    }
+
+    @Test(arguments: [Float(7e4), 1e6]) func `a mean beyond float16 is an error`(value: Float) throws {
+        #expect(throws: CodecError.self) {
+            try results("fp16", by: .summed(.tree), workers: 2, length: 3) { _, _ in value }
+        }
+    }
+}
