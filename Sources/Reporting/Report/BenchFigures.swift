@@ -9,7 +9,8 @@ extension ReportFigures {
         // One figure has all bandwidths. The others show only the highest.
         let highest = all.compactMap(\.rows[0].bitsPerSecond).max()
         let hasSeveral = all.grouped(by: \.file).contains { Set($0.map(\.rows[0].bitsPerSecond)).count > 1 }
-        let sweeps = all.filter { !hasSeveral || $0.rows[0].bitsPerSecond ?? highest == highest }
+        var sweeps = all.filter { !hasSeveral || $0.rows[0].bitsPerSecond ?? highest == highest }
+        if highest != nil, !Self.hasCodecOnSeveralCollectives(all) { sweeps = sweeps.map(\.namedByCodec) }
         func rate(
             _ name: String, _ title: String, _ caption: String, ofCodecs: Bool,
             _ bytesPerSecond: (StoredRecord.BenchRow) -> Double?
@@ -50,7 +51,7 @@ extension ReportFigures {
             sweeps.contains { $0.rows[0].rho != nil } ? sweeps : [], \.secondsToTenth, limit: { _ in nil })
     }
 
-    /// The time of an exchange against the bandwidth, at the largest size and N. The contestants that win somewhere,
+    /// The time of an exchange against the bandwidth, at the largest size and N. The contestants that win or tie somewhere,
     /// and those that they are compared with, stand out.
     private static func byBandwidth(_ sweeps: [BenchSweep]) -> Figure {
         let all = sweeps.filter { $0.rows[0].bitsPerSecond != nil }
@@ -60,7 +61,7 @@ extension ReportFigures {
             .filter { $0.row.workers == workers && $0.row.bytes == bytes }
         let hasFiles = largest.grouped { "\($0.row.contestant) \($0.row.bitsPerSecond ?? 0)" }.contains { $0.count > 1 }
         let coded = largest.filter { $0.row.codec != nil }
-        let namesCollectives = Set(coded.map(\.row.contestant)).count > Set(coded.map(\.row.codec)).count
+        let namesCollectives = hasCodecOnSeveralCollectives(all)
         // Codecs are compared with the fastest plain exchange at each bandwidth.
         let plain = largest.filter { $0.row.codec == nil }.grouped { "\($0.file) \($0.row.bitsPerSecond ?? 0)" }
             .compactMap { $0.min { $0.row.time ?? .infinity < $1.row.time ?? .infinity } }
@@ -80,7 +81,7 @@ extension ReportFigures {
                 name(own[0]) + (isExcluded ? " (error too large)" : ""), points.sorted { $0.x < $1.x },
                 color: Figure.Curve.color(ofSeries: index))
             let isBaseline = first.codec.map { $0.hasPrefix("bf16") || $0.hasPrefix("fp16") } ?? !coded.isEmpty
-            curve.isMinor = isExcluded || !isBaseline && !own.contains { $0.row.relativeTime == 1 }
+            curve.isMinor = isExcluded || !isBaseline && !own.contains { $0.row.relativeTime ?? .infinity <= 1.05 }
             if isExcluded { curve.minorGroup = ("error too large", dash: 2) }
             return curve
         }
@@ -95,16 +96,27 @@ extension ReportFigures {
         return figure
     }
 
+    /// Whether a codec competes with itself. Otherwise it makes one curve, although its collective may depend on N and on
+    /// the bandwidth.
+    private static func hasCodecOnSeveralCollectives(_ sweeps: [BenchSweep]) -> Bool {
+        sweeps.map { $0.rows[0] }.filter { $0.codec != nil }
+            .grouped { "\($0.codec ?? "") \($0.workers ?? 0) \($0.bitsPerSecond ?? 0)" }
+            .contains { Set($0.map(\.algorithm)).count > 1 }
+    }
+
     /// The time against N, at the largest size that all sweeps have. Empty unless an operation has several N.
     private static func byWorkers(_ sweeps: [BenchSweep]) -> Figure {
         let timed = sweeps.filter { $0.rows[0].seconds != nil && $0.rows[0].workers != nil }
         let bytes = timed.compactMap(\.rows.last?.bytes).filter { $0 > 0 }.min() ?? 0
         // Records that differ only in N make one curve. Only the same contestant at the same N needs the file's name.
         let hasFiles = timed.grouped(by: \.name).contains { Set($0.map(\.file)).count > 1 }
+        let namesCollectives = hasCodecOnSeveralCollectives(timed)
+        let rates = timed.map { $0.rows[0].bitsPerSecond.map(Quantity.bitRate) }.distinct
         func name(_ sweep: BenchSweep) -> String {
             let row = sweep.rows[0]
             return [
-                row.algorithm, row.codec, row.distance, row.bitsPerSecond.map(Quantity.bitRate),
+                row.codec == nil || namesCollectives ? row.algorithm : nil, row.codec, row.distance,
+                rates.count > 1 ? row.bitsPerSecond.map(Quantity.bitRate) : nil,
                 hasFiles ? "(\(sweep.file))" : nil,
             ].compactMap(\.self).joined(separator: " ")
         }
@@ -121,7 +133,8 @@ extension ReportFigures {
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
         x.tics = counts.count <= 12 ? counts : []
         x.ticNames = x.tics.map { Quantity.plain($0) }
-        let size = Int(exactly: bytes).map { Quantity.bytes($0) } ?? "\(bytes) bytes"
+        var size = Int(exactly: bytes).map { Quantity.bytes($0) } ?? "\(bytes) bytes"
+        if rates.count == 1, let rate = rates[0] { size += " at \(rate)" }
         return Figure(
             "bench-workers", title: "Time against the number of workers",
             caption: "The median time of one operation on \(size).", x: x,
@@ -200,6 +213,12 @@ private struct BenchSweep {
             }
             return sweeps
         }
+    }
+
+    /// The sweep without the collective in its name, if it has a codec. The table of exchanges names it so, too.
+    var namedByCodec: BenchSweep {
+        guard rows[0].codec != nil, let collective = rows[0].algorithm else { return self }
+        return BenchSweep(name: String(name.trimmingPrefix(collective + " ")), file: file, rows: rows)
     }
 
     func points(_ value: (StoredRecord.BenchRow) -> Double?) -> [Figure.Point] {
