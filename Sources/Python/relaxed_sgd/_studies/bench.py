@@ -12,10 +12,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from .. import _library as c
 from .. import _randomness
-from .._arrays import Floats, as_floats
+from .._arrays import as_floats
 from .._job import Job
 from .._options import is_list, text_of
 from .._own.parts import Parts
@@ -26,6 +27,8 @@ if TYPE_CHECKING:
     import pandas
 
 _SUBJECTS = ("codecs", "collectives", "mailboxes")
+# The types of safetensors. NumPy has no bfloat16, so integers hold its bits.
+_TYPES = {"float32": "F32", "float16": "F16", "uint16": "BF16"}
 
 
 @dataclass(frozen=True, repr=False)
@@ -152,11 +155,20 @@ def _input(subject: str, arrays: Any, folder: Path) -> str:
         files = {f"worker{rank}": own for rank, own in enumerate(arrays)}
     paths = [folder / f"{name}.safetensors" for name in files]
     for path, own in zip(paths, files.values()):
-        _write(_named(own), path)
+        _write(_named(own, keeps_halves=subject == "collectives"), path)
     return ",".join(map(str, paths))
 
 
-def _named(arrays: Any) -> dict[str, Floats]:
+def _stored(array: Any, keyword: str, keeps_halves: bool) -> NDArray[Any]:
+    """The array as float32, or with `keeps_halves` in its own 16 bits if it has them."""
+    floats = as_floats(array, keyword)
+    kind = str(getattr(array, "dtype", "")).removeprefix("torch.")
+    if keeps_halves and kind == "bfloat16":
+        return np.asarray(floats.view(np.uint32) >> 16, np.uint16)
+    return floats.astype(np.float16) if keeps_halves and kind == "float16" else floats
+
+
+def _named(arrays: Any, keeps_halves: bool) -> dict[str, NDArray[Any]]:
     if isinstance(arrays, Mapping):
         pairs = list(arrays.items())
     elif is_list(arrays) and not hasattr(arrays, "shape"):
@@ -164,7 +176,7 @@ def _named(arrays: Any) -> dict[str, Floats]:
     else:
         pairs = [("array", arrays)]
     named = {
-        str(name): as_floats(array, f"arrays[{name!r}]")
+        str(name): _stored(array, f"arrays[{name!r}]", keeps_halves)
         for name, array in pairs
         if array is not None
     }
@@ -173,12 +185,13 @@ def _named(arrays: Any) -> dict[str, Floats]:
     return named
 
 
-def _write(arrays: dict[str, Floats], path: Path) -> None:
+def _write(arrays: dict[str, NDArray[Any]], path: Path) -> None:
     """Writes a safetensors file, because it keeps every name and the order."""
     header, end = {}, 0
     for name, array in arrays.items():
         offsets = [end, end := end + array.nbytes]
-        header[name] = {"dtype": "F32", "shape": array.shape, "data_offsets": offsets}
+        kind = _TYPES[array.dtype.name]
+        header[name] = {"dtype": kind, "shape": array.shape, "data_offsets": offsets}
     text = json.dumps(header).encode()
     text += b" " * (-len(text) % 8)
     with path.open("wb") as file:

@@ -112,6 +112,18 @@ def test_each_worker_may_have_its_own_gradient():
     assert "same gradient" in equal.record["notes"][0]["text"]
 
 
+@pytest.mark.parametrize(
+    ("kind", "codec"), [(torch.float16, "fp16"), (torch.bfloat16, "bf16")]
+)
+def test_a_gradient_keeps_its_16_bits(kind, codec):
+    gradient = torch.tensor([4, 3, 8, 6], dtype=kind)
+    options = {"codec": "top-k:k=1", "clock": "virtual", "codec_time": "1ms"}
+    rows = rs.bench("collectives", gradient, workers=2, **options).record["rows"]
+    assert rows[-2]["codec"].startswith(codec)
+    assert rows[-2]["arguments"].endswith("--codec-time none")
+    assert rows[-1]["resultRelativeSquaredError"] == pytest.approx(0.36)
+
+
 def test_gradients_lead_to_a_choice_for_each_bandwidth():
     torch.manual_seed(1)
     net = torch.nn.Linear(64, 32)
