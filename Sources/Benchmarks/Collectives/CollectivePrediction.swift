@@ -54,7 +54,7 @@ extension CollectiveSweep {
             factors[rank] * computeSeconds
         }
         // Measured times are priced in every round, and vary by more than a longer simulation would gain.
-        let mostOperations = codecTime == .measured ? 20_000 : 500_000
+        let mostOperations = codecTime == .measured ? 20_000 : 1_200_000
         let iterations = min(32, mostOperations / programs.operationCount)
         let pace = programs.steady(over: cost, iterations: iterations, areAlike: straggler == .none)
         return Array(repeating: pace.seconds, count: steps.count)

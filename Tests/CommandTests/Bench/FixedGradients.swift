@@ -47,7 +47,8 @@ struct FixedGradients: MinibatchProblem {
         }
     }
 
-    /// Trains with these options of `relaxed train`, and returns the mean time of a step.
+    /// Trains with these options of `relaxed train`, and returns the mean time of a step in the second half. The first
+    /// steps can be faster, because no messages queue between racks yet.
     func secondsPerStep(_ arguments: String, workers: Int, steps: Int) throws -> Double {
         let words = ["train", "--clock", "virtual"] + arguments.split(separator: " ").map(String.init)
         guard let given = (try Relaxed.command(words) as? TrainCommand)?.given else { return .nan }
@@ -56,6 +57,7 @@ struct FixedGradients: MinibatchProblem {
         options.clock = try given.clockOptions(workers: workers, computing: nil, seed: 1)
         options.epochs = 1
         options.batchSize = 1
+        options.evaluationsPerEpoch = 2
         options.order = .sequential
         options.partitioning = .consecutive
         options.stepSize = StepSize(1e-3)
@@ -63,8 +65,10 @@ struct FixedGradients: MinibatchProblem {
         problem.steps = steps
         problem.rowCount = workers * steps
         let team = try WorkerTeam(placement: .unpinned(workers: 1))
-        return try TrainingRun(problem: problem, workers: workers, team: team, options: options).run().record.seconds
-            / Double(steps)
+        let run = try TrainingRun(problem: problem, workers: workers, team: team, options: options).run()
+        let middle = run.record.points[1]
+        let end = run.record.points[2]
+        return (end.seconds - middle.seconds) / Double(end.updates - middle.updates)
     }
 
     private var size: ModelSize { ModelSize(parameters: parameterCount, rows: rowCount) }

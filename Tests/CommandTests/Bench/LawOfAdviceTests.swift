@@ -52,7 +52,7 @@ import Testing
         // Error feedback changes how many elements pass a threshold. A note says that the time is for the first messages.
         if arguments.contains("threshold") { arguments.replace("ec-sgd", with: "csgd --allow-bias") }
         let found = try problem.secondsPerStep(
-            "\(options(of: cluster)) \(arguments)", workers: cluster.workers, steps: cluster.workers < 64 ? 32 : 8)
+            "\(options(of: cluster)) \(arguments)", workers: cluster.workers, steps: cluster.workers < 64 ? 32 : 16)
         #expect(abs(found / seconds - 1) <= 0.05, "\(arguments): \(found) s, promised \(seconds) s")
     }
 
