@@ -28,6 +28,9 @@ package struct ModelTrailer: Sendable, Equatable {
     /// How the rows were made from a table; nil for other data.
     package var table: TableEncoding?
 
+    /// The classes for which the labels 0, 1, … stand; nil if the labels stand for themselves.
+    package var classNames: [String]? { table?.classNames ?? details.reading?.classes?.names }
+
     static let zeroBasedLine = "# features count from 0"
     static let detailsPrefix = "# preparation "
     static let tablePrefix = "# table "

@@ -51,6 +51,16 @@ public enum SavedModel: Sendable {
         }
     }
 
+    /// The number of features that the model reads; 0 for ratings.
+    package var featureCount: Int {
+        switch self {
+        case .linear(let model): model.weights.count
+        case .softmax(let model): model.features
+        case .dense(let model): model.network.inputs
+        case .ratings: 0
+        }
+    }
+
     /// How the model's training data were read, as far as its file says.
     package var reading: ReadingRules {
         switch self {

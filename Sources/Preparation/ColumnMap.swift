@@ -33,22 +33,34 @@ package enum ColumnMap: Codable, Sendable {
         }
     }
 
-    /// Whether a file in this format can be read with these features. Sparse tables and arrays also accept LIBSVM text,
-    /// because `data convert` writes them in that format.
-    func accepts(_ format: DataFormat) -> Bool {
-        switch self {
-        case .features: format == .libsvm
-        case .denseFeatures: format != .ratings
-        case .dense: format.isDense
+    /// Whether the data can be read with these features. Sparse tables and arrays also accept LIBSVM text, because
+    /// `data convert` writes them in that format.
+    func accepts(_ input: DataInput) -> Bool {
+        let format = input.format
+        return switch self {
+        case .features: format == .libsvm || input.isArray
+        case .denseFeatures, .sparseArray: format != .ratings
+        case .dense: format.isDense || input.isArray
         case .sparseTable: format == .csv || format == .libsvm
-        case .sparseArray: format != .ratings && format != .csv
+        }
+    }
+
+    /// The map with which a model of `count` features predicts `input`. A model of plain numbers also takes the other
+    /// kind of text, column by column.
+    package func predicting(_ input: DataInput, count: Int) -> ColumnMap {
+        switch (self, input.format) {
+        case (.features, .csv): return .sparseArray(count: count)
+        case (.dense(let columns, _, _), .libsvm) where !input.isArray:
+            let areNumbers = (columns ?? []).allSatisfy { $0.kind == .numeric || $0.kind == .pixel }
+            return areNumbers ? .denseFeatures(fromZero: false, count: count) : self
+        default: return self
         }
     }
 
     /// The kind of data, for errors.
     var source: String {
         switch self {
-        case .features: "sparse rows (libsvm)"
+        case .features: "sparse rows"
         case .denseFeatures, .dense: "dense rows"
         case .sparseTable: "a table"
         case .sparseArray: "an array"

@@ -107,7 +107,8 @@ public struct DataPlan: Sendable {
         let path = if let path { ofThisProcess(path) } else { try BundledData.flightsLateTrain() }
         let input = try openUnchecked(path, as: kind ?? (factors == nil ? nil : .ratings), after: earlier)
         // The labels of a sparse matrix are in a separate file, which these settings name.
-        try check(input.format, of: input.path, except: input.isSparseMatrix ? [.label, .testLabel] : [])
+        let needsLabels = input.isSparseMatrix && input.declaredLabels == nil
+        try check(input.format, of: input.path, array: input.kindOfArray, except: needsLabels ? [.label, .testLabel] : [])
         return input
     }
 
@@ -122,13 +123,17 @@ public struct DataPlan: Sendable {
     }
 
     /// Throws if the plan has a setting that does not apply to `format` and is not in `allowed`. `name` is the file's
-    /// name.
-    func check(_ format: DataFormat, of name: String, except allowed: [Setting] = []) throws(InputError) {
+    /// name, and `kind` its `kindOfArray`.
+    func check(_ format: DataFormat, of name: String, array kind: String? = nil, except allowed: [Setting] = []) throws(InputError) {
         let dense = DataFormat.allCases.filter(\.isDense)
         let rows: [DataFormat] = [.libsvm] + dense
         let tables: [DataFormat] = [.csv, .ratings]
         func limit(_ setting: Setting, _ isSet: Bool, to formats: [DataFormat]) throws(InputError) {
             if !isSet || formats.contains(format) || allowed.contains(setting) { return }
+            if let kind {
+                let use = formats.contains(.csv) ? "is for tables" : "does not apply"
+                throw InputError(at: setting, "\(use); \(name) is \(kind)")
+            }
             throw InputError(
                 at: setting, "is for \(formats.map(\.rawValue).joined(separator: ", ")); \(name) is \(format.rawValue)")
         }

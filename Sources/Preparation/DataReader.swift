@@ -22,10 +22,16 @@ package final class DataReader {
         package var rows: StoredRows
         /// How columns became features. Pass it to `read` to give another file the same features.
         package var columns: ColumnMap
-        package let hasLabels: Bool
+        package var hasLabels: Bool
         var groups: RowGroups?
         /// Nil unless the file is a table.
         var spelling: TableSpelling?
+        /// The classes that the labels of sparse rows stand for; nil if they stand for themselves.
+        var classes: ClassNames?
+        /// Whether the labels of sparse rows are known to be classes, whatever their values.
+        var declaresClasses = false
+        /// The number of columns of a dense array that is read as numbered features.
+        var arrayWidth: Int?
     }
 
     package let plan: DataPlan
@@ -46,10 +52,15 @@ package final class DataReader {
 
     /// Adds the plan's options and the spelling of a training file to the `earlier` rules, and returns the result. It
     /// applies to all later files, and is saved with the model.
-    func remember(_ input: DataInput, _ spelling: TableSpelling?) -> ReadingRules {
+    func remember(_ input: DataInput, _ spelling: TableSpelling?, classes: ClassNames? = nil) -> ReadingRules {
         func joined(_ old: [String]?, _ new: [String]?) -> [String]? { new.map { ((old ?? []) + $0).distinct } ?? old }
         var rules = earlier ?? ReadingRules()
         rules.addFormat(of: input)
+        var spelling = spelling
+        let labels = spelling?.labels.take() ?? input.declaredLabels
+        rules.labels = rules.labels ?? labels
+        rules.labels?.classes = nil
+        rules.classes = classes
         rules.missing = joined(rules.missing, plan.missing)
         rules.ignored = joined(rules.ignored, plan.ignored)
         rules.categories = joined(rules.categories, plan.categories)
@@ -72,13 +83,14 @@ package final class DataReader {
     package func read(
         _ input: DataInput, like known: ColumnMap?, for purpose: Purpose, continuing start: StartingModel? = nil
     ) throws -> File {
-        if let known, !known.accepts(input.format) {
+        if let known, !known.accepts(input) {
             throw InputError(
-                at: input.path, found: "data in the format \(input.format.rawValue)",
+                at: input.path, found: input.kindOfArray ?? "data in the format \(input.format.rawValue)",
                 expected: "\(known.source), like the training data")
         }
-        let file =
+        var file =
             try input.format.isDense ? columns(of: input, known, purpose, start) : features(of: input, known, purpose)
+        try store(&file, of: input, like: known, for: purpose)
         if file.hasLabels || purpose == .inspecting || purpose == .predicting { return file }
         let setting: Setting = purpose == .testing ? .testLabel : .label
         throw InputError(
@@ -97,6 +109,7 @@ package final class DataReader {
     }
 
     private func label(of input: DataInput, for purpose: Purpose) -> String? {
+        if purpose == .testing && input.declaredLabels != nil { return nil }
         let own = plan.label.map(plan.ofThisProcess)
         guard purpose == .testing else { return own }
         // The name of a label column or array also applies to the test file. A separate file of labels covers only the
@@ -115,14 +128,14 @@ package final class DataReader {
         let loaded = try Stage.reading.time { try file.load(team: team, from: input) }
         notes += [loaded.cacheFailure.map { "\($0); the parsed rows are not cached" }, input.sharedIndexNote]
             .compactMap(\.self)
-        if purpose == .training || purpose == .testing { notes += loaded.notes }
+        if purpose == .training || purpose == .testing, input.declaredLabels == nil { notes += loaded.notes }
         return loaded
     }
 
     private func features(of input: DataInput, _ known: ColumnMap?, _ purpose: Purpose) throws -> File {
         let loaded = purpose == .testing ? openedTest.take()?.sparseRows : nil
         let rows = try loaded ?? sparseFile(input, fromZero: known?.countsFromZero ?? false, for: purpose).dataset
-        let hasLabels = !input.isSparseMatrix || label(of: input, for: purpose) != nil
+        let hasLabels = !input.isSparseMatrix || input.declaredLabels != nil || label(of: input, for: purpose) != nil
         if let known, rows.countsFromZero, known.countsFromZero != true, !plan.countsFromZero,
             purpose == .inspecting || purpose == .predicting
         {
@@ -148,6 +161,10 @@ package final class DataReader {
             columns = .denseFeatures(fromZero: fromZero, count: dense.columnCount)
             return File(rows: .dense(dense), columns: columns, hasLabels: hasLabels)
         case .sparseTable(let encoding):
+            // A program's matrix with the table's own columns has not been converted, so it lacks their scales.
+            if input.declaredLabels != nil, rows.featureCount == encoding.columns.count {
+                throw InputError(at: input.path, found: "a sparse matrix", expected: "a table, like the training data")
+            }
             guard rows.featureCount <= encoding.featureCount else {
                 throw InputError(
                     at: input.path, found: "\(rows.featureCount) features",
@@ -224,6 +241,7 @@ package final class DataReader {
         reader.scaling = plan.scaling ?? (plan.defaults.isAtMost(.v03) ? .logarithmic : nil)
         reader.positive = plan.positive
         reader.joinsSpellings = !plan.defaults.isAtMost(.v03)
+        reader.composesAccents = !plan.defaults.isAtMost(.v07)
         reader.hasClasses = plan.positive != nil ? true : plan.loss.map { $0 != .squared }
         reader.needsSparseRows = plan.loss == .hinge
         reader.needsLabels = purpose == .training
@@ -243,20 +261,10 @@ package final class DataReader {
         case .dense(let loaded):
             let rows = loaded.dataset
             add(loaded.notes, on: rows.name)
-            var file = File(
+            return File(
                 rows: .dense(rows),
                 columns: .dense(columns: rows.columns, inFile: rows.fileColumns, label: rows.labelName),
                 hasLabels: rows.labelName != nil, groups: rows.groups, spelling: loaded.spelling)
-            // The hinge loss is implemented only for sparse rows, so it needs the array converted.
-            let usual: ColumnMap? = plan.loss == .hinge ? .sparseArray(count: rows.columnCount) : nil
-            guard case .sparseArray(let count) = known ?? usual else { return file }
-            guard count == rows.columnCount else {
-                throw InputError(
-                    at: rows.name, found: "\(rows.columnCount) columns", expected: "\(count), as in the training data")
-            }
-            file.rows = .sparse(try rows.asSparse())
-            file.columns = .sparseArray(count: count)
-            return file
         }
     }
 

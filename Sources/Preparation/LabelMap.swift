@@ -43,7 +43,7 @@ extension LabelMap {
     /// labels.
     package init(fitting file: DataReader.File, loss wanted: ModelLoss?, positive: [String]?) throws(InputError) {
         self.init(loss: wanted ?? (positive == nil ? Self.usualLoss(for: file) : .logistic))
-        let texts = file.rows.dense?.classNames ?? file.columns.encoding?.classNames
+        let texts = file.rows.dense?.classNames ?? file.classes?.names
         if loss == .squared {
             guard let text = texts?.first else { return }
             throw InputError(
@@ -63,7 +63,7 @@ extension LabelMap {
         case .sparse(let rows) where loss == .softmax: classes = try rows.distinctClasses().map(\.text)
         case .sparse(let rows):
             try requireTwo(texts ?? [], in: rows.name)
-            let rule = try Self.rule(positive, file.columns.encoding) ?? Self.usualRule(for: rows)
+            let rule = try Self.rule(positive, file.classes) ?? Self.usualRule(for: rows)
             let labels = try rows.binaryClasses(rule).modelLabels
             classes = [labels.negative.text, labels.positive.text]
             if case .labels(let own) = rule {
@@ -82,12 +82,12 @@ extension LabelMap {
         throw InputError(at: .positive, "needs a binary model; this one has \(classes.count) classes")
     }
 
-    /// The rule that selects the positive class of sparse rows. If the rows come from a table, its string labels have
-    /// been replaced by class numbers.
-    package static func rule(_ positive: [String]?, _ table: TableEncoding?) throws(InputError) -> PositiveRule? {
+    /// The rule that selects the positive class of sparse rows. If they have named `classes`, their labels are the
+    /// numbers of these.
+    package static func rule(_ positive: [String]?, _ classes: ClassNames?) throws(InputError) -> PositiveRule? {
         guard let positive else { return nil }
-        guard let names = table?.classNames else { return try PositiveRule(parsing: positive.joined(separator: ",")) }
-        let places = table?.positive == positive ? [1] : names.places(ofLabels: positive)
+        guard let names = classes?.names else { return try PositiveRule(parsing: positive.joined(separator: ",")) }
+        let places = classes?.positive == positive ? [1] : names.places(ofLabels: positive)
         guard places.count == 1, let place = places[0] else {
             throw InputError(
                 at: "\(Setting.positive)", unknown: positive.joined(separator: ","), expected: names, as: "a label: ")
@@ -106,6 +106,7 @@ extension LabelMap {
         guard let rows = file.rows.sparse else { return file.rows.dense?.hasClassLabels == true ? .softmax : .squared }
         let labels = rows.labelSummary()
         guard case .distinct(let counts) = labels, !labels.isOneMeasurement else { return .squared }
+        if file.declaresClasses { return counts.count <= 2 ? .logistic : .softmax }
         guard let table = file.columns.encoding else {
             // A few whole numbers that rarely repeat could be classes or quantities. Choose the logistic loss on
             // purpose: it fails with an error that lists the labels, so that the user decides.

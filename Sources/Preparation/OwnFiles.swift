@@ -81,7 +81,7 @@ struct OwnFiles {
         if all.contains(where: \.isEmpty) { return nil }
         let rows = Set(all.joined()).map { (label: Float($0), features: [(UInt32, Float)]()) }
         let union = try SparseDataset(name: reader.plan.path ?? "", rows: rows + rows)
-        return DataReader.File(rows: .sparse(union), columns: file.columns, hasLabels: true)
+        return DataReader.File(rows: .sparse(union), columns: file.columns, hasLabels: true, classes: file.classes)
     }
 
     /// The history of a new model that is trained on the `rows` of all processes.

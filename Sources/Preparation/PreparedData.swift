@@ -23,6 +23,7 @@ public struct PreparedData {
     /// Notes for the user about the data, one sentence each.
     public let notes: [String]
     package let format: DataFormat?
+    private let kindOfArray: String?
     package let groups: RowGroups?
     package let continuation: Continuation?
     package let readSeconds: Double
@@ -51,7 +52,7 @@ public struct PreparedData {
         let known = start?.preparation
         let files = OwnFiles(reader)
         var file = try files.read(input, continuing: start)
-        var reading = reader.remember(input, file.spelling)
+        var reading = reader.remember(input, file.spelling, classes: file.columns.encoding == nil ? file.classes : nil)
         try start?.giveFeatures(to: &file, of: input, reader)
         let union = try files.allLabels(of: file)
         let labels = try files.agreed {
@@ -117,6 +118,7 @@ public struct PreparedData {
         problem = try Self.problem(self.train, self.test, preparation, plan, like: start)
         notes = try files.notes()
         format = input.format
+        kindOfArray = input.kindOfArray
         groups = file.groups
         readSeconds = Double(monotonicNanoseconds() - begin) / 1e9
     }
@@ -129,9 +131,12 @@ public struct PreparedData {
         guard let path = try reader.plan.testPath() else { return nil }
         guard case .features = train.columns, let rows = train.rows.sparse else {
             let input = try reader.openedTest?.input ?? reader.plan.openUnchecked(path, after: reader.earlier)
-            return try reader.read(input, like: train.columns, for: .testing).rows
+            let test = try reader.read(input, like: train.columns, for: .testing)
+            if let rows = train.rows.dense { try reader.checkWidth(of: test, features: rows.columnCount) }
+            return test.rows
         }
         let test = try reader.read(DataInput(path, format: .libsvm), like: train.columns, for: .testing)
+        try reader.checkWidth(of: test, features: rows.featureCount)
         if isNumbered { try test.rows.sparse?.requireNumbering(of: rows) } else { train.columns = test.columns }
         return test.rows
     }
@@ -176,7 +181,7 @@ public struct PreparedData {
     }
 
     package func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {
-        if let format { try plan.check(format, of: train.name, except: [.label, .testLabel]) }
+        if let format { try plan.check(format, of: train.name, array: kindOfArray, except: [.label, .testLabel]) }
         var rows = self
         rows.problem = try Self.problem(train, test, preparation, plan, like: start)
         return rows

@@ -46,7 +46,10 @@ package struct StartingModel {
 
     /// Throws if the model is for another kind of data than `input`.
     package func check(_ input: DataInput) throws(InputError) {
-        guard preparation?.columns.accepts(input.format) ?? (input.format == .ratings) else {
+        guard preparation?.columns.accepts(input) ?? (input.format == .ratings) else {
+            if let kind = input.kindOfArray {
+                throw InputError(at: input.path, found: kind, expected: "a table, like the data of the model \(path)")
+            }
             let own =
                 if ratings != nil { "ratings" } else if sparseWeights == nil { "dense rows" } else { "sparse rows" }
             let wanted =
@@ -221,7 +224,8 @@ package struct StartingModel {
                 "the model keeps its own scales, and its file is too old to compare them with \(Setting.standardise)")
         }
         if case .features(let fromZero) = columns {
-            if !input.isSparseMatrix { try checkNumbering(of: rows, fromZero: fromZero, count: count, reader) }
+            try reader.checkWidth(of: file, features: max(count, rows.featureCount))
+            if !input.isArray { try checkNumbering(of: rows, fromZero: fromZero, count: count, reader) }
             // Reject a file that lacks a feature which was always far from 0 in the model's data. Reading it as 0 would
             // cause a large error in every row, and training would then erase the feature's weight.
             if let absent = try preparation?.scales.features?.neededFeature(absentFrom: rows) {

@@ -60,7 +60,7 @@ struct DataInfoCommand: VerbCommand {
                 }
                 info = try DataInfo(
                     table.loaded(textBytes: bytes, seconds: seconds), name: input.path,
-                    positive: LabelMap.rule(plan.positive, table.encoding),
+                    positive: LabelMap.rule(plan.positive, table.encoding.classes),
                     workers: workers, top: top)
             }
         } else {

@@ -13,16 +13,18 @@ extension PredictCommand {
     /// model if float precision allows it.
     func predict(_ input: DataInput, by model: SavedModel, _ reader: DataReader) throws -> Prediction {
         guard let preparation = DataPreparation(of: model) else { preconditionFailure("a model of ratings") }
+        let columns = preparation.columns.predicting(input, count: model.featureCount)
         // No row may be skipped when predictions are written, because line k must belong to row k of the file.
-        let file = try reader.read(input, like: preparation.columns, for: given.out == nil ? .inspecting : .predicting)
+        let file = try reader.read(input, like: columns, for: given.out == nil ? .inspecting : .predicting)
+        try reader.checkWidth(of: file, features: model.featureCount)
         for note in reader.notes + [file.rows.dense?.missingNote].compactMap(\.self) { given.note(note) }
-        if file.rows.sparse?.countsFromZero == true {
+        if file.rows.sparse?.countsFromZero == true, !input.isArray {
             let remark =
                 preparation.columns.countsFromZero == true ? "as in training" : "and are moved up by one for the model"
             given.note("\(file.rows.name): features count from 0, \(remark)")
         }
         var found = try score(file, by: model, preparation, reader)
-        if given.out != nil, let labelled = reader.labelledRows(of: file, in: input, like: preparation.columns) {
+        if given.out != nil, let labelled = reader.labelledRows(of: file, in: input, like: columns) {
             found.takeScores(of: try score(labelled, by: model, preparation, reader))
         }
         return found
@@ -76,8 +78,8 @@ extension PredictCommand {
     }
 
     /// The labels as they are written to `--out`. These are class names if the training labels were strings.
-    private func names(of labels: [Label], _ encoding: TableEncoding?) -> [String] {
-        let names = encoding?.classNames ?? []
+    private func names(of labels: [Label], _ trailer: ModelTrailer) -> [String] {
+        let names = trailer.classNames ?? []
         return labels.map { label in
             Int(label.text).flatMap { names.indices.contains($0) ? field(names[$0].printable) : nil } ?? label.text
         }
@@ -89,13 +91,13 @@ extension PredictCommand {
         let objective = LinearObjective(loss: model.loss, intercept: model.intercept != nil)
         let evaluator = try LinearEvaluator(data: rows, objective: objective, features: model.weights.count)
         let evaluation = evaluator.evaluate(try SharedParameters(model), team: team, withAUC: hasTargets)
-        let names = names(of: [model.negativeLabel, model.positiveLabel], model.trailer.table)
+        let names = names(of: [model.negativeLabel, model.positiveLabel], model.trailer)
         return Prediction(
             rows: rows.rowCount, lossName: "\(model.loss.rawValue) loss", evaluation: hasTargets ? evaluation : nil,
             // The loss is half the squared error.
             meanSquaredError: hasTargets && model.loss == .squared ? 2 * evaluation.loss : nil,
             positiveClass: model.loss.isClassification
-                ? model.trailer.table?.classNames?.enumerated().first { "\($0.0)" == model.positiveLabel.text }?.1
+                ? model.trailer.classNames?.enumerated().first { "\($0.0)" == model.positiveLabel.text }?.1
                     ?? model.positiveLabel.text : nil,
             lines: given.out == nil ? nil : form.lines(evaluator.predictions, of: model, names: names))
     }
@@ -113,9 +115,9 @@ extension PredictCommand {
         if !isJoint { evaluation?.loss = hasProbabilities ? scores.logLoss(of: rows) : .nan }
         return Prediction(
             rows: rows.rowCount, lossName: hasProbabilities ? "log-loss" : nil, evaluation: evaluation,
-            classes: model.trailer.table?.classNames ?? model.labels.map(\.text),
+            classes: model.trailer.classNames ?? model.labels.map(\.text),
             lines: given.out == nil
-                ? nil : scores.lines(form, names: names(of: model.labels, model.trailer.table), separator: separator))
+                ? nil : scores.lines(form, names: names(of: model.labels, model.trailer), separator: separator))
     }
 
     private func score(_ raw: DenseDataset, _ hasTargets: Bool, by model: DenseModel, _ team: WorkerTeam) throws
@@ -136,10 +138,10 @@ extension PredictCommand {
         let network = try SparseNetwork(model.network)
         let parameters = network.parameters(fromDense: model.parameters)
         let evaluator = try SparseNetworkEvaluator(network, on: rows, team: team)
-        // The classes of a table are saved as their numbers.
-        let ofTable = model.trailer?.table?.classNames ?? []
+        // Named classes are saved as their numbers.
+        let named = model.trailer?.classNames ?? []
         let classes = model.classNames.map { name in
-            Int(name).flatMap { ofTable.indices.contains($0) ? ofTable[$0] : nil } ?? name
+            Int(name).flatMap { named.indices.contains($0) ? named[$0] : nil } ?? name
         }
         return prediction(
             rows: rows.rowCount, by: model, classes: classes,

@@ -1,17 +1,45 @@
 // Matches categories and classes despite the different spellings that other programs give them.
 
 /// Looks up the index of a string in a list, ignoring differences of spelling. No-break spaces count as spaces, and
-/// `true` and `false` may have any case.
+/// `true` and `false` may have any case. In a list of truth values, they also match 1 and 0.
 package struct Spellings {
     private var places: [String: Int] = [:]
+    /// The indices of false and true, by 0 and 1. Empty if the list has other strings.
+    private var truths: [Int: Int] = [:]
 
     /// An exact match takes priority, so a model that distinguishes two spellings keeps doing so.
     init(_ texts: [String]) {
         for (place, text) in texts.enumerated().reversed() { places[Self.key(text)] = place }
         for (place, text) in texts.enumerated().reversed() { places[text] = place }
+        guard Self.areTruthValues(texts) else { return }
+        for (place, value) in texts.compactMap(Self.truthValue).enumerated().reversed() { truths[value] = place }
     }
 
-    subscript(text: String) -> Int? { places[text] ?? places[Self.key(text)] }
+    subscript(text: String) -> Int? {
+        places[text] ?? places[Self.key(text)] ?? Self.truthValue(text).flatMap { truths[$0] }
+    }
+
+    /// 1 for a spelling of true, 0 for one of false, and nil for any other string.
+    static func truthValue(_ text: String) -> Int? {
+        switch key(text) {
+        case "true", "1", "1.0", "1,0": 1
+        case "false", "0", "0.0", "0,0": 0
+        default: nil
+        }
+    }
+
+    static func areTruthValues(_ texts: some Collection<String>) -> Bool {
+        !texts.isEmpty && texts.allSatisfy { truthValue($0) != nil }
+    }
+
+    /// The string in Unicode's composed form (NFC), in which a letter and its accent are one character. Swift compares
+    /// strings in that form, but hashes and tables of bytes do not.
+    static func composed(_ text: String) -> String { String(decoding: text._nfcCodeUnits, as: UTF8.self) }
+
+    /// Whether `composed` changes the bytes. It changes no character below U+0300, whose first byte is 0xCC.
+    static func isDecomposed(_ bytes: some Collection<UInt8>) -> Bool {
+        bytes.contains { $0 >= 0xCC } && !composed(String(decoding: bytes, as: UTF8.self)).utf8.elementsEqual(bytes)
+    }
 
     /// Removes the strings that are only another spelling of an earlier one.
     static func distinct(_ texts: [String]) -> [String] {

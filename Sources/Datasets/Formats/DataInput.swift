@@ -18,8 +18,10 @@ public final class DataInput {
     /// The zip file, if the data are the arrays in it.
     let zip: ZipFile?
     /// Whether the data are the arrays of a sparse matrix. The rows are then like those of LIBSVM text, with labels in
-    /// a file of their own.
+    /// a file of their own unless the matrix has `declaredLabels`.
     public let isSparseMatrix: Bool
+    /// Nil unless a program has passed an array or a matrix with its labels.
+    package let declaredLabels: DeclaredLabels?
     /// Whether a table keeps its text, so that it can be read again, even from a pipe.
     package var keepsText = false
     private var keptText: WholeText?
@@ -62,6 +64,8 @@ public final class DataInput {
             }
         }
         self.zip = zip
+        let declaredLabels = try zip.flatMap(DeclaredLabels.read)
+        self.declaredLabels = declaredLabels
         self.isSparseMatrix = isSparseMatrix
         if let text = try UTF16Decoder(head, head: head.head, name: file.name) {
             head = try HeadDecoder(text, byteCount: Self.headBytes)
@@ -77,7 +81,10 @@ public final class DataInput {
             throw InputError(
                 at: file.name, found: other, expected: "CSV, LIBSVM or NumPy data; \(ForeignFormat.remedy(for: other))")
         }
-        if isSparseMatrix || format != nil && earlier == nil {
+        if declaredLabels != nil {
+            recognisedFormat = isSparseMatrix ? .libsvm : .npz
+            self.format = recognisedFormat
+        } else if isSparseMatrix || format != nil && earlier == nil {
             let known = format ?? .libsvm
             recognisedFormat = known
             self.format = known
@@ -106,6 +113,15 @@ public final class DataInput {
 
     /// The path, or `standard input`, for messages.
     var name: String { file.name }
+
+    /// Whether the data are an array or a sparse matrix, whose columns have a position and no other meaning.
+    package var isArray: Bool { isSparseMatrix || format.isDense && format != .csv }
+
+    /// What an array is called in messages; nil for text. A program that passes an array knows of no file or format.
+    package var kindOfArray: String? {
+        guard isArray else { return nil }
+        return isSparseMatrix ? "a sparse matrix" : "an array"
+    }
 
     /// The whole text at once.
     func wholeText() throws(InputError) -> WholeText {

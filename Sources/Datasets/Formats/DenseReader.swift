@@ -234,7 +234,7 @@ public struct DenseReader: Sendable {
         return (named, textBytes, [], spelling)
     }
 
-    private static func array(
+    static func array(
         _ name: String, _ format: DataFormat, _ bytes: ByteReader, asLabels: Bool = false
     ) throws(InputError) -> NumberArray {
         if format == .idx {

@@ -22,6 +22,10 @@ package struct ReadingRules: Codable, Sendable, Equatable {
     package var array, labelArray: String?
     /// The scaling of sparse rows; nil for LIBSVM rows that were not scaled.
     package var scaling: ColumnScaling?
+    /// The type of the labels, if a program has declared it.
+    package var labels: DeclaredLabels?
+    /// The names of the classes of sparse rows that came from an array or a matrix.
+    package var classes: ClassNames?
 
     package init(format: DataFormat? = nil) { self.format = format?.rawValue }
 
@@ -41,7 +45,7 @@ package struct ReadingRules: Codable, Sendable, Equatable {
     }
 
     /// Whether rules that were read from a file are consistent.
-    package var isValid: Bool { table?.isValid ?? true }
+    package var isValid: Bool { table?.isValid != false && classes?.isValid != false }
 
     /// Records the format of a training file, unless an earlier one had another format.
     package mutating func addFormat(of input: DataInput) {

@@ -18,7 +18,7 @@ extension SparseDataset {
     /// Throws unless there is also room for `testRows` rows that will be converted next, and for standardising both.
     package func asDense(columns: Int?, hasLabels: Bool, testRows: Int = 0) throws(InputError) -> DenseDataset {
         let width = columns ?? featureCount
-        guard (1...Self.mostColumns).contains(width) else {
+        guard width > 0, columns != nil || canBeDense else {
             throw InputError(
                 at: name, found: "\(width) features", expected: "1 to \(Self.mostColumns) for a network")
         }
@@ -52,15 +52,16 @@ extension SparseDataset {
 }
 
 extension DenseDataset {
-    /// The same numbers as sparse rows. Throws if one is missing.
-    ///
-    /// - Precondition: the rows are from an array, so they have no categories.
+    /// The same numbers as sparse rows. Throws if one is missing, or if a column has categories.
     package func asSparse() throws(InputError) -> SparseDataset {
         defer { withExtendedLifetime(self) {} }
+        for case .indicator(let column, _) in columns.map(\.kind) {
+            throw InputError(at: name, found: "strings in column \"\(column)\"", expected: "numbers, as in training")
+        }
         let source = unsafe values.numbers
         let width = columnCount
         if let place = Blocks.firstIndex(of: values.count, where: { unsafe source[$0].isNaN }) {
-            throw InputError(at: name, found: "NaN in row \(place / width + 1)", expected: "numbers for the hinge loss")
+            throw InputError(at: name, found: "NaN in row \(place / width + 1)", expected: "numbers, because this model cannot fill gaps")
         }
         let length = Blocks.length(forRowsOf: width)
         let starts = Blocks.starts(of: rowCount, length: length) { rows in

@@ -30,6 +30,8 @@ package struct TableReader {
     /// Whether `1005` and `1005.0` are one category. With hashing, this also applies to `TRUE` and `True`. It is set to
     /// false only to resume a sweep that an earlier version began.
     package var joinsSpellings = true
+    /// Whether both ways to encode an accent give one category of sparse rows. It is false only for such a sweep, too.
+    package var composesAccents = true
     /// Whether to widen the scales of `Form.like` for columns whose values are out of range.
     package var widensScales = false
     /// Whether the model has an intercept, without which widening cannot move the centre of a column.
@@ -97,7 +99,7 @@ package struct TableReader {
             let usual = usual ?? (hasClasses ?? fields.hasClassLabels ? .logarithmic : .byKind)
             return try fields.encoding(
                 hashing: hashing, mostCodes: mostCodes, scaling: scaling ?? usual, positive: positive,
-                joinsSpellings: joinsSpellings)
+                joinsSpellings: joinsSpellings, composesAccents: composesAccents)
         }
         if case .sparse(let hashing) = form { return try fitted(hashing: hashing) }
         let counts = (0..<fields.width).map { fields.texts(ofFeature: $0)?.table.count ?? 0 }

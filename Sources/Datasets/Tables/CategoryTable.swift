@@ -18,8 +18,16 @@ internal import Synchronization
     var strings: [String] { unsafe fields.map { unsafe $0.string } }
 
     var hasOtherSpellings: Bool { unsafe contains { unsafe Spellings.mayVary($0.text) } }
+    var hasDecomposedAccents: Bool { unsafe contains { unsafe Spellings.isDecomposed($0.text) } }
+    /// Whether all strings are spellings of true and false, such as `True` or `0`.
+    var areTruthValues: Bool { Spellings.areTruthValues((0..<count).lazy.map { names[$0] }) }
+
     /// The names of the categories, with different spellings of the same string merged.
-    var codes: NameTable { hasOtherSpellings ? NameTable(Spellings.distinct((0..<count).map { names[$0] })) : names }
+    func codes(composingAccents: Bool) -> NameTable {
+        let composes = composingAccents && hasDecomposedAccents
+        guard composes || hasOtherSpellings else { return names }
+        return NameTable(Spellings.distinct((0..<count).map { composes ? Spellings.composed(names[$0]) : names[$0] }))
+    }
 
     /// Counts a string, which must not be empty. Returns its number, and whether it is new.
     @inline(__always) mutating func number(of field: CSVField, times: Int = 1) -> (number: Int, isNew: Bool) {

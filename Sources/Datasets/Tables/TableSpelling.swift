@@ -17,6 +17,8 @@ package struct TableSpelling: Codable, Sendable, Equatable {
     var otherDecimalColumns: [String]?
     /// The label's column if the table has declared it as categories; otherwise nil.
     var categoricalLabel: String?
+    /// What the table has declared about its labels. A model keeps that in its `ReadingRules` instead.
+    package var labels: DeclaredLabels?
     /// For ratings: the indices of the user, the item and the rating.
     var ratingColumns: [Int]?
 

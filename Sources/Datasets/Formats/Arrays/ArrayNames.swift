@@ -16,8 +16,7 @@ struct ArrayNames: Decodable {
 
     /// Returns `rows` with the names in `json`, and the spelling of the table that they stand for.
     static func naming(_ rows: DenseDataset, json: NumberArray) throws(InputError) -> (DenseDataset, TableSpelling) {
-        let bytes = (0..<json.rowCount * json.columnCount).map { UInt8(exactly: json.values[$0]) ?? 0 }
-        guard let names = try? JSONDecoder().decode(Self.self, from: Data(bytes)), names.fit(rows) else {
+        guard let names = try? JSONDecoder().decode(Self.self, from: json.bytes), names.fit(rows) else {
             throw InputError(at: json.name, found: "unusable names", expected: "a distinct name for each column")
         }
         let all = names.columns + [names.label]
@@ -35,7 +34,29 @@ struct ArrayNames: Decodable {
             let labels = rows.labelSummary()
         else { return false }
         guard let classes else { return true }
-        guard case .distinct(let counts) = labels, Set(classes).count == classes.count else { return false }
+        return Set(classes).count == classes.count && labels.areIndices(of: classes)
+    }
+}
+
+extension LabelSummary {
+    /// Whether each label is the index of one of the classes.
+    package func areIndices(of classes: [String]) -> Bool {
+        guard case .distinct(let counts) = self else { return false }
         return counts.allSatisfy { Int(exactly: $0.label.value).map(classes.indices.contains) == true }
     }
+}
+
+extension DeclaredLabels {
+    /// Reads the declaration of an NPZ file, which is its first array. Nil if it has none.
+    static func read(_ zip: ZipFile) throws(InputError) -> DeclaredLabels? {
+        let archive = try ZipArchive(zip)
+        guard try archive.nextArray() == key else { return nil }
+        let json = try DenseReader.array(zip.name, .npy, ByteReader(archive))
+        if let found = DeclaredLabels(json: json.bytes) { return found }
+        throw InputError(at: zip.name, found: "unusable classes", expected: "a distinct name for each class")
+    }
+}
+
+extension NumberArray {
+    fileprivate var bytes: Data { Data((0..<rowCount * columnCount).map { UInt8(exactly: values[$0]) ?? 0 }) }
 }

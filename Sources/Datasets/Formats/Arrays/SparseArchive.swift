@@ -6,6 +6,8 @@ internal import Platform
 struct SparseArchive {
     private let name: String
     private var arrays: [String: NumberArray] = [:]
+    /// The arrays without elements, which a matrix of zeros has.
+    private var emptyArrays: Set<String> = []
 
     /// The arrays that such a file has.
     private static let names = ["indices", "indptr", "data", "shape"]
@@ -19,6 +21,7 @@ struct SparseArchive {
     private init(_ zip: ZipFile) throws(InputError) {
         name = zip.name
         let archive = try ZipArchive(zip)
+        var wanted = Self.names
         while let array = try archive.nextArray() {
             let bytes = try ByteReader(archive)
             if array == "format" {
@@ -29,79 +32,101 @@ struct SparseArchive {
                     at: name, found: "a sparse matrix in the format \(text.suffix(3))",
                     expected: "compressed sparse rows, as matrix.tocsr() makes them")
             }
-            guard Self.names.contains(array) else { continue }
+            if array == DeclaredLabels.key { wanted.append("y") }
+            guard wanted.contains(array) else { continue }
             let header = try NPYHeader(name: "\(name): \(array)", bytes)
+            if header.shape == [0] {
+                emptyArrays.insert(array)
+                continue
+            }
             arrays[array] = try NumberArray.read(
-                "\(name): \(array)", shape: header.shape, type: header.type, asLabels: true, from: bytes)
+                "\(name): \(array)", shape: header.shape, type: header.type, asLabels: array == "y", from: bytes)
         }
     }
 
-    /// Reads the matrix as sparse rows. `labels` is the path of an NPY or IDX file; if it is nil, all labels are 0.
+    /// Reads the matrix as sparse rows. `labels` is the path of an NPY or IDX file; without it or declared labels,
+    /// all labels are 0.
     ///
     /// `fromZero` does not shift any column. It only records whether LIBSVM files that are used with this matrix count
     /// their features from 0.
-    static func read(_ zip: ZipFile, labels path: String?, fromZero: Bool) throws(InputError) -> SparseDataset {
+    static func read(_ zip: ZipFile, labels path: String?, fromZero: Bool, team: WorkerTeam) throws(InputError)
+        -> SparseDataset
+    {
         let archive = try SparseArchive(zip)
-        let labels = try path.map { path throws(InputError) in try DenseReader.labels(at: path) }
-        return try archive.dataset(labels: labels, fromZero: fromZero)
+        let name = archive.name
+        let shape = try archive.numbers("shape", in: 0...Int(UInt32.max) - 1) { $0 }
+        guard shape.count == 2 else {
+            throw InputError(at: name, found: "a shape of \(shape.count) numbers", expected: "rows and columns")
+        }
+        let rowCount = unsafe shape.pointer[0]
+        let columnCount = unsafe shape.pointer[1]
+        if rowCount == 0 { throw InputError(at: name, found: "no rows", expected: "at least one") }
+        let labels = try path.map(DenseReader.labels(at:)) ?? archive.arrays["y"]
+        let own = try labels?.labels(ofRows: rowCount, in: name)
+        let nonzeros = try archive.nonzeros(rowCount: rowCount, columnCount: columnCount, team: team)
+        let pages = if let own { own } else { LabelPages(try PageBuffer<Float>(count: rowCount)) }
+        return SparseDataset(
+            name: name, featureCount: columnCount, countsFromZero: fromZero, nonzeros: nonzeros, labels: pages)
     }
 
-    /// Reads an array of integers, each of which must be within `range`.
-    private func numbers(_ array: String, in range: ClosedRange<Int>) throws(InputError) -> [Int] {
-        guard let found = arrays[array] else {
+    /// Converts the numbers of an array on all cores.
+    private func converted<Number: BitwiseCopyable>(_ array: String, _ convert: (Double) -> Number) throws(InputError)
+        -> PageBuffer<Number>
+    {
+        guard let values = arrays[array]?.values else {
+            if emptyArrays.contains(array) { return try PageBuffer(count: 0) }
             throw InputError(at: name, found: "no array \(array)", expected: "a file from scipy.sparse.save_npz")
         }
-        var numbers: [Int] = []
-        numbers.reserveCapacity(found.values.count)
-        for k in 0..<found.values.count {
-            guard let number = Int(exactly: found.values[k]), range.contains(number) else {
-                throw InputError(
-                    at: found.name, found: "\(found.values[k])",
-                    expected: "whole numbers from \(range.lowerBound) to \(range.upperBound)")
-            }
-            numbers.append(number)
+        defer { withExtendedLifetime(values) {} }
+        try MemoryEstimate.requireRoomForCopy(of: values.count, bytes: MemoryLayout<Number>.stride, at: name)
+        let numbers = try PageBuffer<Number>(count: values.count, hugePages: true)
+        let source = unsafe values.numbers
+        let target = unsafe numbers.pointer
+        Blocks.forEach(of: values.count) { block in
+            for k in block { unsafe target[k] = convert(source[k]) }
         }
         return numbers
     }
 
-    private func dataset(labels: NumberArray?, fromZero: Bool) throws(InputError) -> SparseDataset {
-        let shape = try numbers("shape", in: 0...Int(UInt32.max) - 1)
-        guard shape.count == 2, let values = arrays["data"]?.values else {
-            throw InputError(at: name, found: "a shape of \(shape.count) numbers", expected: "rows and columns")
+    /// Reads an array of integers, each of which must be within `range`.
+    private func numbers<Number: BitwiseCopyable>(_ array: String, in range: ClosedRange<Int>, _ convert: (Int) -> Number)
+        throws(InputError) -> PageBuffer<Number>
+    {
+        if let found = arrays[array] {
+            let source = unsafe found.values.numbers
+            let odd = Blocks.firstIndex(of: found.values.count) {
+                unsafe Int(exactly: source[$0]).map(range.contains) != true
+            }
+            if let odd {
+                throw InputError(
+                    at: found.name, found: "\(found.values[odd])",
+                    expected: "whole numbers from \(range.lowerBound) to \(range.upperBound)")
+            }
         }
-        let ends = try numbers("indptr", in: 0...values.count)
-        let columns = try numbers("indices", in: 0...max(0, shape[1] - 1))
-        guard shape[1] > 0 || columns.isEmpty, ends.count == shape[0] + 1, ends.last == columns.count,
-            columns.count == values.count,
-            zip(ends, ends.dropFirst()).allSatisfy({ $0 <= $1 })
+        return try converted(array) { convert(Int($0)) }
+    }
+
+    private func nonzeros(rowCount: Int, columnCount: Int, team: WorkerTeam) throws(InputError) -> NonzeroPages {
+        let values = try converted("data") { Float($0) }
+        let count = values.count
+        let offsets = try numbers("indptr", in: 0...count) { $0 }
+        let columns = try numbers("indices", in: 0...max(0, columnCount - 1)) { UInt32($0) }
+        let ends = unsafe offsets.pointer
+        guard columnCount > 0 || count == 0, offsets.count == rowCount + 1, columns.count == count,
+            unsafe ends[0] == 0, unsafe ends[rowCount] == count,
+            Blocks.firstIndex(of: rowCount, where: { unsafe ends[$0] > ends[$0 + 1] }) == nil
         else {
             throw InputError(
                 at: name, found: "arrays that do not fit each other", expected: "a file from scipy.sparse.save_npz")
         }
-        if let place = (0..<values.count).first(where: { !Float(values[$0]).isFinite }) {
-            let row = ends.lastIndex { $0 <= place } ?? 0
+        let floats = unsafe values.pointer
+        if let place = Blocks.firstIndex(of: count, where: { unsafe floats[$0].isNaN }) {
+            let row = (0..<rowCount).last { unsafe ends[$0] <= place } ?? 0
+            let column = unsafe columns.pointer[place]
             throw InputError(
-                at: name, found: "\(values[place]) in row \(row + 1), column \(columns[place] + 1)",
-                expected: "finite 32-bit floats")
+                at: name, found: "nan in row \(row + 1), column \(column + 1)", expected: "finite 32-bit floats")
         }
         // SciPy allows the columns of a row in any order. If a column occurs several times, its value is the sum.
-        let rows = (0..<shape[0]).map { row -> (label: Float, features: [(UInt32, Float)]) in
-            let places = (ends[row]..<ends[row + 1]).sorted { (columns[$0], $0) < (columns[$1], $1) }
-            var features: [(UInt32, Float)] = []
-            for place in places {
-                let column = UInt32(columns[place])
-                let value = Float(values[place])
-                if features.last?.0 == column {
-                    features[features.count - 1].1 += value
-                } else {
-                    features.append((column, value))
-                }
-            }
-            return (0, features)
-        }
-        let found = try SparseDataset(name: name, featureCount: shape[1], rows: rows)
-        return SparseDataset(
-            name: name, featureCount: found.featureCount, countsFromZero: fromZero, nonzeros: found.nonzeros,
-            labels: try labels?.labels(ofRows: shape[0], in: name) ?? found.labels)
+        return try .sorting(rowOffsets: offsets, indices: columns, values: values, team: team)
     }
 }

@@ -91,6 +91,13 @@ struct CSVReader {
         if let label = layout.label, table.form.declared?.categories.contains(label) == true {
             spelling.categoricalLabel = layout.names[label]
         }
+        spelling.labels = table.form.declared?.labels
+        for column in table.form.declared?.strings ?? [] where options.like == nil {
+            guard layout.features.contains(column) || layout.label == column, !textColumns[column] else { continue }
+            notes.append(
+                "column \"\(layout.names[column])\" has strings, which are read as numbers; "
+                    + "if they are codes, name the column in \(Setting.category)")
+        }
         if textColumns.contains(true) {
             unsafe try categorise(text, &chunks, layout, target, textColumns)
             texts = TextColumn.merging(chunks, columns: slots.indices.filter { textColumns[$0] }, team: team)

@@ -20,7 +20,7 @@ package struct SparseTable: Sendable {
 extension TableFields {
     /// Chooses the features for training rows, and adds notes on the choice. With `hashing`, all categories are hashed
     /// into that many features.
-    func encoding(hashing: Int?, mostCodes: Int, scaling: ColumnScaling, positive: [String]?, joinsSpellings: Bool)
+    func encoding(hashing: Int?, mostCodes: Int, scaling: ColumnScaling, positive: [String]?, joinsSpellings: Bool, composesAccents: Bool)
         throws(InputError)
         -> TableEncoding
     {
@@ -41,20 +41,22 @@ extension TableFields {
         let columns = NumberProfile.scales(profiles, of: self, scaling).enumerated().map { k, scale in
             // A column without any value becomes categorical with no categories, so that later files may have anything
             // in it.
-            let codes = profiles[k].isEmpty ? TableEncoding.Codes(texts(ofFeature: k)?.table.codes ?? NameTable()) : nil
+            let table = texts(ofFeature: k)?.table ?? CategoryTable()
+            let codes = profiles[k].isEmpty ? TableEncoding.Codes(table.codes(composingAccents: composesAccents)) : nil
             // With hashing, later files may have integer categories even if this file has none.
             let mayBeWhole = codes != nil && (hashed != nil || texts(ofFeature: k)?.hasWholeNumbers == true)
             return TableEncoding.Column(
                 name: name(ofFeature: k), scale: codes == nil ? scale : nil, codes: hashed == nil ? codes : nil,
                 isDayFirst: isDayFirst(feature: k), hasDates: hasDates(feature: k) ? true : nil,
                 joinsWholeNumbers: mayBeWhole && joinsWholeNumbers(feature: k) ? true : nil,
-                firstYear: firstYear(feature: k), wasEmpty: codes?.table.count == 0 ? true : nil)
+                firstYear: firstYear(feature: k), wasEmpty: codes?.table.count == 0 ? true : nil,
+                truthValues: hashed != nil && table.areTruthValues ? table.strings : nil)
         }
         var joined: [String]?
         if let positive, let classNames, classNames.count > 2 { joined = try classNames.twoClasses(positive: positive) }
         return TableEncoding(
             columns: columns, hashedFeatures: hashed, joinsSpellings: hashed == nil || !joinsSpellings ? nil : true,
-            fileColumns: layout.names, label: labelName, classNames: joined ?? classNames,
+            composesAccents: composesAccents ? true : nil, fileColumns: layout.names, label: labelName, classNames: joined ?? classNames,
             positive: joined == nil ? nil : positive)
     }
 
@@ -136,19 +138,25 @@ extension TableFields {
             let codes = encoding.columns[k].codes?.table
             let hashed = UInt64(encoding.hashedFeatures ?? 1)
             guard let table = column.table else { return }
-            if let codes, table.hasOtherSpellings {
+            let composes = encoding.composesAccents == true && table.hasDecomposedAccents
+            // At most two codes may be truth values, which have other spellings.
+            if let codes, composes || codes.count <= 2 || table.hasOtherSpellings {
                 let places = Spellings((0..<codes.count).map { codes[$0] })
                 column.features = (0..<table.count).map {
                     places[table.names[$0]].map { Double(firsts[k] + $0) } ?? .nan
                 }
                 return
             }
+            let truths = encoding.columns[k].truthValues.map { (texts: $0, places: Spellings($0)) }
             column.features = Blocks.elements(of: table.count, length: Blocks.shortLength) { number -> Double in
                 let field = unsafe table.fields[number]
                 guard let codes else {
                     var hash = unsafe TableEncoding.hash(field.text, column: k)
-                    if unsafe encoding.joinsSpellings == true && Spellings.mayVary(field.text) {
-                        var key = unsafe Spellings.key(String(decoding: field.text, as: UTF8.self))
+                    let mayVary = unsafe composes || truths != nil || Spellings.mayVary(field.text)
+                    if encoding.joinsSpellings == true && mayVary {
+                        var text = unsafe String(decoding: field.text, as: UTF8.self)
+                        if let truths, let place = truths.places[text] { text = truths.texts[place] }
+                        var key = Spellings.key(composes ? Spellings.composed(text) : text)
                         hash = key.withUTF8 { unsafe TableEncoding.hash($0, column: k) }
                     }
                     return Double(firsts.last! + Int(hash % hashed))

@@ -48,6 +48,8 @@ package struct TableEncoding: Codable, Sendable, Equatable {
         var firstYear: Int?
         /// True if the training file had no value in this column.
         var wasEmpty: Bool?
+        /// The spellings of true and false in a hashed column that had no other strings.
+        var truthValues: [String]?
 
         var featureCount: Int { scale != nil ? 1 : codes?.table.count ?? 0 }
     }
@@ -61,6 +63,8 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     /// True if all spellings of a category get the same hash. If a saved model lacks this key, the raw bytes of each
     /// field are hashed.
     let joinsSpellings: Bool?
+    /// True if accents are composed before a category is looked up or hashed. Models of earlier versions lack this key.
+    let composesAccents: Bool?
     /// The names of all columns of the training file, used to read other files that have no header.
     let fileColumns: [String]
     package let label: String?
@@ -68,6 +72,8 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     package let classNames: [String]?
     /// The classes that are merged into label 1, while all others get 0; nil if no classes are merged.
     package let positive: [String]?
+
+    package var classes: ClassNames? { classNames.map { ClassNames(names: $0, positive: positive) } }
 
     package var featureCount: Int { columns.reduce(hashedFeatures ?? 0) { $0 + $1.featureCount } }
 

@@ -38,7 +38,7 @@ public struct LIBSVMReader: Sendable {
     public func read(_ input: DataInput) throws(InputError) -> (dataset: SparseDataset, textBytes: Int) {
         try input.unchanged { () throws(InputError) in
             if input.isSparseMatrix, let zip = input.zip {
-                let rows = try SparseArchive.read(zip, labels: labels, fromZero: countsFromZero)
+                let rows = try SparseArchive.read(zip, labels: labels, fromZero: countsFromZero, team: team)
                 return (rows, rows.byteCount)
             }
             let source = try input.source(roundBytes: roundBytes)

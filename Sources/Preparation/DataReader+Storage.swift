@@ -1,0 +1,78 @@
+// Gives rows the storage and the classes of their model, by whichever route they have come. The reading thread uses
+// this code.
+
+internal import Datasets
+package import Platform
+internal import Reporting
+
+extension DataReader {
+    /// Makes the rows dense or sparse as `known` says, and resolves labels that index names.
+    func store(_ file: inout File, of input: DataInput, like known: ColumnMap?, for purpose: Purpose) throws(InputError) {
+        let declared = input.declaredLabels?.classes
+        if let declared {
+            let labels = file.rows.sparse?.labelSummary() ?? file.rows.dense?.labelSummary()
+            guard labels?.areIndices(of: declared) == true else {
+                throw InputError(
+                    at: input.path, found: "\(declared.count) classes",
+                    expected: "at most \(LabelSummary.limit), and one of them for each row")
+            }
+        }
+        let names = declared ?? file.rows.dense?.classNames
+        try convert(&file, of: input, like: known)
+        switch file.rows {
+        case .dense(let rows):
+            if let names { file.rows = .dense(rows.with(labels: rows.labels, classNames: names)) }
+        case .sparse(let rows):
+            file.classes = file.columns.encoding?.classes ?? earlier?.classes
+            guard let names else { return }
+            if known == nil { file.classes = try ClassNames(fitting: names, positive: plan.positive) }
+            file.declaresClasses = true
+            do throws(InputError) {
+                file.rows = .sparse(try rows.relabelled(from: names, to: file.classes))
+            } catch {
+                guard purpose == .predicting else { throw error }
+                add(["found \(error.found), so all rows are read without labels"], on: rows.name)
+                file.hasLabels = false
+            }
+        }
+    }
+
+    /// Throws if a dense array has fewer columns than a model has numbered features. It may have more, because sparse
+    /// rows do not show that their last columns are empty.
+    package func checkWidth(of file: File, features: Int) throws(InputError) {
+        guard let width = file.arrayWidth else { return }
+        try Self.require(min(width, features), toBe: features, in: file)
+        if width > features {
+            add(["left out, as features that the model lacks: \(Quantity.last(width - features, "column"))"], on: file.rows.name)
+        }
+    }
+
+    private func convert(_ file: inout File, of input: DataInput, like known: ColumnMap?) throws(InputError) {
+        // The hinge loss is implemented only for sparse rows.
+        let forHinge = file.rows.dense.map { ColumnMap.sparseArray(count: $0.columnCount) }
+        guard let wanted = known ?? (plan.loss == .hinge ? forHinge : nil) else { return }
+        switch (file.rows, wanted) {
+        case (.dense(let rows), .sparseArray(let count)):
+            try Self.require(rows.columnCount, toBe: count, in: file)
+            file.rows = .sparse(try rows.asSparse())
+        case (.dense(let rows), .features):
+            file.arrayWidth = rows.columnCount
+            file.rows = .sparse(try rows.asSparse())
+        case (.dense(let rows), .denseFeatures(_, let count?)) where input.isArray && rows.columnCount > count:
+            file.arrayWidth = rows.columnCount
+            file.rows = .dense(try rows.asSparse().asDense(columns: count, hasLabels: file.hasLabels))
+        case (.sparse(let rows), .dense(let columns, _, _)):
+            try Self.require(rows.featureCount, toBe: columns?.count ?? rows.featureCount, in: file)
+            file.rows = .dense(try rows.asDense(columns: rows.featureCount, hasLabels: file.hasLabels))
+        default:
+            // An array has no names or numbering of its own, so the model keeps those that it has.
+            guard input.isArray, file.rows.dense != nil else { return }
+        }
+        file.columns = wanted
+    }
+
+    private static func require(_ columns: Int, toBe count: Int, in file: File) throws(InputError) {
+        if columns == count { return }
+        throw InputError(at: file.rows.name, found: "\(columns) columns", expected: "\(count), as in the training data")
+    }
+}
