@@ -18,8 +18,14 @@ enum ForeignFormat {
     /// The Python call that reads each format as arrays.
     private static let arrayReaders = ["MATLAB": "scipy.io.loadmat", "MATLAB 7.3": "h5py.File", "HDF5": "h5py.File"]
 
+    private static let fastText = "sentences with fastText's labels"
+    /// How to train on sentences.
+    static let remedyForText =
+        "text is not split into words here, so turn it into features first, as scikit-learn's TfidfVectorizer does"
+
     /// How to train on data in a format that `name` or `FileCompression.unknown` has found.
     static func remedy(for format: String) -> String {
+        if format == fastText { return remedyForText }
         if let reader = frameReaders[format] {
             return "read it in Python with \(reader), and pass a data frame to relaxed_sgd.train(frame, label=NAME)"
         }
@@ -37,7 +43,16 @@ enum ForeignFormat {
         let start = head.prefix(64).filter { $0 > 32 }
         if start.starts(with: "{\"".utf8) || start.starts(with: "[{\"".utf8) { return "JSON" }
         let lines = head.split(separator: 10, maxSplits: 3).prefix(3).map { String(decoding: $0, as: UTF8.self) }
+        if !lines.isEmpty && lines.allSatisfy(isOfFastText) { return fastText }
         return !lines.isEmpty && lines.allSatisfy(isOfVowpalWabbit) ? "lines of Vowpal Wabbit" : nil
+    }
+
+    /// Whether a line has words, and begins or ends with a label such as `__label__spam`.
+    private static func isOfFastText(_ line: String) -> Bool {
+        let words = line.split(whereSeparator: \.isWhitespace)
+        let isLabel = { (word: Substring) in word.hasPrefix("__label__") }
+        guard let first = words.first, let last = words.last, isLabel(first) || isLabel(last) else { return false }
+        return words.contains { !isLabel($0) && Double($0) == nil }
     }
 
     /// Whether the first line after the comments, which begin with %, declares a relation.

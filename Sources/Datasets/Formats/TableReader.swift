@@ -94,6 +94,7 @@ package struct TableReader {
         if case .like(let encoding) = form {
             return widensScales ? encoding.widened(to: fields, hasIntercept: hasIntercept) : encoding
         }
+        try fields.checkSentences(isTraining: needsLabels)
         fields.removeUniqueTexts()
         func fitted(hashing: Int? = nil, usual: ColumnScaling? = nil) throws(InputError) -> TableEncoding {
             let usual = usual ?? (hasClasses ?? fields.hasClassLabels ? .logarithmic : .byKind)

@@ -1,0 +1,32 @@
+// Finds the columns of a table that hold free text. The reading thread uses this code.
+
+internal import Platform
+
+extension TableFields {
+    /// Names and addresses mostly have fewer words than this.
+    private static let leastWords = 5
+    /// A few long strings are categories, such as the answers of a survey.
+    private static let leastSentences = 10
+
+    /// Adds a note on each column of sentences. Throws if the rows are for training, and have no other feature.
+    func checkSentences(isTraining: Bool) throws(InputError) {
+        let columns = (0..<width).filter(hasSentences).map(name(ofFeature:))
+        if isTraining, columns.count == width, let first = columns.first {
+            throw InputError(
+                at: name, found: "only sentences, as in column \"\(first)\"",
+                expected: "numbers or categories; \(ForeignFormat.remedyForText) "
+                    + "(\(Setting.category) makes each whole sentence a category)")
+        }
+        notes += columns.map { "column \"\($0)\" has sentences; \(ForeignFormat.remedyForText)" }
+    }
+
+    /// Whether the strings of feature k have many words, and rarely repeat.
+    private func hasSentences(_ k: Int) -> Bool {
+        guard let table = texts(ofFeature: k)?.table, !layout.named.contains(layout.features[k]),
+            table.count >= Self.leastSentences
+        else { return false }
+        let sample = 0..<min(table.count, 100)
+        let long = sample.count { table.names[$0].split(whereSeparator: \.isWhitespace).count >= Self.leastWords }
+        return 2 * long > sample.count && 4 * table.count > table.counts.reduce(0, +)
+    }
+}
