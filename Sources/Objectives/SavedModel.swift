@@ -12,8 +12,13 @@ public enum SavedModel: Sendable {
 
     /// Whether a regular file begins like a model.
     package static func isModel(_ path: String) -> Bool {
-        let begins = { (head: [UInt8]) in isDense(head) || head.starts(with: "solver_type".utf8) }
-        return (try? TextFile(path, expected: "a model").contents(recognised: begins)).map(begins) ?? false
+        var begins = false
+        // Rejecting the first bytes keeps the rest from being read.
+        _ = try? TextFile(path, expected: "a model").contents { head in
+            begins = isDense(head) || head.starts(with: "solver_type".utf8)
+            return false
+        }
+        return begins
     }
 
     /// Reads a model from a file, a pipe or, for `-`, standard input. Throws if it has none of these formats.
@@ -48,6 +53,25 @@ public enum SavedModel: Sendable {
         case .softmax(let model): model.trailer
         case .dense(let model): model.trailer
         case .ratings: nil
+        }
+    }
+
+    /// The data that the model was trained on; nil for models of other programs and of earlier versions.
+    package var history: TrainingHistory? {
+        switch self {
+        case .linear, .softmax: trailer?.details.history
+        case .dense(let model): trailer?.details.history ?? TrainingHistory(json: model.notes[TrainingHistory.key])
+        case .ratings(let model): model.history
+        }
+    }
+
+    /// All parameters as they are saved, apart from the intercept of a linear model.
+    package var weights: [Float] {
+        switch self {
+        case .linear(let model): model.weights
+        case .softmax(let model): model.parameters
+        case .dense(let model): model.parameters
+        case .ratings(let model): model.parameters
         }
     }
 

@@ -17,6 +17,22 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
     private var weights: [Int]?
     /// True if `rows` is incomplete, because training began from a model without a history; otherwise nil.
     package private(set) var isPartial: Bool?
+    /// Set if the model's last run was interrupted or has diverged. The rows of that run are not in the history.
+    package private(set) var unfinished: UnfinishedRun?
+
+    package struct UnfinishedRun: Codable, Sendable, Equatable {
+        /// The checksum of the model to which the run was adding a file; nil if it had no other files to weigh.
+        package let start: String?
+    }
+
+    /// The history of a model whose run has not finished. `earlier` is that of the model which the run continued.
+    package init(unfinishedAfter earlier: TrainingHistory?, isNewModel: Bool, start: String?) {
+        rows = earlier?.rows ?? 0
+        files = earlier?.files ?? []
+        weights = earlier?.weights
+        isPartial = earlier == nil && !isNewModel ? true : earlier?.isPartial
+        unfinished = UnfinishedRun(start: start)
+    }
 
     /// The history of a new model.
     package init(rows: Int, fingerprint: UInt64) {
@@ -40,7 +56,8 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
 
     var isValid: Bool {
         let areWeightsValid = allWeights.count == files.count && allWeights.allSatisfy((1...1 << 20).contains)
-        return (1...Int.max / 2).contains(rows) && areWeightsValid
+        let leastRows = unfinished != nil && files.isEmpty ? 0 : 1
+        return (leastRows...Int.max / 2).contains(rows) && areWeightsValid
     }
 
     private var allWeights: [Int] { weights ?? files.map { _ in 1 } }
@@ -48,8 +65,8 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
     /// The number of complete passes over the files.
     package var passes: Int { allWeights.min() ?? 1 }
 
-    /// Whether the model was trained on the rows of `file`, and on no others.
-    package func hasOnly(_ file: TrainingHistory) -> Bool { files == file.files && isPartial != true }
+    /// Whether the model was trained on no other rows than those of `file`.
+    package func hasOnly(_ file: TrainingHistory) -> Bool { files.allSatisfy(file.files.contains) && isPartial != true }
 
     /// The weight with which the rows of `file` are added, so that all files count about equally.
     ///
@@ -70,6 +87,7 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
             own.isPartial = true
             return own
         }
+        all.unfinished = nil
         var weight = all.weight(adding: self)
         if weight == 0 { return all }
         var weights = all.allWeights

@@ -30,6 +30,8 @@ struct HostedRows: TrainingRows {
     /// There is nothing to change, because `Host` has already rejected all model options.
     func withModel(of plan: DataPlan, like start: StartingModel?) -> Self { self }
 
+    var unfinished: Self { self }
+
     func write(_ parameters: [Float], to path: String, option: String) throws {
         throw InputError(at: option, "is for the built-in models")
     }

@@ -50,7 +50,8 @@ package struct VariantData {
     /// Reads the rows with the threads of `team`. Checks that do not need the rows come first, because reading can take
     /// long.
     package init(_ request: VariantRequest, on machine: Topology, team: WorkerTeam) throws {
-        let start = try request.modelIn.map { path throws(InputError) in try StartingModel(path) }
+        let weighsFiles = request.algorithms.named == nil && request.stepSizeChoice == nil
+        let start = try request.modelIn.map { try weighsFiles ? StartingModel.retrying($0) : StartingModel($0) }
         let input = try request.data.open(after: start?.reading)
         try start?.check(input)
         try start?.check(request.data)

@@ -55,7 +55,7 @@ package struct Continuation: Sendable {
         let weightedRows = max(1, weight * file.rows)
         anchor = hasOtherRows ? moments.map { Anchor($0, rowCount: weightedRows) } : nil
         let isCounted = earlier != nil && earlier?.isPartial != true
-        let uncounted = max(Self.assumedRows, earlier == nil ? file.rows : 0)
+        let uncounted = max(Self.assumedRows, (earlier?.rows ?? 0) == 0 ? file.rows : 0)
         let seen = (earlier?.rows ?? 0) + (isCounted ? 0 : uncounted)
         // An anchor raises the curvature by the inverse of the file's share, so twice that share would be unstable.
         let factor: Double = isFactorisation || anchor != nil ? 1 : 2

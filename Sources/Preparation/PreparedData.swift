@@ -17,7 +17,7 @@ public import Training
 /// ```
 public struct PreparedData {
     public private(set) var problem: any MinibatchProblem
-    public let preparation: DataPreparation
+    public private(set) var preparation: DataPreparation
     public let train: StoredRows
     public let test: StoredRows?
     /// Notes for the user about the data, one sentence each.
@@ -31,6 +31,7 @@ public struct PreparedData {
     let holdOut: HoldOut?
     /// The scales of a saved model that were widened for these rows.
     let scaleChanges: [ScaleChange]
+    private let unfinishedHistory: TrainingHistory
     private let knowledge: EarlierKnowledge?
     /// The features of sparse rows that have never varied. A model with intercepts is saved without them.
     private let constants: ConstantFeatures?
@@ -86,6 +87,7 @@ public struct PreparedData {
             reading.scaling = ofTable ?? (scales.scaling == .unscaled ? nil : scales.scaling)
         }
         let own = try files.history(of: train)
+        unfinishedHistory = StartingModel.unfinishedHistory(from: start, on: own)
         let preparation = DataPreparation(
             columns: file.columns, labels: labels, scales: scales,
             history: start == nil ? own : own.following(known?.history), reading: reading)
@@ -187,6 +189,12 @@ public struct PreparedData {
         return rows
     }
 
+    package var unfinished: Self {
+        var rows = self
+        rows.preparation.history = unfinishedHistory
+        return rows
+    }
+
     /// Saves the model with these parameters of `problem`, and its preparation. `option` names the file in errors.
     public func write(_ parameters: [Float], to path: String, option: String = "the model") throws {
         try write(parameters, to: path, option: option, withCurvature: true)
@@ -217,7 +225,9 @@ public struct PreparedData {
         case let problem as DenseProblem:
             var model = preparation.model(problem.network, parameters, data: baseName(train.name))
             knowledge?.removeConstantInputs(from: &model, trainedOn: problem)
-            if withCurvature {
+            if preparation.history?.unfinished != nil {
+                model.notes[InputMoments.key] = knowledge?.moments?.json
+            } else if withCurvature {
                 try knowledge?.addCurvature(
                     to: &model, trainedOn: problem, allRows: preparation.history?.rows,
                     weight: continuation?.weight ?? 1)

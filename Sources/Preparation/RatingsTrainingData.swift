@@ -14,7 +14,8 @@ struct RatingsTrainingData: TrainingRows {
     private let test: RatingsDataset?
     /// The lowest and the highest rating of all files so far.
     private let range: ClosedRange<Float>?
-    private let history: TrainingHistory
+    private var history: TrainingHistory
+    private let unfinishedHistory: TrainingHistory
     private let reading: ReadingRules
     /// The users and items that the file adds to a saved model; nil for a new model.
     private let growth: RatingsDataset.Growth?
@@ -27,8 +28,9 @@ struct RatingsTrainingData: TrainingRows {
     var problem: any MinibatchProblem { ratingsProblem }
 
     /// Reads the training ratings from `input`. The test ratings come from a file of their own or are held out of
-    /// `input`. Without `--factors`, the number of factors comes from `model`, or is 16 if there is no model.
-    init(_ input: DataInput, _ reader: DataReader, like model: RatingsModel?) throws(InputError) {
+    /// `input`. Without `--factors`, the number of factors comes from `saved`, or is 16 if there is no model.
+    init(_ input: DataInput, _ reader: DataReader, like saved: StartingModel?) throws(InputError) {
+        let model = saved?.ratings
         let start = monotonicNanoseconds()
         let plan = reader.plan
         if let loss = plan.loss, loss != .squared {
@@ -47,6 +49,7 @@ struct RatingsTrainingData: TrainingRows {
         let bounds = [rest.range, model?.range].compactMap(\.self).flatMap { [$0.lowerBound, $0.upperBound] }.sorted()
         range = bounds.isEmpty ? nil : bounds[0]...bounds[bounds.count - 1]
         let own = TrainingHistory(rows: rest.rowCount, fingerprint: try rest.fingerprint(\.checksum))
+        unfinishedHistory = StartingModel.unfinishedHistory(from: saved, on: own)
         if let model {
             let found = rest.growth(users: model.shape.users, items: model.shape.items)
             reader.add(Self.notes(on: found, of: model, to: rest), on: rest.name)
@@ -83,6 +86,12 @@ struct RatingsTrainingData: TrainingRows {
         try plan.check(.ratings, of: train.name)
         var rows = self
         rows.ratingsProblem = try Self.problem(train, test, within: range, plan, like: start?.ratings)
+        return rows
+    }
+
+    var unfinished: Self {
+        var rows = self
+        rows.history = unfinishedHistory
         return rows
     }
 

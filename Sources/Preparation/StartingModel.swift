@@ -15,6 +15,8 @@ internal import Training
 /// range, and the parameters make up for that.
 package struct StartingModel {
     package let path: String
+    /// The path of the unfinished model that this one stands in for.
+    private var replaced: String?
     private let model: SavedModel
     /// How the model's training rows were prepared; nil for ratings.
     let preparation: DataPreparation?
@@ -29,9 +31,40 @@ package struct StartingModel {
     /// How the model's training data were read.
     package var reading: ReadingRules { model.reading }
 
-    package init(_ path: String) throws(InputError) {
+    package init(_ path: String) throws(InputError) { try self.init(SavedModel(contentsOf: path), at: path) }
+
+    /// Reads the model at `path`. If its run was adding a file and has not finished, returns the kept model from which
+    /// that run began. The defaults weigh a file against the earlier ones, and would otherwise count a part of it twice.
+    package static func retrying(_ path: String) throws(InputError) -> StartingModel {
+        let model = try SavedModel(contentsOf: path)
+        let copy = FinishedModel.path(beside: path)
+        guard let checksum = model.history?.unfinished?.start, let finished = try? SavedModel(contentsOf: copy),
+            RunIdentity.checksum(of: finished.weights) == checksum
+        else { return try StartingModel(model, at: path) }
+        var start = try StartingModel(finished, at: copy)
+        start.replaced = path
+        return start
+    }
+
+    /// A note if the last run of the model that the user has named did not finish.
+    var retryNote: String? {
+        if let replaced { return "the last run of \(replaced) did not finish, so training starts again from \(path)" }
+        return model.history?.unfinished.map { _ in "the last run of \(path) did not finish, so that run does not count as training on its file" }
+    }
+
+    /// The history of a model whose run from `start` on `file` does not finish.
+    static func unfinishedHistory(from start: StartingModel?, on file: TrainingHistory) -> TrainingHistory {
+        let earlier = start?.model.history
+        // More epochs on the only file keep their progress.
+        let weighed = earlier?.hasOnly(file) == true ? nil : start
+        return TrainingHistory(
+            unfinishedAfter: earlier, isNewModel: start == nil,
+            start: weighed.map { RunIdentity.checksum(of: $0.model.weights) })
+    }
+
+    private init(_ model: SavedModel, at path: String) throws(InputError) {
         self.path = path
-        model = try SavedModel(contentsOf: path)
+        self.model = model
         preparation = DataPreparation(of: model)
         switch model {
         case .linear(let model):

@@ -34,6 +34,8 @@ package protocol TrainingRows {
     /// The same rows with the model that `plan` or `start` describes. The loss stays the same. Throws if the
     /// plan does not suit the rows.
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self
+    /// The same rows for saving the model of a run that has not finished. That model does not claim to know them.
+    var unfinished: Self { get }
     /// Saves the model with these parameters.
     func write(_ parameters: [Float], to path: String, option: String) throws
     /// Like `write`, but may leave out what only further training needs.
@@ -95,8 +97,9 @@ extension DataPlan {
             throw InputError(at: "process \(other)", found: formats[other], expected: "\(formats[0]), as in process 0")
         }
         let reader = DataReader(self, team: team, after: start?.reading)
+        if let note = start?.retryNote { reader.notes.append(note) }
         guard input.format == .ratings else { return try PreparedData(input, reader, like: start) }
         if hasOwnFile { throw InputError(at: input.path, "has ratings, so its name cannot have %d") }
-        return try RatingsTrainingData(input, reader, like: start?.ratings)
+        return try RatingsTrainingData(input, reader, like: start)
     }
 }

@@ -148,6 +148,7 @@ final class ExperimentRun {
             line.clear()
             if let result = (error as? AbandonedRun)?.result, let running, host?.keepsAbandonedRun == true {
                 host?.keep(running, result.parameters)
+                host?.write(running, result, of: loaded(running).rows)
                 try? handOver(self.records, abandoned: (running, experiment.runs[running].labelled(result.record)))
             } else {
                 try? handOver(self.records)

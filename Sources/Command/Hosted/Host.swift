@@ -163,6 +163,7 @@ package final class Host: Console {
     /// Writes the model of a finished run to the host's folder. A failure costs only this file.
     func write(_ index: Int, _ result: TrainingResult, of rows: any TrainingRows) {
         guard let modelFolder, result.record.status != .diverged else { return }
+        let rows = result.record.status == .interrupted ? rows.unfinished : rows
         do { try rows.writeForPredicting(result.parameters, to: "\(modelFolder)/\(index)") } catch {
             note(Note(warning: "a run cannot predict: \(Relaxed.line(of: error))"))
         }

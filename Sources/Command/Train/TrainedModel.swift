@@ -32,7 +32,7 @@ struct TrainedModel {
             try Stage.writing.time { try body(console.file(path), "\(option)") }
         }
         let files: [() throws -> Void] = [
-            { try write(names.modelOut) { try rows.write(result.parameters, to: $0, option: $1) } },
+            { try write(names.modelOut) { try writeModel(to: $0, option: $1, output) } },
             {
                 try write(names.gradientOut) {
                     let gradient = try result.gradient(of: rows.problem, team: team)
@@ -54,6 +54,15 @@ struct TrainedModel {
                 return nil
             } catch { return error }
         }
+    }
+
+    private func writeModel(to path: String, option: String, _ output: OutputPlan) throws {
+        guard record.status == .interrupted || record.status == .diverged else {
+            return try rows.write(result.parameters, to: path, option: option)
+        }
+        let kept = OutputPlan.isReplaceable(path) ? try FinishedModel.keep(path) : nil
+        try rows.unfinished.write(result.parameters, to: path, option: option)
+        if let kept { output.note("the model in \(path) is unfinished; the last finished one is kept in \(kept)") }
     }
 
     private func writeComputeTrace(to path: String, _ output: OutputPlan) throws {
