@@ -167,6 +167,10 @@ public final class ToolSection: OptionSection {
     public let like = file(
         "like", "Use the category and class numbers of this table or model.", [.dataConvert])
 
+    public let scaled = flag(
+        "scaled", "Also scale the rows for the first layer of the model in --like. Sparse input is always scaled.",
+        [.dataConvert])
+
     // For `relaxed data generate`.
     public let rows = count(
         "rows", "Number of rows. Default: 20000 for sparse, 4096 for quadratic.",

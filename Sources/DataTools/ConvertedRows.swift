@@ -12,12 +12,13 @@ package struct ConvertedRows {
     private let label: (_ row: Int) -> (text: String, exact: Label)
     private let nonzeros: (_ row: Int) -> [(index: Int, value: Double)]
 
-    package init(_ rows: SparseDataset, hasLabels: Bool) {
+    /// Features beyond the first `features` are left out.
+    package init(_ rows: SparseDataset, hasLabels: Bool, features: Int) {
         self.hasLabels = hasLabels
         count = rows.rowCount
-        columns = { (0..<rows.featureCount).map { "f\($0 + 1)" } }
+        columns = { (0..<features).map { "f\($0 + 1)" } }
         label = { (rows.exactLabel(ofRow: $0).text, rows.exactLabel(ofRow: $0)) }
-        nonzeros = { rows.features(ofRow: $0).map { (Int($0.index), Double($0.value)) } }
+        nonzeros = { rows.features(ofRow: $0).filter { $0.index < features }.map { (Int($0.index), Double($0.value)) } }
     }
 
     package init(_ rows: DenseDataset) {

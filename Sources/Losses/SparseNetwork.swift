@@ -18,11 +18,15 @@ package import Platform
     /// Valid while this object is alive.
     package let densePart: DensePart
     private let widths: PageBuffer<Int>
+    /// The features of the training rows, if they are known. Others start with weights of 0, because no step would
+    /// correct random ones. So they have no effect on test rows or later predictions, as in a linear model.
+    private let seen: SeenFeatures?
 
     /// With fewer `features` than inputs, the table is smaller, but its initial weights have the same size.
-    package init(_ perceptron: MultilayerPerceptron, features: Int? = nil) throws(InputError) {
+    package init(_ perceptron: MultilayerPerceptron, features: Int? = nil, seen: SeenFeatures? = nil) throws(InputError) {
         precondition(!perceptron.hidden.isEmpty, "a network on sparse rows needs a hidden layer")
         self.perceptron = perceptron
+        self.seen = seen
         self.features = features ?? perceptron.inputs
         let all = perceptron.hidden + [perceptron.outputs]
         let widths = try PageBuffer<Int>(count: all.count)
@@ -56,6 +60,8 @@ package import Platform
             var weights = first
             weights.stream = first.stream.skipping(words: unit * features + block.lowerBound)
             for feature in block { unsafe column[feature &* width] = weights.next() }
+            guard let seen else { return }
+            for feature in block where !seen.contains(feature) { unsafe column[feature &* width] = 0 }
         }
         for (k, layer) in perceptron.layers.enumerated().dropFirst() {
             var weights = perceptron.initialWeights(ofLayer: k, seed: seed)

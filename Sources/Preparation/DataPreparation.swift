@@ -28,6 +28,11 @@ public struct DataPreparation: Sendable {
         let file = try reader.read(plan.open(after: reading), like: columns, for: .training)
         return (try scales.applied(to: labels.applied(to: file.rows)), reader.notes)
     }
+
+    /// Scales the features of raw rows like those of the training rows. The labels stay as they are.
+    package func scalingFeatures(of rows: StoredRows) throws -> StoredRows {
+        try Scales(inputs: scales.inputs, features: scales.features?.withoutTargets).applied(to: rows)
+    }
 }
 
 extension DataPreparation {

@@ -97,6 +97,16 @@ struct OwnFiles {
             fingerprint: try group.share(ControlMessage(own.1)).reduce(0) { $0 &+ $1.first(UInt64.self) })
     }
 
+    /// The features that the `rows` of any process have.
+    func seenFeatures(in rows: SparseDataset) throws -> SeenFeatures {
+        var seen = try SeenFeatures(in: rows)
+        guard let group else { return seen }
+        var own = ControlMessage()
+        own.add(all: seen.words)
+        for var message in try group.share(own) { seen.add(message.takeAll(UInt64.self)) }
+        return seen
+    }
+
     /// The notes of all processes, without duplicates.
     func notes() throws -> [String] {
         try (group?.share(texts: reader.notes).flatMap(\.self) ?? reader.notes).distinct

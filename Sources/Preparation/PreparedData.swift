@@ -35,6 +35,8 @@ public struct PreparedData {
     private let knowledge: EarlierKnowledge?
     /// The features of sparse rows that have never varied. A model with intercepts is saved without them.
     private let constants: ConstantFeatures?
+    /// Nil unless the rows are sparse, and train a new neural network.
+    private let seen: SeenFeatures?
 
     /// Reads with the threads of `team`. Throws `InputError` if the plan does not suit the data, and for ratings.
     public init(_ plan: DataPlan, team: WorkerTeam) throws {
@@ -115,9 +117,11 @@ public struct PreparedData {
         if let constants, let rows = test?.sparse, plan.intercept ?? start?.hasIntercept ?? true {
             test = .sparse(try constants.imposed(on: rows))
         }
+        let isNewNetwork = plan.hidden != nil && start == nil && !plan.defaults.isAtMost(.v07)
+        seen = isNewNetwork ? try train.sparse.map(files.seenFeatures) : nil
         self.train = train
         self.test = test
-        problem = try Self.problem(self.train, self.test, preparation, plan, like: start)
+        problem = try Self.problem(self.train, self.test, preparation, plan, seen: seen, like: start)
         notes = try files.notes()
         format = input.format
         kindOfArray = input.kindOfArray
@@ -147,7 +151,7 @@ public struct PreparedData {
 
     private static func problem(
         _ train: StoredRows, _ test: StoredRows?, _ preparation: DataPreparation, _ plan: DataPlan,
-        like start: StartingModel?
+        seen: SeenFeatures?, like start: StartingModel?
     ) throws -> any MinibatchProblem {
         let l2 = plan.l2 ?? 0
         let layers = try plan.layers(like: start?.network)
@@ -167,7 +171,7 @@ public struct PreparedData {
         case .dense(let train):
             return try DenseProblem(network: perceptron(inputs: train.columnCount), train: train, test: test?.dense)
         case .sparse(let train) where !layers.hidden.isEmpty:
-            let network = try SparseNetwork(perceptron(inputs: train.featureCount))
+            let network = try SparseNetwork(perceptron(inputs: train.featureCount), seen: seen)
             return try SparseNetworkProblem(network, train: train, test: test?.sparse)
         case .sparse(let train):
             let intercept = plan.intercept ?? start?.hasIntercept ?? true
@@ -185,7 +189,7 @@ public struct PreparedData {
     package func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {
         if let format { try plan.check(format, of: train.name, array: kindOfArray, except: [.label, .testLabel]) }
         var rows = self
-        rows.problem = try Self.problem(train, test, preparation, plan, like: start)
+        rows.problem = try Self.problem(train, test, preparation, plan, seen: seen, like: start)
         return rows
     }
 

@@ -27,6 +27,7 @@ struct DataConvertCommand: VerbCommand {
     @OptionGroup var arguments: VerbArguments<Self>
 
     private enum Target: String { case libsvm, csv }
+    private typealias Numbering = (columns: ColumnMap, labels: LabelMap?, reading: ReadingRules?)
 
     func run() throws {
         let target = given.to.flatMap(Target.init) ?? (out.lowercased().hasSuffix(".csv") ? .csv : .libsvm)
@@ -56,10 +57,27 @@ struct DataConvertCommand: VerbCommand {
         -> ConvertedRows
     {
         var plan = plan
-        let known = try given.like.map { try numbering(of: $0, for: input, &plan, team) }
+        // Check for a model only in a regular file. Peeking into a pipe would consume its bytes.
+        let model = try given.like.flatMap {
+            OutputPlan.isReplaceable($0) && SavedModel.isModel($0) ? try SavedModel(contentsOf: $0) : nil
+        }
+        let saved = model.flatMap(DataPreparation.init(of:))
+        if given.scaled != nil && saved == nil {
+            throw InputError(at: "\(Options.tools.scaled)", "needs \(Options.tools.like) with a model")
+        }
+        let known: Numbering? =
+            if let saved {
+                (saved.columns, saved.labels.areTexts ? saved.labels : nil, saved.reading)
+            } else {
+                try given.like.map { try numbering(of: $0, for: input, &plan, team) }
+            }
         let reader = DataReader(plan, team: team, after: known?.reading)
-        let file = try reader.read(input, like: known?.columns, for: .inspecting)
+        var file = try reader.read(input, like: known?.columns, for: .inspecting)
         for note in reader.notes { given.note(note) }
+        // The weights of a linear model on sparse rows already include its scales.
+        if case .dense = model, let saved, given.scaled != nil || !input.format.isDense {
+            file.rows = try saved.scalingFeatures(of: file.rows)
+        }
         switch file.rows {
         case .dense(var rows):
             if known == nil { sayNumbers(of: rows, target) }
@@ -71,27 +89,22 @@ struct DataConvertCommand: VerbCommand {
                 sayNumbers(ofClasses: encoding.classNames ?? [])
                 given.note(howToRepeat)
             }
-            if target == .csv, rows.featureCount > 100_000 {
-                throw InputError(at: data, found: "\(rows.featureCount) features", expected: "at most 100000 for CSV")
+            let features = model?.featureCount ?? rows.featureCount
+            if target == .csv, features > 100_000 {
+                throw InputError(at: data, found: "\(features) features", expected: "at most 100000 for CSV")
             }
-            return ConvertedRows(rows, hasLabels: file.hasLabels)
+            return ConvertedRows(rows, hasLabels: file.hasLabels, features: features)
         }
     }
 
-    /// Reads how the model or table at `path` numbers its columns and classes, so that the converted file can match it.
+    /// Reads how the table at `path` numbers its columns and classes, so that the converted file can match it.
     private func numbering(of path: String, for input: DataInput, _ plan: inout DataPlan, _ team: WorkerTeam) throws
-        -> (columns: ColumnMap, labels: LabelMap?, reading: ReadingRules?)
+        -> Numbering
     {
         guard input.format.isDense else {
             throw InputError(
                 at: "\(Options.tools.like)", found: "sparse rows in \(data)",
                 expected: "a table, because sparse rows have no categories")
-        }
-        // Check for a model only in a regular file. Peeking into a pipe would consume its bytes.
-        if OutputPlan.isReplaceable(path), SavedModel.isModel(path),
-            let saved = DataPreparation(of: try SavedModel(contentsOf: path))
-        {
-            return (saved.columns, saved.labels.areTexts ? saved.labels : nil, saved.reading)
         }
         let other = try plan.openUnchecked(path)
         guard other.format.isDense else {
