@@ -23,7 +23,8 @@ package import Platform
     private let seen: SeenFeatures?
 
     /// With fewer `features` than inputs, the table is smaller, but its initial weights have the same size.
-    package init(_ perceptron: MultilayerPerceptron, features: Int? = nil, seen: SeenFeatures? = nil) throws(InputError) {
+    package init(_ perceptron: MultilayerPerceptron, features: Int? = nil, seen: SeenFeatures? = nil) throws(InputError)
+    {
         precondition(!perceptron.hidden.isEmpty, "a network on sparse rows needs a hidden layer")
         self.perceptron = perceptron
         self.seen = seen

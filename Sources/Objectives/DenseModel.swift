@@ -161,6 +161,9 @@ extension DenseModel {
 
         var rest = file.tensors
         var parameters: [Float] = []
+        let count = rest.values.reduce(0) { $0 + $1.shape.reduce(1, *) }
+        try MemoryEstimate.requireRoomForModel(of: count, at: name)
+        parameters.reserveCapacity(count)
         var widths: [Int] = []
         while let weight = rest.removeValue(forKey: Name.weight(widths.isEmpty ? 0 : widths.count - 1)) {
             let k = max(0, widths.count - 1)

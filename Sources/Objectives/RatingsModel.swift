@@ -187,7 +187,7 @@ extension RatingsModel {
             throw InputError(at: name, found: "a mean that is not a finite number", expected: "the mean of the ratings")
         }
         let factors = file.tensors["users.factors"]?.shape.last ?? 0
-        var parts: [[Double]] = []
+        var parts: [ArraySlice<Float>] = []
         for (key, shape) in [
             ("users.factors", [users.count, factors]), ("items.factors", [items.count, factors]),
             ("users.bias", [users.count]), ("items.bias", [items.count]),
@@ -197,13 +197,16 @@ extension RatingsModel {
                     at: name, found: file.tensors[key].map { "\(key) of shape \($0.shape)" } ?? "no tensor \(key)",
                     expected: "a tensor of shape \(shape)")
             }
-            let values = tensor.values
-            guard Blocks.sum(of: values.count, { block in block.count { !Float(values[$0]).isFinite } }) == 0 else {
+            let values = tensor.floats
+            guard
+                Blocks.sum(of: values.count, { block in block.count { !values[values.startIndex + $0].isFinite } }) == 0
+            else {
                 throw InputError(
                     at: "\(name), tensor \(key)", found: "a value that is not finite", expected: "finite numbers")
             }
             parts.append(values)
         }
+        try MemoryEstimate.requireRoomForModel(of: parts.reduce(0) { $0 + $1.count }, at: name)
         let deviation = file.metadata["deviation"].flatMap(Float.init).flatMap { $0.isNormal && $0 > 0 ? $0 : nil }
         self.init(
             shape: try MatrixFactorisation(
@@ -213,12 +216,14 @@ extension RatingsModel {
         if deviation != nil { history = TrainingHistory(json: file.metadata[TrainingHistory.key]) }
     }
 
-    /// The values of all parts in order, as floats.
-    private static func floats(of parts: [[Double]]) -> [Float] {
+    /// The values of all parts in order.
+    private static func floats(of parts: [ArraySlice<Float>]) -> [Float] {
         unsafe Blocks.array(of: parts.reduce(0) { $0 + $1.count }) { block, floats in
             var start = 0
             for part in parts {
-                for j in block.clamped(to: start..<start + part.count) { unsafe floats[j] = Float(part[j - start]) }
+                for j in block.clamped(to: start..<start + part.count) {
+                    unsafe floats[j] = part[part.startIndex + j - start]
+                }
                 start += part.count
             }
         }

@@ -24,10 +24,12 @@ public enum SavedModel: Sendable {
     /// Reads a model from a file, a pipe or, for `-`, standard input. Throws if it has none of these formats.
     public init(contentsOf path: String) throws(InputError) {
         let file = try TextFile(path, expected: "a model in LIBLINEAR's or the safetensors format")
-        let bytes = try file.contents { Self.isDense($0) || Self.isText($0) }
+        var bytes = try file.contents { Self.isDense($0) || Self.isText($0) }
         let name = path == "-" ? "standard input" : path
         if Self.isDense(bytes) {
             let file = try SafeTensors(parsing: bytes.dropLast(), name: name)
+            // Free the bytes before the tensors are joined, so that the model exists at most twice.
+            bytes = []
             self =
                 file.metadata["kind"] == RatingsModel.kind
                 ? .ratings(try RatingsModel(file, name: name)) : .dense(try DenseModel(file, name: name))
@@ -196,8 +198,9 @@ struct ModelText: ~Copyable {
 
     private mutating func readLines(columns: Int, reserving count: Int) throws(InputError) -> [Float] {
         // A weight takes at least two bytes. The file may have fewer weights than its header claims.
-        var (weights, end) = WeightLines.read(
-            bytes, from: position, columns: columns, most: min(count, bytes.count / 2))
+        let most = min(count, bytes.count / 2)
+        try MemoryEstimate.requireRoomForModel(of: most, at: name)
+        var (weights, end) = WeightLines.read(bytes, from: position, columns: columns, most: most)
         position = end
         line += weights.count / columns
         // The loop handles what the fast parser left: the trailer, blank lines, unusual numbers and errors.

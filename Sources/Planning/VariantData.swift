@@ -268,6 +268,7 @@ package struct VariantData {
 
     /// The checked runs with `options`, one for each seed.
     private func runs(_ options: TrainingOptions, workers: Int, team: Placement) throws -> [PreparedRun] {
+        try start?.requireRoom(for: rows, runs: request.seeds.count)
         let usual = runRequest(options, workers: workers, team: team)
         if findsBestSteps && options.algorithm.facts.rowUse != .allRows {
             var tuned = usual

@@ -108,7 +108,8 @@ public struct DataPlan: Sendable {
         let input = try openUnchecked(path, as: kind ?? (factors == nil ? nil : .ratings), after: earlier)
         // The labels of a sparse matrix are in a separate file, which these settings name.
         let needsLabels = input.isSparseMatrix && input.declaredLabels == nil
-        try check(input.format, of: input.path, array: input.kindOfArray, except: needsLabels ? [.label, .testLabel] : [])
+        try check(
+            input.format, of: input.path, array: input.kindOfArray, except: needsLabels ? [.label, .testLabel] : [])
         return input
     }
 
@@ -124,7 +125,9 @@ public struct DataPlan: Sendable {
 
     /// Throws if the plan has a setting that does not apply to `format` and is not in `allowed`. `name` is the file's
     /// name, and `kind` its `kindOfArray`.
-    func check(_ format: DataFormat, of name: String, array kind: String? = nil, except allowed: [Setting] = []) throws(InputError) {
+    func check(_ format: DataFormat, of name: String, array kind: String? = nil, except allowed: [Setting] = [])
+        throws(InputError)
+    {
         let dense = DataFormat.allCases.filter(\.isDense)
         let rows: [DataFormat] = [.libsvm] + dense
         let tables: [DataFormat] = [.csv, .ratings]

@@ -7,7 +7,8 @@ internal import Reporting
 
 extension DataReader {
     /// Makes the rows dense or sparse as `known` says, and resolves labels that index names.
-    func store(_ file: inout File, of input: DataInput, like known: ColumnMap?, for purpose: Purpose) throws(InputError) {
+    func store(_ file: inout File, of input: DataInput, like known: ColumnMap?, for purpose: Purpose) throws(InputError)
+    {
         let declared = input.declaredLabels?.classes
         if let declared {
             let labels = file.rows.sparse?.labelSummary() ?? file.rows.dense?.labelSummary()
@@ -43,7 +44,9 @@ extension DataReader {
         guard let width = file.arrayWidth else { return }
         try Self.require(min(width, features), toBe: features, in: file)
         if width > features {
-            add(["left out, as features that the model lacks: \(Quantity.last(width - features, "column"))"], on: file.rows.name)
+            add(
+                ["left out, as features that the model lacks: \(Quantity.last(width - features, "column"))"],
+                on: file.rows.name)
         }
     }
 

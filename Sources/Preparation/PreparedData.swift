@@ -239,9 +239,12 @@ public struct PreparedData {
             return try model.write(to: path, option: option)
         case let problem as SparseNetworkProblem:
             let network = problem.network
-            removeConstants(outputs: network.width)
             var model = preparation.model(
                 network.perceptron, network.denseParameters(from: parameters), data: baseName(train.name))
+            // Change the converted parameters, which saves a copy of the table.
+            constants?.moveIntoIntercepts(
+                of: &model.parameters, features: network.features, outputs: network.width, isByOutput: true)
+            trailer.details.constants = constants
             model.trailer = trailer
             return try model.write(to: path, option: option)
         default: preconditionFailure("\(problem) has no model")

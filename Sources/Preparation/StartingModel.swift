@@ -49,7 +49,9 @@ package struct StartingModel {
     /// A note if the last run of the model that the user has named did not finish.
     var retryNote: String? {
         if let replaced { return "the last run of \(replaced) did not finish, so training starts again from \(path)" }
-        return model.history?.unfinished.map { _ in "the last run of \(path) did not finish, so that run does not count as training on its file" }
+        return model.history?.unfinished.map { _ in
+            "the last run of \(path) did not finish, so that run does not count as training on its file"
+        }
     }
 
     /// The history of a model whose run from `start` on `file` does not finish.
@@ -66,9 +68,14 @@ package struct StartingModel {
         self.path = path
         self.model = model
         preparation = DataPreparation(of: model)
+        // The layout for training is a copy, and `newShare` makes another. Every run needs more than that.
+        try MemoryEstimate.requireRoomForModel(of: model.weights.count, copies: 2, at: path)
         switch model {
         case .linear(let model):
-            sparseWeights = (model.weights + (model.intercept.map { [$0] } ?? []), model.weights.count, 1)
+            // Appending the intercept would double the capacity of the array.
+            var parameters = model.weights.inserting(zeros: model.intercept == nil ? 0 : 1, beforeLast: 0)
+            if let intercept = model.intercept { parameters[model.weights.count] = intercept }
+            sparseWeights = (parameters, model.weights.count, 1)
         case .softmax(let model): sparseWeights = (model.parameters, model.features, model.labels.count)
         case .dense(let model) where model.trailer != nil:
             let network = try SparseNetwork(model.network)
@@ -125,6 +132,14 @@ package struct StartingModel {
             moments.clear(input)
         }
         return moments
+    }
+
+    /// Throws unless there is room for the initial parameters of so many runs. They share them unless these have changed.
+    package func requireRoom(for rows: any TrainingRows, runs: Int) throws(InputError) {
+        let count = rows.problem.parameterCount
+        let keepsScales = (rows as? PreparedData)?.scaleChanges.isEmpty == true && preparation?.scales.features == nil
+        if keepsScales && count == sparseWeights?.parameters.count ?? count { return }
+        try MemoryEstimate.requireRoomForModel(of: count, copies: runs + 2, at: place)
     }
 
     /// Returns the initial parameters, in the order of the training problem. `seed` initialises the users and items

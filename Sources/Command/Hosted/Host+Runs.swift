@@ -37,7 +37,8 @@ extension Host {
     /// Tells the host that a run has finished, with the call RELAXED_FINISHED (see relaxed.h).
     func show(finished result: TrainingResult, _ index: Int) {
         guard let follower, let json = try? JSONOutput.text(of: result.record) else { return }
-        _ = follower.ask(.finished(run: index, json: json, parameters: result.parameters), serial: problem?.serial ?? 0)
+        let call = HostCall.finished(run: index, json: json, parameters: result.parameters)
+        if follower.ask(call, serial: problem?.serial ?? 0)?.isYes == true { keep(index, []) }
     }
 
     /// Groups the runs of a record file into series. The argument and the result are JSON.

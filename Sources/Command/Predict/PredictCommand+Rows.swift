@@ -36,6 +36,7 @@ extension PredictCommand {
         let labelled = try targets(of: file, for: model, preparation, positive: reader.plan.positive)
         let hasTargets = labelled != nil
         let team = reader.team
+        try requireRoom(toScore: file.rows, by: model)
         var scorer = model
         var rows = labelled ?? file.rows
         if let scaled = model.onScaledRows, let sparse = rows.sparse {
@@ -49,6 +50,22 @@ extension PredictCommand {
         case (.dense(let model), .sparse(let rows)): return try score(rows, hasTargets, by: model, team)
         default: preconditionFailure("the rows do not have the storage of the model")
         }
+    }
+
+    /// Throws unless the scores fit into memory, and the copies of the model that are made for them.
+    private func requireRoom(toScore rows: StoredRows, by model: SavedModel) throws(InputError) {
+        let (outputs, copies) =
+            switch model {
+            case .linear, .ratings: (1, 1)
+            case .softmax(let model): (model.labels.count, 0)
+            case .dense(let model): (model.network.outputs, model.trailer == nil ? 0 : 1)
+            }
+        let unfolded = model.trailer?.details.interceptRemainders == nil ? 0 : 2
+        var memory = MemoryEstimate(4 * (copies + unfolded), times: model.weights.count)
+        let rowCount = rows.sparse?.rowCount ?? rows.dense?.rowCount ?? 0
+        // A score exists as a float, and as a double or as a key for the AUC.
+        memory.add(12 * (given.out == nil ? 1 : outputs), times: rowCount)
+        try memory.requireFit(at: self.model, "a model of \(model.weights.count) parameters for \(rowCount) rows")
     }
 
     /// Returns the rows with their targets. Missing or unsuitable labels are an error, unless `--out` is given. With

@@ -60,15 +60,20 @@ package struct TextFile: ~Copyable {
         guard recognised(try blocks.head(4_096)) else {
             throw InputError(at: name, found: "another kind of file", expected: expected)
         }
+        try MemoryEstimate(Int(status.st_size)).requireFit(at: name, "a file")
         if isRegular, let whole = readInBlocks() {
             try checkUnchanged()
             return whole
         }
-        if !isStandardInput { bytes.reserveCapacity(Int(status.st_size) + 1) }
+        bytes.reserveCapacity(Int(status.st_size) + 1)
         let most = availableMemoryBytes().map { max($0 / 2, Int(status.st_size)) } ?? .max
         while true {
             let block = unsafe try blocks.next()
             if block.isEmpty { break }
+            if case let total = bytes.count + block.count, total >= bytes.capacity {
+                try MemoryEstimate(2 * total).requireFit(at: name, "a file")
+                bytes.reserveCapacity(2 * total)
+            }
             unsafe bytes.append(contentsOf: block)
             if bytes.count > most {
                 throw InputError(

@@ -61,7 +61,9 @@ extension DenseDataset {
         let source = unsafe values.numbers
         let width = columnCount
         if let place = Blocks.firstIndex(of: values.count, where: { unsafe source[$0].isNaN }) {
-            throw InputError(at: name, found: "NaN in row \(place / width + 1)", expected: "numbers, because this model cannot fill gaps")
+            throw InputError(
+                at: name, found: "NaN in row \(place / width + 1)",
+                expected: "numbers, because this model cannot fill gaps")
         }
         let length = Blocks.length(forRowsOf: width)
         let starts = Blocks.starts(of: rowCount, length: length) { rows in

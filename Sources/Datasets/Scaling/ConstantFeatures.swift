@@ -88,12 +88,15 @@ package struct ConstantFeatures: Codable, Sendable, Equatable {
     }
 
     /// Sets the weights of these features to 0. The intercepts take over what they added, so no prediction for the
-    /// training rows changes. Each feature has `outputs` consecutive weights, and the intercepts follow those of all `features`.
-    package func moveIntoIntercepts(of parameters: inout [Float], features: Int, outputs: Int) {
+    /// training rows changes. Each feature has `outputs` consecutive weights, or with `isByOutput` each output has
+    /// `features` of them. The intercepts follow.
+    package func moveIntoIntercepts(of parameters: inout [Float], features: Int, outputs: Int, isByOutput: Bool = false)
+    {
         let intercepts = features * outputs
         for entry in entries {
             for output in 0..<outputs {
-                let weight = Int(entry.feature) * outputs + output
+                let feature = Int(entry.feature)
+                let weight = isByOutput ? output * features + feature : feature * outputs + output
                 parameters[intercepts + output] += parameters[weight] * entry.value
                 parameters[weight] = 0
             }

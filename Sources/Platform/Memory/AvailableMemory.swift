@@ -61,16 +61,17 @@ extension MachineFiles {
     /// process. Nil if it may use all nodes, or if their memory is unknown.
     fileprivate func bytesOfAllowedNodes(bound: Set<Int>?) -> Int? {
         let folder = "/sys/devices/system/node"
-        guard let all = list(folder + "/has_memory"), all.count > 1 else { return nil }
-        let limits = [SysfsReader(self).processStatus().memoryNodes, bound].compactMap(\.self)
-        let allowed = limits.reduce(all) { $0.intersection($1) }
+        let all = list(folder + "/has_memory")
+        if all?.count == 1 { return nil }
+        let limits = [all, SysfsReader(self).processStatus().memoryNodes, bound].compactMap(\.self)
+        let allowed = limits.reduce(limits.first ?? []) { $0.intersection($1) }
         if allowed == all || allowed.isEmpty { return nil }
         var sum = MemoryEstimate()
         for node in allowed {
-            for name in ["MemFree", "Active(file)", "Inactive(file)", "SReclaimable"] {
-                guard let bytes = kilobytes("\(folder)/node\(node)/meminfo", "Node \(node) \(name)") else { return nil }
-                sum.add(bytes)
-            }
+            func bytes(_ name: String) -> Int? { kilobytes("\(folder)/node\(node)/meminfo", "Node \(node) \(name)") }
+            guard let free = bytes("MemFree") else { return nil }
+            sum.add(free)
+            for name in ["Active(file)", "Inactive(file)", "SReclaimable"] { sum.add(bytes(name) ?? 0) }
         }
         return sum.bytes
     }

@@ -80,7 +80,7 @@ package enum MemoryCount {
         guard bytes > 0, let addresses = availableAddressBytes() else { return }
         let count = unsafe relaxed_thread_memory()!
         unsafe readFreeMemory(count)
-        let most = unsafe count.pointee.bytes + Int64(addresses - bytes)
+        let most = unsafe count.pointee.bytes + Int64(addresses - bytes - MemoryEstimate.unreportedBytes)
         if unsafe most >= count.pointee.most { return }
         unsafe count.pointee.most = most
         unsafe count.pointee.reserved = Int64(bytes)

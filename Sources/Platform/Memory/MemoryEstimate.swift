@@ -50,6 +50,12 @@ public struct MemoryEstimate: Sendable {
         try MemoryEstimate(bytes, times: count).requireFit(at: place, "a prepared copy of the rows")
     }
 
+    /// Throws unless there is room for `copies` arrays of a model's parameters. An array that does not fit would end the
+    /// process.
+    package static func requireRoomForModel(of count: Int, copies: Int = 1, at place: String) throws(InputError) {
+        try MemoryEstimate(4 * copies, times: count).requireFit(at: place, "a model of \(count) parameters")
+    }
+
     static func refusal(at place: String, _ what: String, _ bytes: Int, free: Int) -> InputError {
         InputError(
             at: place, found: "\(what) \(MemoryEstimate(bytes).totalBytes >> 20) MiB of memory",

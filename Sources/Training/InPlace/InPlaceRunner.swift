@@ -110,6 +110,8 @@ final class InPlaceRunner: Runner {
         self.run = run
         trainer = try algorithm.makeTrainer(for: run)
         try MemoryCount.add(WorkerTeam.threadBytes, times: run.team.count)
+        // The initial parameters and the result are arrays. Each exists while both buffers keep their addresses.
+        if run.model.count > SharedParameters.blockLength { try MemoryCount.reserve(4 * run.model.count) }
     }
 
     func fill() throws(InputError) {

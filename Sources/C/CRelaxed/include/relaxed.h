@@ -385,6 +385,7 @@ enum relaxed_call_kind {
     /// the indices of runs to leave out. The job executes the remaining runs.
     RELAXED_PLAN = 8,
     /// Run `number` of the plan has ended. `bytes` is its record, and `values` are the parameters that it has kept.
+    /// Answer with `number` 1 to free the job's copy of them. The run then reports 0 parameters.
     RELAXED_FINISHED = 9,
     /// A run or trial of your problem begins with `seed`. `first` is 1 if each worker is a client. `number` is 1 if all
     /// workers make the same steps, 2 if they are clients of a server, and otherwise 0. Answer with `number` 1 to get

@@ -89,7 +89,9 @@ struct SparseArchive {
     }
 
     /// Reads an array of integers, each of which must be within `range`.
-    private func numbers<Number: BitwiseCopyable>(_ array: String, in range: ClosedRange<Int>, _ convert: (Int) -> Number)
+    private func numbers<Number: BitwiseCopyable>(
+        _ array: String, in range: ClosedRange<Int>, _ convert: (Int) -> Number
+    )
         throws(InputError) -> PageBuffer<Number>
     {
         if let found = arrays[array] {

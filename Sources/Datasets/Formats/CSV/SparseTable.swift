@@ -20,7 +20,10 @@ package struct SparseTable: Sendable {
 extension TableFields {
     /// Chooses the features for training rows, and adds notes on the choice. With `hashing`, all categories are hashed
     /// into that many features.
-    func encoding(hashing: Int?, mostCodes: Int, scaling: ColumnScaling, positive: [String]?, joinsSpellings: Bool, composesAccents: Bool)
+    func encoding(
+        hashing: Int?, mostCodes: Int, scaling: ColumnScaling, positive: [String]?, joinsSpellings: Bool,
+        composesAccents: Bool
+    )
         throws(InputError)
         -> TableEncoding
     {
@@ -56,7 +59,8 @@ extension TableFields {
         if let positive, let classNames, classNames.count > 2 { joined = try classNames.twoClasses(positive: positive) }
         return TableEncoding(
             columns: columns, hashedFeatures: hashed, joinsSpellings: hashed == nil || !joinsSpellings ? nil : true,
-            composesAccents: composesAccents ? true : nil, fileColumns: layout.names, label: labelName, classNames: joined ?? classNames,
+            composesAccents: composesAccents ? true : nil, fileColumns: layout.names, label: labelName,
+            classNames: joined ?? classNames,
             positive: joined == nil ? nil : positive)
     }
 

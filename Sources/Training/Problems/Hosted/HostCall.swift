@@ -93,7 +93,7 @@ package struct HostAnswer: Sendable {
     /// The time that the host's own function took, in answer to `encode` and `decode`; 0 if the host does not say.
     var ownSeconds = 0.0
     /// The answer to a call that asks a yes-or-no question.
-    var isYes = false
+    package var isYes = false
     /// The host's state, in answer to `exportState`.
     var content: [UInt8]?
     /// The host's text, in answer to `plan`.
