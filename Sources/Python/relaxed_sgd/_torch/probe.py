@@ -86,6 +86,7 @@ class Findings(NamedTuple):
 
 def probe(replica: Replica, task: Task, rows: Rows) -> Findings:
     """Computes one small gradient with a replica that is not needed afterwards."""
+    _refuse_max_norm(replica.model)
     sizes = [0]
     tables: list[int] = []
 
@@ -120,7 +121,6 @@ def probe(replica: Replica, task: Task, rows: Rows) -> Findings:
     _, by_backward = drawn_from(value.backward)
     for name, p in parameters.items():
         if _fingerprint(p) != before[name]:
-            _refuse_max_norm(replica.model, name, p)
             raise ValueError(
                 f"model: it changes {name} or replaces its gradient, but only the algorithm may"
             )
@@ -156,11 +156,12 @@ def couples_rows(model: torch.nn.Module, task: Task, rows: Rows) -> bool:
     )
 
 
-def _refuse_max_norm(model: torch.nn.Module, name: str, p: torch.nn.Parameter) -> None:
-    """Raises an error if `p` is the table of an embedding that has a `max_norm`."""
-    for module in model.modules():
+def _refuse_max_norm(model: torch.nn.Module) -> None:
+    """Call this before any forward pass, because a frozen table is the user's own."""
+    for path, module in model.named_modules():
         is_embedding = isinstance(module, (torch.nn.Embedding, torch.nn.EmbeddingBag))
-        if is_embedding and module.weight is p and module.max_norm is not None:
+        if is_embedding and module.max_norm is not None:
+            name = f"{path}.weight".lstrip(".")
             raise ValueError(
                 f"model: {type(module).__name__}(max_norm={module.max_norm}) changes"
                 f" {name} in the forward pass, but only the algorithm may;"
