@@ -101,10 +101,15 @@ class Job:
         result = self._library.relaxed_job_wait(self._handle, POLL_SECONDS)
         return c.check(result, respell) == c.OK
 
-    def end(self) -> None:
-        """Cancels the job, and waits a second for the results so far."""
+    def end(self, *, calls_python: bool = True) -> None:
+        """Cancels the job, and waits for the results so far.
+
+        It waits only a second for a job that `calls_python`, whose code may be stuck.
+        """
         self.cancel()
-        self._library.relaxed_job_wait(self._handle, 1)
+        while self._library.relaxed_job_wait(self._handle, 1) == c.TIMEOUT:
+            if calls_python:
+                return
 
     def cancel(self) -> None:
         self._library.relaxed_job_cancel(self._handle)

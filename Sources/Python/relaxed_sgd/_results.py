@@ -9,6 +9,7 @@ from collections import defaultdict
 
 from . import _comparison, _processes, _wire
 from . import _library as c
+from ._data.model import Model
 from ._job import Job
 from ._keywords import respell
 from ._runs import Run, Runs
@@ -24,13 +25,19 @@ def results(job: Job, session: Session, study: Study, folder: str) -> Runs:
     for _, run in sorted(study.runs.items()):
         finished[key_of(run.record["identity"])].append(run)
     runs, made = [], [run.record for run in study.runs.values()]
+    unannounced = []
     for index in range(job.progress().runs):
         record = job.record(index)
         known = finished[key_of(record.get("identity"))]
         # An exception leaves its run unfinished.
-        run = known.pop(0) if known else session.run(record, *job.parameters(index))
+        if known:
+            run = known.pop(0)
+        else:
+            run = session.run(record, *job.parameters(index))
+            unannounced.append(run)
         run.record = record
         runs.append(_attached(run, session))
+    _add_models(unannounced, session, study)
     records = [run.record for run in runs]
     content = json.loads(job.text(c.RECORDS) or "{}")
     amend([*records, *runs_in(content)], made)
@@ -51,6 +58,33 @@ def results(job: Job, session: Session, study: Study, folder: str) -> Runs:
     return Runs(runs, text, json.dumps(content))._with_notes(
         [*session.notes(), *study.warnings, *study.notes]
     )
+
+
+def results_so_far(job: Job, session: Session, study: Study, folder: str) -> Runs:
+    """The results of a job that an exception has ended, with a note on what is missing."""
+    runs = results(job, session, study, folder)
+    stopped = sum(run.status == "interrupted" for run in runs)
+    absent = len(study.plan) - len(runs)
+    if not runs:
+        note = "the call ended before any run had a result"
+    elif stopped or absent > 0:
+        note = (
+            f"the call ended early: {len(runs) - stopped} of {len(study.plan)} runs"
+            f" finished, {stopped} interrupted, and {absent} missing"
+        )
+    else:
+        return runs
+    return runs._with_notes([*runs._notes, note])
+
+
+def _add_models(runs: list[Run], session: Session, study: Study) -> None:
+    """Gives their models to the runs that have ended after the job was cancelled."""
+    files = [f for place, f in session.model_files().items() if place not in study.runs]
+    runs = [run for run in runs if run.status != "diverged"]
+    # If a file could not be written, it is unknown which runs the others belong to.
+    if len(files) == len(runs):
+        for run, file in zip(runs, files):
+            run._model = Model._of(file.read_bytes())
 
 
 def shared(runs: Runs, session: Session) -> Runs:

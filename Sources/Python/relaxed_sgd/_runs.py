@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 import html
 import json
 import math
@@ -55,7 +54,7 @@ class Run:
         self.parameters = parameters
         self.clients = list(clients)
         self._problem, self._snapshot = problem, snapshot
-        self._model_file = model_file
+        self._model = None if model_file is None else Model._of(model_file)
 
     @property
     def algorithm(self) -> str:
@@ -82,17 +81,17 @@ class Run:
         """The notes and warnings of the record, with keywords in place of options."""
         return [respell(note["text"]) for note in self.record.get("notes", ())]
 
-    @functools.cached_property
+    @property
     def model(self) -> Model:
         """The trained built-in model, with `predict`, `classes` and `weights`."""
         if self.status == "diverged":
             raise ValueError("the run has diverged, so it has no model")
-        if self._model_file is None:
+        if self._model is None:
             raise ValueError(
                 "the run has no built-in model; only train keeps one, from a path,"
                 " a data frame or arrays, and earlier versions did not save it"
             )
-        return Model._of(self._model_file)
+        return self._model
 
     def predict(
         self, rows: Any, *, write: str = "labels", **options: Any
@@ -125,15 +124,18 @@ class Run:
     def __reduce__(self) -> tuple[Any, ...]:
         # Do not pickle the problem, because it would include the model and all its
         # data.
-        kept = self._snapshot, self.clients, self._model_file
+        kept = self._snapshot, self.clients, self._model_file()
         return Run, (self.record, self.parameters, None, *kept)
+
+    def _model_file(self) -> bytes | None:
+        return None if self._model is None else self._model._content.read()
 
     def _as_data(self) -> tuple[Any, ...]:
         return (
             json.dumps([self.record, self.clients], default=str),
             self.parameters,
             self._snapshot,
-            self._model_file,
+            self._model_file(),
         )
 
     @staticmethod

@@ -16,6 +16,7 @@ from . import _library as c
 from . import _processes, _randomness, _wire
 from ._arrays import Floats
 from ._computer import Figures, RunState
+from ._data.model import Model
 from ._notes import add_notes
 from ._own.part import Answer, bytes_of, floats_at, write
 from ._own.parts import Parts
@@ -94,9 +95,15 @@ class Session:
                 record.update(deterministic=False, variesBy="threads")
             add_notes(record, self.notes())
             run = self.run(record, x, serial, with_figures=True)
-            run._model_file = self._take_model_file(call.number)
+            file = self.model_files().get(call.number)
+            run._model = None if file is None else Model._of(file.read_bytes())
             self.follower.add(call.number, run)
-        elif call.kind == c.BEGIN:
+            # Until now, Ctrl-C would have left only the file.
+            if file is not None:
+                file.unlink()
+            # The library may free its copy of the parameters.
+            return Answer(number=True)
+        if call.kind == c.BEGIN:
             # Simulated workers share one generator and so draw different numbers.
             # Separate processes need their number in the seed to do the same.
             process = [_processes.process()] if self.parts.spans_processes else []
@@ -124,13 +131,10 @@ class Session:
             return Answer(number=True)
         return Answer()
 
-    def _take_model_file(self, place: int) -> bytes | None:
-        file = self.model_folder and self.model_folder / str(place)
-        if not (file and file.exists()):
-            return None
-        content = file.read_bytes()
-        file.unlink()
-        return content
+    def model_files(self) -> dict[int, Path]:
+        """The built-in models that no run has taken yet, by their places in the plan."""
+        files = self.model_folder.glob("[0-9]*") if self.model_folder else ()
+        return dict(sorted((int(file.name), file) for file in files))
 
     def _has_raced_for_numbers(self, record: Any) -> bool:
         """Whether threads may have drawn random numbers in an unpredictable order.

@@ -16,12 +16,13 @@ from typing import Any, NamedTuple
 from . import _keywords, _options, _processes, _randomness
 from . import _library as c
 from ._arrays import as_count
+from ._data.arrays import without_files
 from ._data.files import paths_for_training
 from ._job import Job
 from ._own.parts import Parts
 from ._problem import Problem
 from ._progress import ProgressBar
-from ._results import results, shared
+from ._results import results, results_so_far, shared
 from ._runs import Runs
 from ._serving import serve
 from ._session import Session
@@ -288,7 +289,7 @@ def _without_temporary_files(message: str, folder: str) -> str:
     if folder:
         command = rf"relaxed train '?{re.escape(folder)}data'? (\w+) (\S+)"
         message = re.sub(command, keyword, message)
-    return message.replace(folder, "")
+    return without_files(message, folder)
 
 
 def _runs_of(
@@ -353,8 +354,8 @@ def _runs_of(
         except BaseException as error:
             # The job may not have started, or may belong to the parent of a fork.
             with contextlib.suppress(RuntimeError):
-                job.end()
-                vars(error)["runs"] = results(job, session, study, folder)
+                job.end(calls_python=bool(problem or parts.all))
+                vars(error)["runs"] = results_so_far(job, session, study, folder)
             raise
         finally:
             bar.erase()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import json
 import os
 from collections.abc import Mapping
 from pathlib import Path
@@ -11,12 +10,23 @@ from typing import Any
 
 import numpy as np
 
-from .._arrays import as_numbers
+from .._arrays import as_numpy
+from .arrays import (
+    arrays_of,
+    as_json,
+    is_matrix,
+    numbers_of,
+    with_nine_digits,
+    write_arrays,
+)
 from .frames import is_frame, names_of, write_frame
+from .labels import encoded
 from .model_file import ModelFile
 
 # The array of an NPZ file that names its columns. See ArrayNames.swift.
 _NAMES = "relaxed-frame"
+# The array that declares its labels, which must come first. See DeclaredLabels.swift.
+_LABELS = "relaxed-labels"
 _FOR_TABLES = "label ignore category missing sparse hash factors columns format".split()  # noqa: SIM905
 
 
@@ -31,8 +41,14 @@ def paths_for_training(
             "label: found labels, expected the name of a column; or pass (frame, labels)"
         )
     sets = {"data": data, "test": _aligned(test, data)}
+    are_paths = all(own is None or _is_path(own) for own in sets.values())
+    start = None if are_paths else _model_at(given.get("model_in"))
+    for keyword, own in sets.items():
+        if start and _is_pair(own):
+            sets[keyword] = _suiting(start, own[0], keyword), own[1]
+        elif start and is_frame(own):
+            sets[keyword] = _suiting(start, own, keyword)
     pairs = [keyword for keyword, own in sets.items() if _has_frame(own)]
-    start = _model_at(given.get("model_in")) if pairs or is_frame(data) else None
     options: dict[str, Any] = {}
     for keyword in pairs:
         sets[keyword] = sets[keyword][0], _labels(sets[keyword], keyword, given)
@@ -55,8 +71,21 @@ def paths_for_training(
         if is_frame(own):
             write_frame(own, keyword, file, label=label, decimal=decimal)
             return str(file)
+        if _is_path(own):
+            return _checked_path(own, keyword)
         has_names = start is None and "data" in pairs and keyword in pairs
-        return _path_of(own, keyword, folder, has_names=has_names)
+        are_targets = (
+            not start.classes if start else "squared" in str(given.get("objective"))
+        )
+        arrays = _arrays_of_pair(
+            own, keyword, has_names=has_names, are_targets=are_targets
+        )
+        # A new model ends with the last feature that a row has, as for a LIBSVM file.
+        if "indices" in arrays and keyword == "data" and start is None:
+            arrays["shape"][1] = arrays["indices"].max(initial=0) + 1
+        # The file is named after the keyword, which the library's messages then show.
+        write_arrays(arrays, file)
+        return str(file)
 
     if test is not None:
         options["test"] = path("test")
@@ -72,22 +101,44 @@ def path_for_predicting(
     if _is_pair(rows) and np.ndim(rows[0]) > 1:
         rows = rows[0]
     if _is_path(rows):
-        return _path_of(rows, "rows", folder), options
+        return _checked_path(rows, "rows"), options
+    rows = _suiting(model, rows, "rows")
     file = folder / "rows"
     # A model has no rules for tables if it was trained on arrays.
     if is_frame(rows) and (model.columns or model.reading.get("table")):
         if model.columns and set(model.columns) <= set(names_of(rows)):
             rows = rows.loc[:, np.isin(names_of(rows), model.columns)]
         write_frame(rows, "rows", file, decimal=_decimal(given, model, options))
-    elif hasattr(rows, "tocsr"):
-        _write_libsvm(rows.tocsr(copy=True), np.zeros(rows.shape[0]), file)
-    elif (numbers := _numbers(rows, "rows")).ndim < 2:
+    elif (numbers := numbers_of(rows, "rows")).ndim < 2:
         raise ValueError(
             f"rows: found the shape {numbers.shape}, expected (rows, columns)"
         )
     else:
-        _write_arrays({"x": numbers}, file)
+        write_arrays(arrays_of(numbers, "rows"), file)
     return str(file), options
+
+
+def _suiting(model: ModelFile, rows: Any, keyword: str) -> Any:
+    """The rows with the names and the types of the table that has trained the model."""
+    if is_frame(rows):
+        truths = (name for name, own in rows.dtypes.items() if own.kind == "b")
+        types = {name: "Int8" for name in truths if str(name) in model.numeric}
+        return rows.astype(types) if types else rows
+    array: Any = rows if is_matrix(rows) else as_numpy(rows, keyword)
+    if array.ndim != 2 or (array.shape[1] == model.width and array.dtype != object):
+        return rows
+    if names := model.names_for(array.shape[1]):
+        import pandas
+
+        values = array.toarray() if is_matrix(array) else array
+        return _suiting(model, pandas.DataFrame(values, columns=names), keyword)
+    # A matrix may hold the features that `relaxed data convert` makes of a table.
+    if model.columns and not is_matrix(rows):
+        raise ValueError(
+            f"{keyword}: found {array.shape[1]} columns,"
+            f" expected {len(model.columns)}, as in the training data"
+        )
+    return rows
 
 
 def _is_path(data: Any) -> bool:
@@ -130,20 +181,20 @@ def _may_be_arrays(
 ) -> bool:
     """Whether the pairs with frames can be passed as arrays, which is much faster."""
     pairs = list(filter(_has_frame, sets.values()))
-    types = [own for frame, labels in pairs for own in (*frame.dtypes, labels.dtype)]
-    if not all(map(_suits_array, types)):
+    if not all(_suits_array(own) for frame, _ in pairs for own in frame.dtypes):
         return False
     if start is not None:
         return not start.reading.get("table") and start.columns is None
     if any(given.get(keyword) is not None for keyword in _FOR_TABLES):
         return False
     has_array = any(_is_pair(own) and not _has_frame(own) for own in sets.values())
+    has_numbers = all(_suits_array(labels.dtype) for _, labels in pairs)
     if has_array or not _has_frame(sets["data"]):
-        return True
+        return has_numbers or not (_has_frame(sets["data"]) or _is_path(sets["data"]))
     group = str(given.get("partition")).partition(":")[2]
     has_named_groups = group in names_of(sets["data"][0]) and not group.isdigit()
     # The hinge loss has sparse rows, which keep their names only if they come from a table.
-    if has_named_groups or "hinge" in str(given.get("objective")):
+    if not has_numbers or has_named_groups or "hinge" in str(given.get("objective")):
         return False
     return all(_is_plain(frame) and not labels.hasnans for frame, labels in pairs)
 
@@ -218,29 +269,24 @@ def _aligned(test: Any, data: Any) -> Any:
     return test if wanted == found else (test[0][wanted], test[1])
 
 
-def _numbers(rows: Any, keyword: str) -> Any:
-    # pandas would make objects of booleans next to numbers.
-    if is_frame(rows) and {own.kind for own in rows.dtypes} > {"b"}:
-        rows = rows.astype({n: "i1" for n, own in rows.dtypes.items() if own == bool})
-    return as_numbers(rows, keyword)
+def _checked_path(data: Any, keyword: str) -> str:
+    path = os.fsdecode(data)
+    if "\0" in path:
+        raise ValueError(f"{keyword}: found a null character in {path!r}")
+    return path
 
 
-def _path_of(data: Any, keyword: str, folder: Path, *, has_names: bool = False) -> str:
-    """Returns `data` if it is a path, or else writes the pair to `folder`."""
-    if _is_path(data):
-        path = os.fsdecode(data)
-        if "\0" in path:
-            raise ValueError(f"{keyword}: found a null character in {path!r}")
-        return path
+def _arrays_of_pair(
+    data: Any, keyword: str, *, has_names: bool, are_targets: bool
+) -> dict[str, Any]:
     if not _is_pair(data):
         raise ValueError(
             f"{keyword}: found {type(data).__name__}, expected a path, a pair of arrays"
             " (rows, labels), a data frame of pandas"
             + (" or a Problem" if keyword == "data" else "")
         )
-    is_sparse = hasattr(data[0], "tocsr")
-    rows = data[0].tocsr(copy=True) if is_sparse else _numbers(data[0], keyword)
-    labels = as_numbers(data[1], keyword)
+    rows = numbers_of(data[0], keyword)
+    labels, declared = encoded(data[1], keyword, are_targets=are_targets)
     if (
         labels.shape[:1] != rows.shape[:1]
         or labels.ndim == 0
@@ -250,39 +296,13 @@ def _path_of(data: Any, keyword: str, folder: Path, *, has_names: bool = False) 
             f"{keyword}: found rows of the shape {rows.shape} and labels of the shape"
             f" {labels.shape}, expected one label for each row"
         )
-    # Name the file after the keyword, so that the library's messages and tables show
-    # that name. The library detects the format itself.
-    file = folder / keyword
-    if is_sparse:
-        _write_libsvm(rows, labels.ravel(), file)
-        return str(file)
-    arrays = {"x": rows, "y": labels.ravel()}
+    arrays = {_LABELS: as_json(declared), **arrays_of(rows, keyword)}
+    arrays["y"] = (with_nine_digits(labels) if is_matrix(rows) else labels).ravel()
     if has_names:
         names = {
             "columns": names_of(data[0]),
             "label": _label_name(data),
             "classes": ["False", "True"] if labels.dtype == bool else None,
         }
-        arrays[_NAMES] = np.frombuffer(json.dumps(names).encode(), np.uint8)
-    _write_arrays(arrays, file)
-    return str(file)
-
-
-def _write_arrays(arrays: Mapping[str, Any], file: Path) -> None:
-    contiguous: Any = {name: np.ascontiguousarray(own) for name, own in arrays.items()}
-    try:
-        with file.open("wb") as stream:
-            np.savez(stream, **contiguous)
-    except ValueError as error:
-        # After Ctrl-C, NumPy can fail to close its archive, which hides the interrupt.
-        if isinstance(error.__context__, KeyboardInterrupt):
-            raise error.__context__ from None
-        raise
-
-
-def _write_libsvm(rows: Any, labels: Any, file: Path) -> None:
-    rows.sum_duplicates()
-    with file.open("w") as stream:
-        for label, start, end in zip(labels.tolist(), rows.indptr, rows.indptr[1:]):
-            pairs = zip(rows.indices[start:end].tolist(), rows.data[start:end].tolist())
-            print(f"{label:.9g}", *(f"{j + 1}:{v:.9g}" for j, v in pairs), file=stream)
+        arrays[_NAMES] = as_json(names)
+    return arrays

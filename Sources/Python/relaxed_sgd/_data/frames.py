@@ -6,6 +6,8 @@ a frame and its CSV file give a model the same values.
 
 from __future__ import annotations
 
+import base64
+import json
 import re
 from pathlib import Path
 from typing import Any
@@ -13,6 +15,7 @@ from typing import Any
 import numpy as np
 
 from .._notes import warn
+from .labels import declaration
 
 _MARK = "#relaxed-frame:"
 _MISSING_WORDS = {"", "na", "n/a", "nan", "null", "?"}
@@ -43,21 +46,25 @@ def write_frame(
     names = names_of(frame)
     if not names:
         raise ValueError(f"{keyword}: found a frame without columns, expected rows")
-    columns, letters = {}, ""
+    columns, letters, of_labels = {}, "", ""
     for k, name in enumerate(names):
         place = f"{keyword}: column {name!r}"
         column = frame.iloc[:, k].reset_index(drop=True)
         if isinstance(column.dtype, pandas.SparseDtype):
             column = column.sparse.to_dense()
+        if str(label) == (name if str(label) in names else str(k + 1)):
+            declared = declaration(np.asarray(column.dropna().drop_duplicates()))
+            of_labels = ":" + base64.b64encode(json.dumps(declared).encode()).decode()
         if str(column.dtype).startswith(("category", "dictionary", "interval")):
             columns[k] = _category_names(column, place)
             letters += "c"
         else:
             columns[k] = _values(column, place, is_label=name == str(label))
-            letters += "-"
+            has_strings = pandas.api.types.infer_dtype(column) == "string"
+            letters += "s" if has_strings and column.notna().any() else "-"
     quoted = ['"' + name.replace('"', '""') + '"' for name in names]
     with file.open("w", encoding="utf-8", newline="") as stream:
-        print(_MARK + letters, *quoted, sep=",", file=stream)
+        print(_MARK + letters + of_labels, *quoted, sep=",", file=stream)
         table = pandas.DataFrame(columns, copy=False)
         table.to_csv(stream, index=False, header=False, decimal=decimal)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import os
 import re
 import tempfile
@@ -16,12 +17,17 @@ from .. import _options
 from .._job import Job
 from .._keywords import respell
 from .._notes import warn
+from .arrays import without_files
 from .files import path_for_predicting
+from .labels import typed
 from .model_file import ModelFile
+from .stored import StoredBytes
 
 _FORMS = "labels", "scores", "probabilities"
 # The library's notes on values that the model has not used.
 _UNUSED_VALUES = re.compile("does not know|model lacks|was empty|is left out")
+# How the library writes a character that a terminal cannot show.
+_ESCAPE = re.compile(r"\\x([0-9a-f]{2})|\\u\{([0-9a-f]{1,5})\}")
 
 
 class Model:
@@ -34,27 +40,32 @@ class Model:
     def __init__(self, path: str | os.PathLike[str]) -> None:
         if not isinstance(path, (str, os.PathLike)):
             raise ValueError(f"path: found {type(path).__name__}, expected a path")  # noqa: TRY004
-        self._content = Path(path).read_bytes()
+        content = Path(path).read_bytes()
         try:
-            self._file = ModelFile.of(self._content)
+            ModelFile.of(content)
         except (ValueError, LookupError, TypeError, AttributeError):
             raise ValueError(
                 f"{os.fsdecode(path)}: found another kind of file, expected a model"
             ) from None
+        self._content = StoredBytes(content)
 
     @staticmethod
     def _of(content: bytes) -> Model:
         model = Model.__new__(Model)
-        model._content, model._file = content, ModelFile.of(content)
+        model._content = StoredBytes(content)
         return model
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Model._of, (self._content,)
+        return Model._of, (self._content.read(),)
 
-    @property
+    def _file(self) -> ModelFile:
+        """The result is not kept, because it holds a copy of the weights."""
+        return ModelFile.of(self._content.read())
+
+    @functools.cached_property
     def classes(self) -> NDArray[Any] | None:
         """The classes in the order of their scores. None if the model predicts numbers."""
-        return _typed(self._file.classes) if self._file.classes else None
+        return _classes(self._file())
 
     @property
     def weights(self) -> dict[str, Any]:
@@ -68,7 +79,7 @@ class Model:
         Raises:
             ValueError: The model is not linear, or its categories are hashed.
         """
-        linear = self._file.linear()
+        linear = self._file().linear()
         is_single = linear.intercepts.size == 1
         values = linear.weights[:, 0].tolist() if is_single else linear.weights
         return dict(zip(linear.names, values))
@@ -76,7 +87,7 @@ class Model:
     @property
     def intercept(self) -> Any:
         """The score of a linear model if all values of `weights` are 0."""
-        intercepts = self._file.linear().intercepts
+        intercepts = self._file().linear().intercepts
         return intercepts.item() if intercepts.size == 1 else intercepts
 
     def predict(
@@ -88,8 +99,8 @@ class Model:
             rows: A data frame, a path, an array or a sparse matrix. The labels of a pair
                 (rows, labels) are not used. The columns of a table may be in any order.
             write: "labels" gives classes or numbers. "scores" and "probabilities" give a
-                column for each of `classes`. A binary model of sparse rows gives a
-                single number, which is for the second class.
+                column for each of `classes`. A binary linear model of sparse rows
+                gives a single number, which is for the second class.
             **options: Keywords for reading the rows, such as `missing`.
 
         Raises:
@@ -100,44 +111,44 @@ class Model:
         with tempfile.TemporaryDirectory(prefix="relaxed-") as name, Job() as job:
             folder = Path(name)
             model, out = folder / "model", folder / "predictions"
-            model.write_bytes(self._content)
-            path, options = path_for_predicting(rows, self._file, options, folder)
+            content = self._content.read()
+            model.write_bytes(content)
+            file = ModelFile.of(content)
+            path, options = path_for_predicting(rows, file, options, folder)
             words = [f"--write={write}", f"--out={out}", "--", str(model), path]
             job.start(["predict", *_options.words("train", options), *words])
             try:
                 while not job.has_ended():
                     pass
             except ValueError as error:
-                raise ValueError(str(error).replace(name + os.sep, "")) from None
-            notes = respell(job.text(c.NOTES).replace(name + os.sep, ""))
+                raise ValueError(without_files(str(error), name + os.sep)) from None
+            notes = respell(without_files(job.text(c.NOTES), name + os.sep))
             lines = out.read_text(encoding="utf-8").split("\n")[:-1]
         for note in filter(_UNUSED_VALUES.search, _sentences(notes)):
             warn(note)
-        return self._array(lines, write)
+        return _array(lines, write, file)
 
-    def _array(self, lines: list[str], write: str) -> NDArray[Any]:
-        classes = self.classes
-        if write != "labels" or classes is None:
-            numbers = np.array(" ".join(lines).split(), np.float64)
-            is_single = numbers.size == len(lines)
-            return numbers if is_single else numbers.reshape(len(lines), -1)
-        if classes.dtype.kind == "U":
-            return np.array(lines)
-        values = dict(zip(self._file.classes, classes))
-        return np.array([values[line] for line in lines], classes.dtype)
+
+def _classes(file: ModelFile) -> NDArray[Any] | None:
+    return typed(file.classes, file.reading.get("labels", {})) if file.classes else None
+
+
+def _array(lines: list[str], write: str, file: ModelFile) -> NDArray[Any]:
+    classes = _classes(file)
+    if write != "labels" or classes is None:
+        numbers = np.array(" ".join(lines).split(), np.float64)
+        is_single = numbers.size == len(lines)
+        return numbers if is_single else numbers.reshape(len(lines), -1)
+    places = {name: place for place, name in enumerate(file.classes)}
+    unescaped = {_unescaped(name): place for name, place in places.items()}
+    for line in set(lines) - places.keys():
+        places[line] = unescaped[_unescaped(line)]
+    return classes[[places[line] for line in lines]]
+
+
+def _unescaped(name: str) -> str:
+    return _ESCAPE.sub(lambda found: chr(int(found[1] or found[2], 16)), name)
 
 
 def _sentences(notes: str) -> list[str]:
     return [" ".join(note.split()) for note in re.split(r"(?m)^note: ", notes)]
-
-
-def _typed(classes: list[str]) -> NDArray[Any]:
-    """The classes as booleans or numbers if that loses nothing, otherwise as strings."""
-    if sorted(classes) == ["False", "True"]:
-        return np.array([name == "True" for name in classes])
-    try:
-        numbers = [int(c) if c.lstrip("-").isdigit() else float(c) for c in classes]
-    except ValueError:
-        return np.array(classes)
-    is_exact = [str(number) for number in numbers] == classes
-    return np.array(numbers) if is_exact else np.array(classes)

@@ -37,12 +37,16 @@ class ModelFile:
         label: The name of the column of labels.
         classes: The names of the classes, in the order of their scores. Empty for numbers.
         reading: The rules with which its training data were read.
+        numeric: Those of `columns` that it reads as numbers.
+        width: The number of inputs, if it was trained on a table as dense rows.
     """
 
     columns: list[str] | None = None
     label: str | None = None
     classes: list[str]
     reading: dict[str, Any]
+    numeric: frozenset[str] = frozenset()
+    width: int | None = None
 
     @staticmethod
     def of(content: bytes) -> ModelFile:
@@ -52,6 +56,16 @@ class ModelFile:
     @property
     def decimal(self) -> str:
         return "," if self.reading.get("table", {}).get("hasDecimalComma") else "."
+
+    def names_for(self, count: int) -> list[str] | None:
+        """The columns of its table that an array of so many columns stands for."""
+        table = self.reading.get("table", {})
+        whole = table.get("columns", [])
+        choices = (
+            self.columns or [whole[k] for k in table.get("ratingColumns", [])[:2]],
+            [name for name in whole if name != self.label],
+        )
+        return next((names for names in choices if len(names) == count), None)
 
     def linear(self) -> Linear:
         raise NotImplementedError
@@ -65,7 +79,11 @@ class ModelFile:
         self.label = self._table.get("label")
         if self._table:
             self.columns = [own["name"] for own in self._table["columns"]]
-        names = self._table.get("classNames")
+            self.numeric = frozenset(
+                own["name"] for own in self._table["columns"] if "scale" in own
+            )
+        of_arrays = self.reading.get("classes", {}).get("names")
+        names = self._table.get("classNames", of_arrays)
         self.classes = [names[int(label)] for label in labels] if names else labels
 
 
@@ -90,6 +108,10 @@ class _SafeTensors(ModelFile):
                 for own in self._inputs
             )
             self.columns = list(dict.fromkeys(sources))
+            self.numeric = frozenset(
+                own["name"] for own in self._inputs if "indicator" not in own["kind"]
+            )
+            self.width = len(self._inputs)
         if "sparse-rows" in facts:
             lines = ("\n" + facts["sparse-rows"]).split("\n# ")[1:]
             self._read_trailer(lines, self.classes)
@@ -132,7 +154,7 @@ class _LibLinear(ModelFile):
         self._head = {key: values for key, *values in lines}
         self._weights, *trailer = (b"\n" + body).split(b"\n# ")
         solver = self._head["solver_type"][0]
-        labels = [] if "SVR" in solver else self._head["label"]
+        labels = [] if "SVR" in solver else [s.lstrip("+") for s in self._head["label"]]
         # A binary model has one score, which is that of its first label.
         is_binary = len(labels) == 2 and solver != "MCSVM_CS"
         labels = labels[::-1] if is_binary else labels
