@@ -6,6 +6,13 @@ import Training
 
 @testable import Command
 
+/// A scripted moment at which a command is asked to stop, as a signal would do it.
+struct StopPoint {
+    /// The command stops once it has spent time in this stage, and the stage has then changed so many more times.
+    let stage: Stage
+    var changes = 0
+}
+
 /// A console that keeps what a command prints, and leaves the signals of the test's process alone.
 final class RecordingConsole: Console {
     let commandLine: [String]
@@ -15,16 +22,20 @@ final class RecordingConsole: Console {
     private let errors = Locked("")
     /// The folder of the file that stands for standard output.
     private let scratch: Scratch
+    private let stopPoint: StopPoint?
 
-    private init(_ arguments: [String], on machine: BenchMachine) throws {
+    private init(_ arguments: [String], on machine: BenchMachine, stopPoint: StopPoint?) throws {
+        self.stopPoint = stopPoint
         benchMachine = machine
         commandLine = ["relaxed"] + arguments
         scratch = try Scratch()
     }
 
     /// Runs `relaxed` in this process, with `folder` as its working folder, and waits until it ends.
-    static func run(_ arguments: [String], in folder: String, on machine: BenchMachine) throws -> Workspace.Outcome {
-        let console = try RecordingConsole(arguments, on: machine)
+    static func run(_ arguments: [String], in folder: String, on machine: BenchMachine, stopPoint: StopPoint? = nil)
+        throws -> Workspace.Outcome
+    {
+        let console = try RecordingConsole(arguments, on: machine, stopPoint: stopPoint)
         let code = Locked<Int32>(-1)
         let isDone = DispatchSemaphore(value: 0)
         let standIn = AdvisedRun.standIn
@@ -63,6 +74,16 @@ final class RecordingConsole: Console {
     func show(_ text: String) { output.withLock { $0 += text } }
     func flush() -> Int32? { nil }
     func say(_ text: String) { errors.withLock { $0 += text } }
-    func stopRequest() -> StopRequest { StopRequest() }
     func outlivesReader(_ continues: Bool) {}
+
+    func stopRequest() -> StopRequest {
+        let stop = StopRequest()
+        guard var point = stopPoint, let clock = StageClock.current else { return stop }
+        clock.observer = { [unowned clock] progress in
+            guard progress == nil, clock.seconds.contains(where: { $0.stage == point.stage }) else { return }
+            if point.changes == 0 { stop.request() }
+            point.changes -= 1
+        }
+        return stop
+    }
 }

@@ -50,6 +50,12 @@ final class Workspace: Sendable {
         try RecordingConsole.run(line.split(separator: " ").map(String.init), in: scratch.path, on: machine)
     }
 
+    /// Like `relaxed`, but the command is interrupted.
+    func relaxed(_ line: String, until point: StopPoint) throws -> Outcome {
+        let words = line.split(separator: " ").map(String.init)
+        return try RecordingConsole.run(words, in: scratch.path, on: BenchMachine(), stopPoint: point)
+    }
+
     /// Like `relaxed`, for tests of what may differ between processes.
     func relaxedInNewProcess(_ line: String, input: String? = nil) throws -> Outcome {
         try run(Self.command, line.split(separator: " ").map(String.init), input: input)

@@ -113,6 +113,15 @@ import Testing
         #expect(availableMemoryBytes(machineRoot: machine.root) == 16 << 30)
     }
 
+    @Test func `forbidden nodes do not count, even if the kernel reports few details`() throws {
+        let machine = try machine()
+        for node in 0...1 {
+            try machine.write("sys/devices/system/node/node\(node)/meminfo", "Node \(node) MemFree: 2048 kB")
+        }
+        try machine.write("proc/self/status", "Mems_allowed_list:\t1")
+        #expect(availableMemoryBytes(machineRoot: machine.root) == 2 * mebibyte)
+    }
+
     @Test func `numbers that cannot be are not heeded`() throws {
         let machine = try machine()
         try machine.write("proc/mounts", "none /cg cgroup2 rw 0 0")

@@ -407,11 +407,14 @@ def test_loading_into_another_architecture_changes_nothing():
 
 @pytest.mark.parametrize("kind", [nn.Embedding, nn.EmbeddingBag])
 @pytest.mark.parametrize("limit", [0.1, 1000])
-def test_the_refusal_of_max_norm_names_it(kind, limit):
-    model = nn.Sequential(kind(3, 3, max_norm=limit), nn.Flatten())
+@pytest.mark.parametrize("is_trained", [True, False])
+def test_the_refusal_of_max_norm_names_it(kind, limit, is_trained):
+    model = nn.Sequential(kind(3, 3, max_norm=limit), nn.Flatten(), nn.Linear(3, 3))
+    before = model[0].weight.requires_grad_(is_trained).clone()
     message = rf"^model: {kind.__name__}\(max_norm={limit}\) changes 0.weight"
     with pytest.raises(ValueError, match=message):
         rs.TorchProblem(model, LOSS, (Y[:, None], Y))
+    assert torch.equal(model[0].weight, before)
     model[0].max_norm = None
     assert train(rs.TorchProblem(model, LOSS, (Y[:, None], Y)))[0].status == "completed"
 

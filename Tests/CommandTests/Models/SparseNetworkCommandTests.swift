@@ -123,6 +123,25 @@ import Testing
         #expect(run["denseShare", as: Double.self] == share)
     }
 
+    @Test func `features that no training row had change nothing, and count as new later`() throws {
+        // An explicit zero does not train its feature.
+        try workspace.write("data", words(200).replacing("\n", with: " 30:0\n") + "1 99:1\n")
+        try workspace.write("plain", words(40))
+        try workspace.write("more", words(40).replacing("\n", with: " 30:1 70:2\n"))
+        let run = try workspace.runs("train data --test more --sparse --hidden 8 \(fixed) --model-out m")[0]
+        let plain = try evaluation("predict m plain")["loss"]
+        #expect(try evaluation("predict m more")["loss"] == plain && run.lastPoint["loss"] as? Double == plain)
+        #expect(try workspace.relaxed("train more --model-in m --workers 1").errors.contains("of the file is new"))
+    }
+
+    @Test func `new hashed ids all get the same score`() throws {
+        try workspace.write("t.csv", "id,y\n" + (0..<40).map { "u\($0 % 4),\($0 % 2)\n" }.joined())
+        try workspace.write("new.csv", "id,y\n" + (0..<9).map { "new\($0),1\n" }.joined())
+        _ = try workspace.runs("train t.csv --label y --hash 5000 --hidden 4 \(fixed) --model-out m")
+        let scores = try workspace.relaxed("predict m new.csv --write scores --out -").output.split(separator: "\n")
+        #expect(scores.count == 9 && Set(scores).count == 1)
+    }
+
     @Test func `large features are scaled`() throws {
         let rows = (0..<600).map(scrambled).map { "\($0 % 20 < 10 ? 1 : -1) \(1 + $0 % 20):\(500 * (1 + $0 % 5))\n" }
         try workspace.write("data", rows.joined())

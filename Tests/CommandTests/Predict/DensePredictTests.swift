@@ -123,7 +123,7 @@ struct DensePredictTests {
         #expect(try !workspace.files().contains("record"))
     }
 
-    @Test func `a class that the model lacks, and dense data for a sparse model, are refused`() throws {
+    @Test func `a class that the model lacks, and too many columns for a sparse model, are refused`() throws {
         try saveClassifier(["1", "2", "3"])
         try workspace.write("data.csv", "1,1,2\n4,1,2\n")
         let outcome = try workspace.relaxed("predict model data.csv --label 1")
@@ -131,6 +131,6 @@ struct DensePredictTests {
             outcome.code == 2 && outcome.errors.contains("found label \"4\", expected one of the model's 3 classes"))
         try workspace.write("linear", "solver_type L2R_L2LOSS_SVR\nnr_class 2\nnr_feature 1\nbias -1\nw\n1\n")
         let other = try workspace.relaxed("predict linear data.csv")
-        #expect(other.code == 2 && other.errors.hasPrefix("error: data.csv: found data in the format csv"))
+        #expect(other.code == 2 && other.errors.hasPrefix("error: data.csv: found 3 columns, expected 1"))
     }
 }

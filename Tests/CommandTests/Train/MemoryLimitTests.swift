@@ -1,6 +1,6 @@
 import Testing
 
-/// Tests refusals under `ulimit -m`, which only the command itself enforces.
+/// Tests refusals under `ulimit -m`, which only the command itself enforces, and under `ulimit -d`.
 struct MemoryLimitTests {
     /// The MiB that a refusal names.
     private func neededMebibytes(_ line: String, limit: Int, in workspace: Workspace) throws -> Int {
@@ -20,6 +20,24 @@ struct MemoryLimitTests {
         let needed = try neededMebibytes(line, limit: 600, in: workspace)
         // The larger file exists twice while it is standardised.
         #expect((800..<1_000).contains(needed))
+    }
+
+    /// The model takes 32 MiB, so the limits rise by less than one copy of it.
+    @Test(arguments: ["--hash 512K --hidden 16", "--hash 8M"])
+    func `a job is refused until its limit lets it finish`(model: String) throws {
+        let workspace = try Workspace()
+        try workspace.write("t.csv", "y,id,site\n" + (0..<40).map { "\($0 % 2),u\($0 % 8),a\n" }.joined())
+        let train = "train t.csv --label y --algorithm hogwild --epochs 1 --model-out m"
+        // Each further CPU would add the stack of a thread.
+        let oneCPU = "taskset -pc $(awk '/^Cpus_allowed_list/ { print $2 + 0 }' /proc/self/status) $$"
+        for job in ["\(train) \(model)", "predict m t.csv", "\(train) --model-in m"] {
+            var codes: [Int32] = []
+            for limit in stride(from: 64, to: 640, by: 24) where codes.last != 0 {
+                let line = "\(oneCPU); ulimit -d \(limit << 10); relaxed \(job) --workers 1"
+                codes.append(try workspace.shell(line).code)
+            }
+            #expect(Set(codes) == [0, 2], "\(job): \(codes)")
+        }
     }
 
     @Test func `a study is refused for the memory of its extra runs`() throws {

@@ -1,11 +1,16 @@
 """A run predicts as the command does, and a linear model names its weights."""
 
+import gc
+import itertools
 import pickle
+import tracemalloc
 
 import numpy as np
 import pandas
 import pytest
 import relaxed_sgd as rs
+from relaxed_sgd._job import Job
+from relaxed_sgd._studies.study import Study
 from scipy import sparse
 from support import Logistic, command, train
 
@@ -134,3 +139,61 @@ def test_what_has_no_model_or_no_weights_says_so():
         (run,) = rs.train((ROWS, LABELS["two"]), **storage, **OPTIONS)
         with pytest.raises(ValueError, match="^weights: found"):
             _ = run.model.weights
+
+
+def test_after_ctrl_c_the_runs_predict_and_say_what_is_missing(monkeypatch):
+    data, options = (ROWS, LABELS["numbers"]), {"seeds": 3, "algorithm": "sgd"}
+    expected = [run.predict(ROWS).tolist() for run in rs.train(data, **options)]
+    add = Study.add
+
+    def interrupted(study, place, run):
+        if place == 1:
+            raise KeyboardInterrupt
+        add(study, place, run)
+
+    monkeypatch.setattr(Study, "add", interrupted)
+    with pytest.raises(KeyboardInterrupt) as caught:
+        rs.train(data, **options)
+    runs = caught.value.runs
+    assert [run.predict(ROWS).tolist() for run in runs] == expected[:2]
+    assert "2 of 3 runs finished, 0 interrupted, and 1 missing" in str(runs)
+
+
+def test_a_run_that_ctrl_c_has_stopped_predicts():
+    calls = itertools.count()
+
+    async def descent(worker):
+        async for _ in worker.steps():
+            if next(calls) == 20:
+                raise KeyboardInterrupt
+            await worker.backward()
+            worker.x -= worker.step_size * worker.gradient
+
+    with pytest.raises(KeyboardInterrupt) as caught:
+        train((ROWS, LABELS["two"]), algorithm=descent, workers=1, seeds=2)
+    runs = caught.value.runs
+    assert np.mean(runs[0].predict(ROWS) == LABELS["two"]) > 0.8
+    assert "0 of 2 runs finished, 1 interrupted, and 1 missing" in str(runs)
+
+
+@pytest.mark.parametrize("model", [{"hash": 400_000}, {"hash": 100_000, "hidden": 4}])
+def test_a_run_keeps_one_copy_of_its_model(model, monkeypatch):
+    data, options = (ROWS, LABELS["two"]), {"algorithm": "sgd", "epochs": 1}
+    rs.train(data, **options)[0].predict(ROWS)
+    record, in_library = Job.record, []
+
+    def counted(job, index):
+        in_library.append(job.parameters(index)[0].size)
+        return record(job, index)
+
+    monkeypatch.setattr(Job, "record", counted)
+    tracemalloc.start()
+    try:
+        (run,) = rs.train(data, **model, **options)
+        found = run.predict(ROWS)
+        gc.collect()
+        held = tracemalloc.get_traced_memory()[0]
+    finally:
+        tracemalloc.stop()
+    assert held < 1.2 * run.parameters.nbytes and in_library == [0]
+    assert np.array_equal(pickle.loads(pickle.dumps(run)).predict(ROWS), found)

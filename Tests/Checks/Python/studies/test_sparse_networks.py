@@ -7,6 +7,9 @@ import pytest
 import relaxed_sgd as rs
 import scipy.sparse
 import torch
+from sklearn.datasets import dump_svmlight_file, load_svmlight_file
+from support import ROOT, command
+from test_documents import run_examples
 from test_torch import LOSS, vector
 from torch import nn
 
@@ -91,6 +94,7 @@ def tensors_of(path):
             bytearray(content[end:][slice(*own["data_offsets"])]), dtype=torch.float32
         ).view(own["shape"])
         for name, own in header.items()
+        if name.startswith("layers")
     }
 
 
@@ -125,6 +129,36 @@ def test_pytorch_loads_a_built_in_network_and_finds_its_gradient(tmp_path):
     )
     expected = vector_of(slopes)
     assert np.abs(np.load(gradient)[: expected.size] - expected).max() < 1e-6
+
+
+@pytest.mark.parametrize("source", ["sparse", "dense copy", "table"])
+def test_the_recipe_of_the_manual_suits_scaled_rows(source, tmp_path):
+    file, model, scaled = (tmp_path / name for name in ("rows", "model", "scaled"))
+    k = np.arange(40)
+    options = {"sparse": source != "dense copy", "standardise": "all"}
+    if source == "table":
+        file.write_text(
+            "y,x,site\n" + "".join(f"{j % 2},{j % 7},s{j % 3}\n" for j in k)
+        )
+        options["label"] = "y"
+    else:
+        dump_svmlight_file(np.c_[500 + k % 7, 90 * (k % 3 == 0)], k % 2, str(file))
+    (run,) = rs.train(file, hidden=4, algorithm="sgd", model_out=model, **options)
+    with file.open("a") as stream:
+        stream.write("1,3,new\n" if source == "table" else "1 0:503 9:1\n")
+    done = command("data", "convert", file, scaled, "--like", model, "--scaled")
+    assert done.returncode == 0, done.stderr
+    rows, _ = load_svmlight_file(str(scaled), dtype=np.float32, zero_based=False)
+    given = {
+        "nn": nn,
+        "tensors": tensors_of(model),
+        "indices": torch.tensor(rows.indices),
+        "offsets": torch.tensor(rows.indptr[:-1]),
+        "values": torch.tensor(rows.data),
+    }
+    page = ROOT / "Sources/RelaxedSGD/RelaxedSGD.docc/Data.md"
+    scores = run_examples(page, given)["scores"].numpy()
+    assert scores == pytest.approx(run.predict(file, write="scores"), abs=1e-5)
 
 
 def vector_of(tensors):
