@@ -169,7 +169,11 @@ public struct PreparedData {
         }
         switch train {
         case .dense(let train):
-            return try DenseProblem(network: perceptron(inputs: train.columnCount), train: train, test: test?.dense)
+            let network = try perceptron(inputs: train.columnCount)
+            let problem = try DenseProblem(network: network, train: train, test: test?.dense)
+            if layers.hidden.isEmpty || plan.hasOwnFile || plan.defaults.isAtMost(.v07) { return problem }
+            return problem.testingWithoutConstantInputs(
+                among: start?.unusedInputs.sorted() ?? Array(0..<network.inputs))
         case .sparse(let train) where !layers.hidden.isEmpty:
             let network = try SparseNetwork(perceptron(inputs: train.featureCount), seen: seen)
             return try SparseNetworkProblem(network, train: train, test: test?.sparse)

@@ -13,6 +13,8 @@ public final class DenseProblem: MinibatchProblem {
     public let network: MultilayerPerceptron
     let train: DenseDataset
     let test: DenseDataset?
+    /// The inputs that vary only in the test rows, and that evaluations ignore there.
+    let untested: [ConstantInput]
     let steepestRow = SteepestRow()
     /// Larger minibatches are split into matrix products of at most this many rows.
     private static let maximumBlockRows = 1_024
@@ -23,6 +25,14 @@ public final class DenseProblem: MinibatchProblem {
         self.network = network
         self.train = train
         self.test = test
+        untested = []
+    }
+
+    init(_ other: DenseProblem, untested: [ConstantInput]) {
+        network = other.network
+        train = other.train
+        test = other.test
+        self.untested = untested
     }
 
     public var parameterCount: Int { network.parameterCount }
@@ -52,11 +62,12 @@ public final class DenseProblem: MinibatchProblem {
         func evaluator(_ data: DenseDataset) throws(InputError) -> DenseEvaluator {
             try unsafe DenseEvaluator(objective: network, rows: Self.rows(of: data), name: data.name, team: team)
         }
+        if !untested.isEmpty { try MemoryCount.add(4, times: parameterCount) }
         let onTrain = try evaluator(train)
         let onTest: DenseEvaluator? = if let test { try evaluator(test) } else { nil }
         return DatasetEvaluator(
             train: { onTrain.evaluate($0, figures: $1) },
-            test: onTest.map { test in { test.evaluate($0, figures: $1) } },
+            test: onTest.map { test in { self.evaluate($0, by: test, figures: $1) } },
             gradient: { x, sum throws(InputError) in try onTrain.gradient(at: x, into: &sum) },
             layOutGradient: { () throws(InputError) in try onTrain.layOutGradient() },
             // The evaluators read the problem's rows. Capturing `self` keeps those rows alive.

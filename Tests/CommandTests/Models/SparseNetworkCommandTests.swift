@@ -123,14 +123,16 @@ import Testing
         #expect(run["denseShare", as: Double.self] == share)
     }
 
-    @Test func `features that no training row had change nothing, and count as new later`() throws {
+    @Test(arguments: ["--sparse", ""])
+    func `features that no training row had change nothing, and count as new later`(storage: String) throws {
         // An explicit zero does not train its feature.
         try workspace.write("data", words(200).replacing("\n", with: " 30:0\n") + "1 99:1\n")
         try workspace.write("plain", words(40))
         try workspace.write("more", words(40).replacing("\n", with: " 30:1 70:2\n"))
-        let run = try workspace.runs("train data --test more --sparse --hidden 8 \(fixed) --model-out m")[0]
+        let run = try workspace.runs("train data --test more \(storage) --hidden 8 \(fixed) --model-out m")[0]
         let plain = try evaluation("predict m plain")["loss"]
         #expect(try evaluation("predict m more")["loss"] == plain && run.lastPoint["loss"] as? Double == plain)
+        if storage.isEmpty { return }
         #expect(try workspace.relaxed("train more --model-in m --workers 1").errors.contains("of the file is new"))
     }
 

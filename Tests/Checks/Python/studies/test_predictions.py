@@ -1,7 +1,6 @@
 """A run predicts as the command does, and a linear model names its weights."""
 
 import gc
-import itertools
 import pickle
 import tracemalloc
 
@@ -160,7 +159,7 @@ def test_after_ctrl_c_the_runs_predict_and_say_what_is_missing(monkeypatch):
 
 
 def test_a_run_that_ctrl_c_has_stopped_predicts():
-    calls = itertools.count()
+    calls = iter(range(100))
 
     async def descent(worker):
         async for _ in worker.steps():

@@ -11,7 +11,7 @@ from scipy import sparse
 from sklearn.datasets import dump_svmlight_file
 from support import command
 
-OPTIONS = {"algorithm": "sgd", "epochs": 4, "step_size": 0.05}
+OPTIONS = {"algorithm": "hogwild", "workers": 1, "epochs": 4, "step_size": 0.05}
 CODES = np.arange(30) % 3
 # The last column is empty, which a LIBSVM file does not show.
 X = np.eye(4)[CODES] * np.random.default_rng(1).integers(8, 13, (30, 1)) / 4

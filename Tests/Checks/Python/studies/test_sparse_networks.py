@@ -143,7 +143,7 @@ def test_the_recipe_of_the_manual_suits_scaled_rows(source, tmp_path):
         options["label"] = "y"
     else:
         dump_svmlight_file(np.c_[500 + k % 7, 90 * (k % 3 == 0)], k % 2, str(file))
-    (run,) = rs.train(file, hidden=4, algorithm="sgd", model_out=model, **options)
+    (run,) = rs.train(file, hidden=4, workers=1, model_out=model, **options)
     with file.open("a") as stream:
         stream.write("1,3,new\n" if source == "table" else "1 0:503 9:1\n")
     done = command("data", "convert", file, scaled, "--like", model, "--scaled")
