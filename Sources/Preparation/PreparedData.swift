@@ -208,6 +208,12 @@ public struct PreparedData {
         try write(parameters, to: path, option: option, withCurvature: true)
     }
 
+    package var copiesForSaving: Int {
+        guard train.sparse != nil, !(problem is SparseNetworkProblem) else { return 2 }
+        let isBalanced = preparation.loss == .softmax && preparation.labels.classes.count == 2
+        return 1 + [constants != nil, preparation.scales.features != nil, isBalanced].count { $0 }
+    }
+
     package func writeForPredicting(_ parameters: [Float], to path: String) throws {
         try write(parameters, to: path, option: "the model", withCurvature: false)
     }

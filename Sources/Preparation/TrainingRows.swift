@@ -36,6 +36,8 @@ package protocol TrainingRows {
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self
     /// The same rows for saving the model of a run that has not finished. That model does not claim to know them.
     var unfinished: Self { get }
+    /// How many arrays of the parameters exist while the model is saved. Default: the result and one copy.
+    var copiesForSaving: Int { get }
     /// Saves the model with these parameters.
     func write(_ parameters: [Float], to path: String, option: String) throws
     /// Like `write`, but may leave out what only further training needs.
@@ -50,6 +52,7 @@ extension TrainingRows {
     package var networkRecord: RunRecord.Network? { nil }
     package var groups: RowGroups? { nil }
     package var continuation: Continuation? { nil }
+    package var copiesForSaving: Int { 2 }
     package var mayPredictClasses: Bool { lossName != nil && lossName != ModelLoss.squared.rawValue }
 
     package func writeForPredicting(_ parameters: [Float], to path: String) throws {

@@ -8,6 +8,7 @@ import Measurement
 import Messaging
 import Planning
 import Platform
+import Preparation
 import Reporting
 import Training
 
@@ -38,6 +39,11 @@ struct TrainCommand: VerbCommand {
         let environment = console.environment(seed: seeds[0])
         guard var plan = try ExperimentRun.plan(requests, output) else { return }
         let series = plan.series
+        if output.given.modelOut != nil {
+            let rows = series[0].loaded.rows
+            try MemoryEstimate.requireRoomForModel(
+                of: rows.problem.parameterCount, copies: rows.copiesForSaving, at: "\(Options.files.modelOut)")
+        }
         let isList = series.count > 1 || seeds.count > 1 || !grid.swept.isEmpty
         // Warn about too few updates only for a single series. A comparison prints this warning with its verdict.
         let warning = series.count == 1 ? series[0].loaded.fewUpdates(in: series[0].runs[0]) : nil

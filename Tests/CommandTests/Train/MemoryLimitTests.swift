@@ -22,22 +22,30 @@ struct MemoryLimitTests {
         #expect((800..<1_000).contains(needed))
     }
 
-    /// The model takes 32 MiB, so the limits rise by less than one copy of it.
+    /// The model takes about 32 MB, so the limits rise by less than one copy of it.
     @Test(arguments: ["--hash 512K --hidden 16", "--hash 8M"])
     func `a job is refused until its limit lets it finish`(model: String) throws {
         let workspace = try Workspace()
         try workspace.write("t.csv", "y,id,site\n" + (0..<40).map { "\($0 % 2),u\($0 % 8),a\n" }.joined())
         let train = "train t.csv --label y --algorithm hogwild --epochs 1 --model-out m"
-        // Each further CPU would add the stack of a thread.
+        // Each further CPU would add the stack of a thread, and a tuned malloc may reserve more than the limit.
         let oneCPU = "taskset -pc $(awk '/^Cpus_allowed_list/ { print $2 + 0 }' /proc/self/status) $$"
         for job in ["\(train) \(model)", "predict m t.csv", "\(train) --model-in m"] {
             var codes: [Int32] = []
             for limit in stride(from: 64, to: 640, by: 24) where codes.last != 0 {
-                let line = "\(oneCPU); ulimit -d \(limit << 10); relaxed \(job) --workers 1"
+                let line = "\(oneCPU); unset GLIBC_TUNABLES; ulimit -d \(limit << 10); relaxed \(job) --workers 1"
                 codes.append(try workspace.shell(line).code)
             }
             #expect(Set(codes) == [0, 2], "\(job): \(codes)")
         }
+    }
+
+    @Test func `the copies for saving are checked before the run`() throws {
+        let workspace = try Workspace()
+        // The model takes 256 MiB. Its constant feature, its scales and its two classes each need a copy.
+        try workspace.write("wide", (0..<20).map { "\($0 % 2) 1:\($0 + 2) 33554432:1\n" }.joined())
+        let job = "train wide --objective softmax --standardise by-kind --algorithm sgd --workers 1 --model-out m"
+        #expect((1_024..<1_300).contains(try neededMebibytes(job, limit: 900, in: workspace)))
     }
 
     @Test func `a study is refused for the memory of its extra runs`() throws {
