@@ -32,7 +32,7 @@ internal import Platform
 
     /// Adds `weight` times the gradient for one run of a row. `x` and `gradient` begin at that run.
     ///
-    /// The share of a rare feature is large. So this suits only adaptive optimizers, whose steps are bounded.
+    /// The share of a rare feature is large. So for features, this suits only optimizers whose steps are bounded.
     @inline(__always)
     func add(_ run: ParameterRun, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>, weight: Float) {
         forEachShare(of: run) { share, range in
@@ -55,6 +55,8 @@ internal import Platform
         }
     }
 
+    @inline(__always) func isOfFeature(_ run: ParameterRun) -> Bool { run.first < tableCount }
+
     func prefetch(_ runs: UnsafeBufferPointer<ParameterRun>) {
         for i in 0..<runs.count { unsafe prefetchForReading(shares + Self.feature(of: runs[i])) }
     }
@@ -64,7 +66,7 @@ internal import Platform
     }
 
     @inline(__always) private func forEachShare(of run: ParameterRun, _ body: (_ share: Float, Range<Int>) -> Void) {
-        if run.first < tableCount { return unsafe body(shares[Self.feature(of: run)], 0..<run.count) }
+        if isOfFeature(run) { return unsafe body(shares[Self.feature(of: run)], 0..<run.count) }
         for range in denseWeights { body(denseShare, range) }
     }
 }

@@ -36,7 +36,7 @@ internal import Platform
     /// The buffers of `RenumberedRows`.
     private let places: PageBuffer<UInt32>
     private let offsets: PageBuffer<Int>
-    /// An optimizer gets the penalty as part of the gradient. Plain SGD takes an implicit step with it.
+    /// The penalty is part of the gradient, except that plain SGD takes an implicit step with that of the features.
     private let penalty: RowPenalty?
     private let clipNorm: Double?
     private let optimizer: (any GradientConverter)?
@@ -267,10 +267,10 @@ internal import Platform
         _ slot: Int, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         place: (_ use: Int, ParameterRun) -> Int
     ) {
-        guard let penalty, optimizer != nil else { return }
+        guard let penalty else { return }
         let runs = unsafe uses(of: slot)
         let share = 1 / Float(batch)
-        for i in 0..<runs.count {
+        for i in 0..<runs.count where unsafe optimizer != nil || !penalty.isOfFeature(runs[i]) {
             let first = unsafe place(i, runs[i])
             unsafe penalty.add(runs[i], at: x + first, to: gradient + first, weight: share)
         }
@@ -308,7 +308,9 @@ internal import Platform
         guard let penalty, optimizer == nil else { return }
         let runs = unsafe runs(of: slot)
         let size = stepSize * weight / Float(batch)
-        for i in 0..<runs.count { unsafe penalty.shrink(runs[i], at: target + runs[i].first, stepSize: size) }
+        for i in 0..<runs.count where unsafe penalty.isOfFeature(runs[i]) {
+            unsafe penalty.shrink(runs[i], at: target + runs[i].first, stepSize: size)
+        }
     }
 
     func compareGradients(_ slot: Int, at x: Vector, _ probe: GradientProbe) {
