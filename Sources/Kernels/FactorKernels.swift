@@ -61,6 +61,31 @@ public func factorStep(_ p: ParameterPointer, _ q: ParameterPointer, _ count: In
     }
 }
 
+/// Writes `error` q + `penalty` p, and after it `error` p + `penalty` q. This is the gradient of a rating's factors.
+@inlinable @inline(__always)
+package func factorGradient(
+    _ p: ParameterPointer, _ q: ParameterPointer, _ count: Int, error: Float, penalty: Float,
+    into gradient: UnsafeMutablePointer<Float>
+) {
+    let errors = SIMD8(repeating: error)
+    let penalties = SIMD8(repeating: penalty)
+    var k = 0
+    while k &+ 8 <= count {
+        let a = unsafe relaxed_load8(p + k)
+        let b = unsafe relaxed_load8(q + k)
+        unsafe relaxed_store8(gradient + k, relaxed_fma8(errors, b, penalties * a))
+        unsafe relaxed_store8(gradient + (count &+ k), relaxed_fma8(errors, a, penalties * b))
+        k &+= 8
+    }
+    while k < count {
+        let a = unsafe p[k].load(ordering: .relaxed)
+        let b = unsafe q[k].load(ordering: .relaxed)
+        unsafe gradient[k] = (penalty * a).addingProduct(error, b)
+        unsafe gradient[count &+ k] = (penalty * b).addingProduct(error, a)
+        k &+= 1
+    }
+}
+
 /// p += scale q + decay r over `count` coordinates: one half of `factorStep`, computed from copies of the old rows.
 @_documentation(visibility: internal)
 @inlinable @inline(__always)

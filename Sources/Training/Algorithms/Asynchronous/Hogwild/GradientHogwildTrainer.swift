@@ -117,8 +117,11 @@ private final class GradientLoop {
     init(_ worker: SharedWorker, _ run: InPlaceSetup, isAtomic: Bool) throws(InputError) {
         self.worker = worker
         gradientProbe = run.plan.options.attached.gradientProbe
-        if run.rule?.stepsAlongRows == true, !isAtomic, let table = try TableWorkerGradient(worker, run) {
+        let needsNoCopy = run.rule?.stepsAlongRows == true && !isAtomic
+        if needsNoCopy, let table = try TableWorkerGradient(worker, run) {
             gradient = table
+        } else if needsNoCopy, let rating = try RatingWorkerGradient(worker, run) {
+            gradient = rating
         } else if let problem = run.rule?.sparseRows {
             gradient = try SparseWorkerGradient(problem, worker, run, isAtomic: isAtomic)
         } else {

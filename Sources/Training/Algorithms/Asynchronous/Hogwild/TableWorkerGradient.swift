@@ -5,7 +5,7 @@ internal import Platform
 
 /// Reads the shared model like plain SGD, and writes it in the optimizer's own loop. It copies no parameters, and stores
 /// no gradient of the table.
-@safe final class TableWorkerGradient: WorkerGradient {
+@safe final class TableWorkerGradient: UncopiedGradient {
     private let worker: SharedWorker
     private let step: any TableStep
     /// Nil for plain SGD.
@@ -38,15 +38,6 @@ internal import Platform
         let row = unsafe SparseRow(indices: feature.pointer, values: one, count: 1)
         unsafe ofDense = OuterProduct(row: row, factors: dense.pointer, width: range.count, first: range.lowerBound)
     }
-
-    var readsWhileComputing: Bool { true }
-    var watched: (writes: UInt64, lost: UInt64) { (0, 0) }
-
-    var copies: (read: UnsafeMutablePointer<Float>, again: UnsafeMutablePointer<Float>) {
-        preconditionFailure("the gradient error needs `SparseWorkerGradient`")
-    }
-
-    func readAgain() { preconditionFailure("the gradient error needs `SparseWorkerGradient`") }
 
     func read(rows: Int, upcoming: Int?) {
         if let upcoming { step.prefetch(upcoming..<upcoming + 1) }

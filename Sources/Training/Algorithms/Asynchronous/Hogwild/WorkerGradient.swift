@@ -18,3 +18,17 @@ protocol WorkerGradient: AnyObject {
     /// For a host program's model: the writes that were watched, and how many of them overwrote another worker's.
     var watched: (writes: UInt64, lost: UInt64) { get }
 }
+
+/// A gradient that is computed straight from the shared model. It cannot measure the gradient error.
+protocol UncopiedGradient: WorkerGradient {}
+
+extension UncopiedGradient {
+    var readsWhileComputing: Bool { true }
+    var watched: (writes: UInt64, lost: UInt64) { (0, 0) }
+
+    var copies: (read: UnsafeMutablePointer<Float>, again: UnsafeMutablePointer<Float>) {
+        preconditionFailure("the gradient error needs `SparseWorkerGradient`")
+    }
+
+    func readAgain() { preconditionFailure("the gradient error needs `SparseWorkerGradient`") }
+}
