@@ -18,8 +18,11 @@ extension OptionGrid {
                 at: option.description,
                 swept.isEmpty ? "needs one algorithm, not \(count)" : "cannot be combined with a sweep")
         }
+        let hasSparseOptimizer = variants.contains { $0.given.builtInOptimizer?.skipsZeros == true }
         let checked = try variants.enumerated().map { index, variant throws(InputError) in
-            try variant.request(data: path, purpose: purpose, hasOtherVariants: !isSingleVariant, isFirst: index == 0)
+            try variant.request(
+                data: path, purpose: purpose, hasOtherVariants: !isSingleVariant, isFirst: index == 0,
+                isBesideSparseOptimizer: hasSparseOptimizer)
         }
         var requests = checked.map(\.request)
         if given.withTrain != nil {
@@ -44,9 +47,10 @@ extension VariantRequest {
 
 extension OptionGrid.Variant {
     /// All variants write the same files, so only the first one checks that they are writable.
-    fileprivate func request(data path: String?, purpose: RunPurpose, hasOtherVariants: Bool, isFirst: Bool)
-        throws(InputError) -> (request: VariantRequest, output: OutputPlan)
-    {
+    fileprivate func request(
+        data path: String?, purpose: RunPurpose, hasOtherVariants: Bool, isFirst: Bool,
+        isBesideSparseOptimizer: Bool = false
+    ) throws(InputError) -> (request: VariantRequest, output: OutputPlan) {
         let data = try DataPlan(
             given, path: path,
             hasAutomaticAlgorithm: purpose == .training && given.algorithm == nil || given.withTrain != nil)
@@ -54,9 +58,13 @@ extension OptionGrid.Variant {
             if let listed = algorithms { listed } else { try Algorithm.list(parsing: text) }
         }
         let seeds = try given.seedList()
-        var request = VariantRequest(
-            data, try given.algorithmChoice(named, focus: focus, purpose: purpose), seeds: seeds,
-            purpose: purpose)
+        // In such a comparison, plain SGD gets the same default algorithms as the other optimizer.
+        let isBaseline = isBesideSparseOptimizer && named == nil && given.builtInOptimizer == .sgd
+        let choice = try AlgorithmChoice(
+            named, focus: focus, given: given.settings.subtracting(isBaseline ? [.optimizer] : []),
+            clock: given.clockKind, purpose: purpose, isHosted: console.host?.problem != nil,
+            optimizer: given.builtInOptimizer ?? .sgd)
+        var request = VariantRequest(data, choice, seeds: seeds, purpose: purpose)
         request.hasOtherVariants = hasOtherVariants || given.withTrain != nil
         request.names = (label, swept, own)
         if purpose == .training { try given.checkFiles(named ?? [], seeds) }
@@ -137,14 +145,9 @@ extension GivenOptions {
         Set(texts(without: clockKind == .native ? [Options.clock.clock.facts] : []).keys.map { Setting($0) })
     }
 
-    fileprivate func algorithmChoice(_ named: [Algorithm]?, focus: AlgorithmChoice.Focus?, purpose: RunPurpose)
-        throws(InputError) -> AlgorithmChoice
-    {
-        // The request reports an invalid optimizer, and knows those of a host program.
-        let builtIn = self.optimizer.flatMap { try? OptimizerConfiguration(parsing: $0) }
-        return try AlgorithmChoice(
-            named, focus: focus, given: settings, clock: clockKind, purpose: purpose,
-            isHosted: console.host?.problem != nil, optimizer: builtIn ?? .sgd)
+    /// Nil also for an invalid optimizer and for that of a host program. The request deals with both.
+    fileprivate var builtInOptimizer: OptimizerConfiguration? {
+        self.optimizer.flatMap { try? OptimizerConfiguration(parsing: $0) }
     }
 
     func placementPolicy() throws(InputError) -> PlacementRule {

@@ -18,7 +18,9 @@ struct RatingsRule: PilotRule {
         guard let sample = try problem.compactSample(share: share, isShuffled: setup.shufflesOnce) else {
             return PilotResult()
         }
-        let lower = sample.relativeDensity >= Self.leastRelativeDensity ? Array(StepLadder.downwards) : []
+        // Adagrad shortens its own steps, so a smaller size would only stop it early.
+        let mayLower = !setup.request.options.stepRule.optimizer.facts.sumsSquares
+        let lower = mayLower && sample.relativeDensity >= Self.leastRelativeDensity ? Array(StepLadder.downwards) : []
         // The order in which spare cores try the step sizes. Most upward searches end after one doubling, so smaller
         // sizes come next.
         let order = [0, 1] + lower + StepLadder.upwards.dropFirst()

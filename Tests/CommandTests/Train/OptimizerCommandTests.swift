@@ -77,6 +77,17 @@ import Testing
         #expect(run.text("settings.algorithm") == (isHogwild ? "hogwild" : "gradient-aggregation"))
     }
 
+    @Test(arguments: [
+        ("train", "adagrad", ["hogwild"]), ("train", "adam", ["gradient-aggregation"]),
+        ("staleness --pairs 0", "adagrad", ["asgd", "hogwild"]), ("staleness --pairs 0", "adam", ["asgd"]),
+    ]) func `plain SGD gets the algorithms of its rival in a sweep`(verb: String, rival: String, names: [String]) throws
+    {
+        let runs = try workspace.runs(
+            "\(verb) data --workers 1 --epochs 1 --step-size 0.01 --sweep optimizer=sgd,\(rival)")
+        let found: [String?] = runs.map { $0.text("settings.algorithm") }
+        #expect(found == names + names)
+    }
+
     @Test(arguments: [("adagrad", "0.7"), ("adam:lazy=yes", "0.3")])
     func `the default training lets Adagrad's step size fall more slowly`(optimizer: String, decay: String) throws {
         let run = try workspace.runs("train data --workers 1 --epochs 5 --optimizer \(optimizer)")[0]
