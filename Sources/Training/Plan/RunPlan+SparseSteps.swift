@@ -61,7 +61,13 @@ extension RunPlan {
         let note = "\(obstacle) makes every step dense"
         guard let lazy = options.stepRule.lazyOptimizer, !(options.algorithm.type is any FederatedAlgorithm.Type)
         else { return note }
-        return note + "; \(Setting.optimizer) \(lazy) changes only the coordinates of the rows"
+        let algorithm = options.algorithm
+        let spreadsPenalty =
+            options.stepRule.optimizer.facts.isAdaptive
+            && (algorithm.worksOnlyInPlace || algorithm.facts.evaluates.countsUpdates)
+        let hasDensePenalty = capabilities.listedRows?.listShape.penalty ?? 0 > 0 && !spreadsPenalty
+        let condition = hasDensePenalty ? " without \(Setting.l2)" : ""
+        return note + "; \(Setting.optimizer) \(lazy)\(condition) changes only the coordinates of the rows"
     }
 
     /// Whether the model is so large that a pass over it matters to a user.

@@ -108,7 +108,7 @@ package final class HostedProblem: MinibatchProblem {
         guard count > 0, parameterCount >= Self.fewestCostlyParameters else { return nil }
         let text: FigureText = """
             \(.count(count)) passes over all \(.count(parameterCount)) parameters, although the model has sparse \
-            gradients; only hogwild avoids such passes
+            gradients; only hogwild avoids such passes, with sgd, adagrad or lazy=yes, and with batches within max_rows
             """
         return AlgorithmFigure("modelPasses", count, text: text, isRemark: true)
     }
