@@ -78,8 +78,14 @@ public struct Advisor {
             } else {
                 try Candidate.all(workers: workers, over: cost, parameters: advice.parameters)
             }
-        let compressing = try (codecs ?? all.filter { $0.relaxation == .compression }.compactMap(\.codec)).map {
-            codec throws(InputError) in try Candidate(exchange(with: codec, workers: workers, over: cost))
+        func candidate(with codec: CodecConfiguration) throws(InputError) -> Candidate {
+            try Candidate(exchange(with: codec, workers: workers, over: cost))
+        }
+        var compressing = try (codecs ?? []).map(candidate)
+        for usual in all where codecs == nil && usual.relaxation == .compression {
+            if let codec = usual.codec {
+                compressing.append(Candidate(try candidate(with: codec), with: usual.algorithm))
+            }
         }
         return all.filter { $0.relaxation == .none } + compressing
             + all.filter { ![.none, .compression].contains($0.relaxation) }

@@ -167,7 +167,7 @@ public struct Candidate: Sendable, CustomStringConvertible {
         codec = exchange.codec
     }
 
-    private init(_ other: Candidate, with algorithm: Algorithm) {
+    init(_ other: Candidate, with algorithm: Algorithm) {
         relaxation = other.relaxation
         self.algorithm = algorithm
         collective = other.collective
@@ -189,6 +189,10 @@ public struct Candidate: Sendable, CustomStringConvertible {
 
     /// The codec or the collective; empty if the candidate sets neither.
     public var exchange: String { codec?.description ?? collective ?? "" }
+    /// The codec and the collective, as far as the candidate sets them.
+    package var wholeExchange: String { [codec?.description, collective].compactMap(\.self).joined(separator: " on ") }
+    /// Whether the messages depend on the model's layers, and so do not grow in proportion to its size.
+    package var hasLayeredCodec: Bool { codec?.specimen is any LayeredCodec }
     public var description: String { exchange.isEmpty ? "\(algorithm)" : "\(algorithm), \(exchange)" }
 
     /// The options for `relaxed train`.

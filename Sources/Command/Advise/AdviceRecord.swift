@@ -84,7 +84,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
         var roundSeconds: Double { iterationsPerRound * row.price.seconds }
         var algorithm: String { row.candidate.algorithm.description }
         var isSynchronous: Bool { row.candidate.relaxation == .none }
-        var title: String { algorithm + (row.candidate.exchange.isEmpty ? "" : " with \(row.candidate.exchange)") }
+        var title: String { algorithm + (row.candidate.exchange.isEmpty ? "" : " with \(row.candidate.wholeExchange)") }
         /// Seconds until the target loss, from a run on the modelled network, or from the prediction if there was no
         /// run.
         var secondsToTarget: Double? { row.measured?.seconds ?? row.predictedSeconds }
@@ -265,7 +265,11 @@ struct AdviceRecord: AdviceText, JSONRecord {
         let what =
             shownTier.map { "This runs the advice for \($0.name): \(time) for \(roundTitle)" }
             ?? "This takes \(time) to reach that loss"
-        return "\n\(run.command.wrapped(to: Terminal.shortWidth))\n" + "\(what) in virtual time.".wrapped() + "\n"
+        let command = run.command.wrapped(to: Terminal.shortWidth)
+        let standIn = "\(Options.clock.asParameters)"
+        let layered = command.contains(standIn) ? lines.map(\.row.candidate).first(where: \.hasLayeredCodec) : nil
+        let doubt = layered.map { " Runs with \(standIn) overstate the messages of \($0.exchange)." } ?? ""
+        return "\n\(command)\n" + "\(what) in virtual time.\(doubt)".wrapped() + "\n"
     }
 
     private var shortTable: TextTable {
@@ -287,7 +291,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
         let lines = lines + further
         var fields: [TableField<Line>] = [
             .text("relaxation") { $0.row.candidate.relaxation.rawValue }, .text("algorithm") { $0.algorithm },
-            .text("exchange") { $0.row.candidate.exchange },
+            .text("exchange") { $0.row.candidate.wholeExchange },
             .number(roundTitle) { Quantity.seconds($0.roundSeconds) },
             .number("sent") { Quantity.bytes(Int(($0.iterationsPerRound * $0.row.price.bytes).rounded())) },
             .number("speed-up") { Quantity.number($0.speedUp, digits: 3) },

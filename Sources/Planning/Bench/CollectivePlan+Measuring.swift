@@ -31,7 +31,8 @@ extension CollectivePlan: PlannedBenchmark {
         if choices == nil && harness.isComplete { result.extras = contest.extras }
         if let choices, !request.isDetailed {
             let latency = isModel && cost.links == nil ? cost.latencySeconds : nil
-            result.tables = choices.text(limit: ErrorLimit(request.maxError), latency: latency)
+            result.tables = choices.text(
+                limit: ErrorLimit(request.maxError), latency: latency, isTimedHere: timesCodecs)
             result.extras = choices.extras(mayOmitCodecs: request.codecs.isEmpty)
         } else {
             result.tables = table(of: sweeps) + (choices?.nextSteps ?? "")
@@ -78,6 +79,10 @@ extension CollectivePlan: PlannedBenchmark {
                 timeline: timeline)
             if let group = request.processes?.group { try harness.gatherLoad(from: group) }
             return sweeps.filter { !$0.isEmpty }
+        } catch CodecError.tooLarge where gradient.numbers.recordedCount != nil {
+            throw InputError(
+                at: gradient.numbers.name, found: "numbers whose sum overflows",
+                expected: "numbers that all codecs can encode; a sum in fp16 must stay within 65,504")
         } catch let error as CodecError where gradient.numbers.recordedCount != nil {
             throw InputError(
                 at: gradient.numbers.name, found: "\(error)", expected: "numbers that all codecs can encode")

@@ -142,6 +142,9 @@ extension RunPlan {
     /// The value of `--collective`, if it is given. Throws unless it is one of `names`.
     private func collectiveName(among names: [String], or: String = "") throws(InputError) -> String? {
         guard let name = options.exchange.collective, !names.contains(name) else { return options.exchange.collective }
+        if let sum = AllReduceAlgorithm(rawValue: name).map({ ExchangeRoute.summed($0).name }), names.contains(sum) {
+            throw InputError(at: .collective, found: "\(name) for \(options.algorithm.name)", expected: sum + or)
+        }
         let error = InputError(at: "\(Setting.collective)", unknown: name, expected: names)
         throw InputError(
             at: error.place, found: "\(error.found) for \(options.algorithm.name)", expected: error.expected + or)

@@ -64,6 +64,13 @@ struct ExchangeChoiceTests {
         #expect(try bench("\(options) \(exact)").record.rows.last?.seconds == Double(steps))
     }
 
+    @Test func `the advice names the collective of its codec, and keeps an algorithm's settings`() throws {
+        let advise = "advise --parameters 100k --compute 1ms --workers 16 --codec-time none --algorithm"
+        let text = try workspace.relaxed("\(advise) csgd --details").output
+        #expect(text.contains(/fp16:rounding=stochastic on \w+-doubling/), "\(text)")
+        try expectRefusal("\(advise) csgd:nonsense=3", in: workspace, ["nonsense"])
+    }
+
     @Test func `a block format wins by default if it keeps the limit`() throws {
         let (record, _) = try bench(
             "--input heavy-tailed -b 16K --workers 2 --bandwidth 1Mbps --max-error 0.05 \(exact)")

@@ -90,11 +90,11 @@ struct ExchangeChoices {
     }
 
     /// The table, its legend, and the next steps.
-    func text(limit: ErrorLimit, latency: Double?) -> String {
+    func text(limit: ErrorLimit, latency: Double?, isTimedHere: Bool) -> String {
         var legend =
             "An average of \(Quantity.bytes(shown[0].bytes)) of float32 among \(Quantity.plural(shown[0].workers, "worker"))"
         legend +=
-            ". Times include the codec"
+            ". Times include the codec" + (isTimedHere ? " on one core" : "")
             + (latency.map { " and a latency of \(Quantity.seconds($0)) per message" } ?? "")
         legend += "; error: |result - mean|^2 / |mean|^2"
         if shown.contains(where: { $0.isWithinErrorLimit == false }) {
