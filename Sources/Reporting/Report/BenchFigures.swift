@@ -78,7 +78,7 @@ extension ReportFigures {
             let first = own[0].row
             let isExcluded = first.isWithinErrorLimit == false
             var curve = Figure.Curve(
-                name(own[0]) + (isExcluded ? " (error too large)" : ""), points.sorted { $0.x < $1.x },
+                name(own[0]) + first.markOfError, points.sorted { $0.x < $1.x },
                 color: Figure.Curve.color(ofSeries: index))
             let isBaseline = first.codec.map { $0.hasPrefix("bf16") || $0.hasPrefix("fp16") } ?? !coded.isEmpty
             curve.isMinor = isExcluded || !isBaseline && !own.contains { $0.row.relativeTime ?? .infinity <= 1.05 }
@@ -112,22 +112,30 @@ extension ReportFigures {
         let hasFiles = timed.grouped(by: \.name).contains { Set($0.map(\.file)).count > 1 }
         let namesCollectives = hasCodecOnSeveralCollectives(timed)
         let rates = timed.map { $0.rows[0].bitsPerSecond.map(Quantity.bitRate) }.distinct
+        // The plain AllReduce that codecs must beat depends on N.
+        let hasRivals = rates != [nil] && !namesCollectives && timed.contains { $0.rows[0].isWithinErrorLimit != nil }
+        func isPlainRival(_ sweep: BenchSweep) -> Bool {
+            hasRivals && sweep.rows[0].codec == nil && sweep.rows[0].rho == nil
+        }
         func name(_ sweep: BenchSweep) -> String {
             let row = sweep.rows[0]
+            let collective = isPlainRival(sweep) ? "no codec" : row.algorithm
             return [
-                row.codec == nil || namesCollectives ? row.algorithm : nil, row.codec, row.distance,
+                row.codec == nil || namesCollectives ? collective : nil, row.codec, row.distance,
                 rates.count > 1 ? row.bitsPerSecond.map(Quantity.bitRate) : nil,
                 hasFiles ? "(\(sweep.file))" : nil,
             ].compactMap(\.self).joined(separator: " ")
         }
         let curves = timed.grouped(by: name).enumerated().compactMap { index, own -> Figure.Curve? in
-            let points = own.compactMap { sweep in
+            var points = own.compactMap { sweep in
                 sweep.rows.last { $0.bytes == bytes || $0.bytes == 0 }
                     .flatMap { row in row.time.map { Figure.Point(Double(row.workers ?? 1), $0) } }
             }
+            if isPlainRival(own[0]) { points = points.grouped(by: \.x).compactMap { $0.min { $0.y < $1.y } } }
             guard Set(points.map(\.x)).count > 1 else { return nil }
+            let mark = own.compactMap(\.rows.last?.markOfError).min() ?? ""
             return CurveLook(color: Figure.Curve.color(ofSeries: index), dash: 0)
-                .curve(name(own[0]), points.sorted { $0.x < $1.x })
+                .curve(name(own[0]) + mark, points.sorted { $0.x < $1.x })
         }
         var x = Figure.Axis("workers N", .logarithmic)
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
@@ -218,7 +226,8 @@ private struct BenchSweep {
     /// The sweep without the collective in its name, if it has a codec. The table of exchanges names it so, too.
     var namedByCodec: BenchSweep {
         guard rows[0].codec != nil, let collective = rows[0].algorithm else { return self }
-        return BenchSweep(name: String(name.trimmingPrefix(collective + " ")), file: file, rows: rows)
+        let mark = rows.map(\.markOfError).min() ?? ""
+        return BenchSweep(name: String(name.trimmingPrefix(collective + " ")) + mark, file: file, rows: rows)
     }
 
     func points(_ value: (StoredRecord.BenchRow) -> Double?) -> [Figure.Point] {
@@ -229,6 +238,9 @@ private struct BenchSweep {
 extension StoredRecord.BenchRow {
     /// The collective, mailbox or codec. A codec's full name may change with the size, so this has the given one.
     var contestant: String { [algorithm, mailbox, givenCodec ?? codec].compactMap(\.self).joined(separator: " ") }
+
+    /// What follows the name of a codec that cannot win; otherwise empty.
+    fileprivate var markOfError: String { isWithinErrorLimit == false ? " (error too large)" : "" }
 
     /// The name without the distance.
     fileprivate var operation: String {
