@@ -188,7 +188,8 @@ struct StudyTable {
     func paperTable(names: [String]) -> PaperTable {
         let columns = columns
         let rows = zip(names + series.filter(\.isRival).map { "rival: \($0.name)" }, series).map { name, one in
-            [name] + columns.map { $0.cell(one) ?? "-" }
+            let cut = one.isRival ? nil : one.runs[0].defaults?.shortening?.text
+            return [name + (cut.map { ", \($0)" } ?? "")] + columns.map { $0.cell(one) ?? "-" }
         }
         let simulated = series.contains { $0.runs[0].isSimulated } ? " Times and tau are simulated." : ""
         let doubt = series.contains(where: \.lackedCores) ? " In some runs, workers lacked cores." : ""

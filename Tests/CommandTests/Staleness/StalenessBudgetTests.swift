@@ -25,6 +25,8 @@ import Testing
         try #require(parts.count == 2 && text.contains("from N = 2"), "\(text)")
         #expect(zip(runs, parts).allSatisfy { (0...4).contains(($0["samples"] ?? 0) - 8_192 / $1) })
         #expect(runs[1]["speedUp.inRowsPerSecond", as: Double.self] != nil && !text.contains("price"))
+        _ = try workspace.relaxed("report record --out table.md")
+        #expect(try workspace.text("table.md").contains("cut to 1/\(parts[1]) of an epoch | 2"))
     }
 
     @Test func `a length in steps is not called an epoch`() throws {
