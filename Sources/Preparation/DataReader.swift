@@ -171,6 +171,9 @@ package final class DataReader {
                     expected: "at most \(encoding.featureCount), converted like the table that the model was trained on"
                 )
             }
+            if rows.featureCount == encoding.columns.count {
+                add(["the model does not know unscaled rows; these must come from data convert --like"], on: rows.name)
+            }
             columns = .sparseTable(encoding)
         case .features, .dense, .sparseArray: break
         }

@@ -274,6 +274,7 @@ package struct StartingModel {
         if case .features(let fromZero) = columns {
             try reader.checkWidth(of: file, features: max(count, rows.featureCount))
             if !input.isArray { try checkNumbering(of: rows, fromZero: fromZero, count: count, reader) }
+            if let note = model.noteOnNumbering(of: rows, isArray: input.isArray) { reader.add([note], on: rows.name) }
             // Reject a file that lacks a feature which was always far from 0 in the model's data. Reading it as 0 would
             // cause a large error in every row, and training would then erase the feature's weight.
             if let absent = try preparation?.scales.features?.neededFeature(absentFrom: rows) {
@@ -313,7 +314,9 @@ package struct StartingModel {
     {
         if rows.countsFromZero && !fromZero {
             throw InputError(
-                at: rows.name, found: "features that count from 0", expected: "features from 1, as in the model \(path)"
+                at: rows.name, found: "features that count from 0",
+                expected:
+                    "features from 1, as in the model \(path); if its files counted from 0, too, train it again with \(Setting.zeroBased)"
             )
         }
         // If no row has feature 0, the file may count from 0 or from 1. We reject it only if its last feature is

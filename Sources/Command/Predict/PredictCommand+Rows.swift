@@ -17,6 +17,9 @@ extension PredictCommand {
         // No row may be skipped when predictions are written, because line k must belong to row k of the file.
         let file = try reader.read(input, like: columns, for: given.out == nil ? .inspecting : .predicting)
         try reader.checkWidth(of: file, features: model.featureCount)
+        if let rows = file.rows.sparse, let note = model.noteOnNumbering(of: rows, isArray: input.isArray) {
+            reader.add([note], on: rows.name)
+        }
         for note in reader.notes + [file.rows.dense?.missingNote].compactMap(\.self) { given.note(note) }
         if file.rows.sparse?.countsFromZero == true, !input.isArray {
             let remark =

@@ -99,6 +99,7 @@ struct PredictCommand: VerbCommand {
         } else {
             found = try Stage.predicting.time { try predict(input, by: model, reader) }
         }
+        if model.history?.unfinished != nil { given.note("the last run of this model did not finish") }
         if let out = given.out, var text = found.lines {
             text.head = head(of: found)
             try Stage.writing.time { try text.write(to: console.file(out), option: "\(Options.output.out)") }

@@ -73,6 +73,10 @@ struct RetriedJobTests {
                 #expect(outcome.errors.contains("the last finished one is kept in m.finished"))
                 #expect(try workspace.bytes("m.finished") == finished && workspace.bytes("m") != finished)
             }
+            for model in ["m", "m.finished"] {
+                let notes = try workspace.relaxed("predict \(model) test").errors
+                #expect(notes.contains("did not finish") == (model == "m"))
+            }
             #expect(try workspace.relaxed(job).errors.contains("starts again from m.finished"))
             #expect(try history().unfinished == nil)
         }

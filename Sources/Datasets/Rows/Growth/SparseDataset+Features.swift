@@ -11,6 +11,13 @@ extension SparseDataset {
         }
     }
 
+    /// The features of at most `count` nonzeros, from the first row on.
+    package func features(ofFirst count: Int) -> Set<Int> {
+        defer { withExtendedLifetime(self) {} }
+        let indices = unsafe rows.indices
+        return Set((0..<min(count, nonzeroCount)).map { unsafe Int(indices[$0]) })
+    }
+
     /// The number of nonzeros whose feature is new to a model: it is not among the first `count` features, or all its
     /// `weights` are still exactly 0. Each feature has `outputs` consecutive weights.
     package func nonzeroCount(beyond count: Int, orZeroIn weights: [Float]?, outputs: Int) -> Int {

@@ -24,8 +24,10 @@ from .model_file import ModelFile
 from .stored import StoredBytes
 
 _FORMS = "labels", "scores", "probabilities"
-# The library's notes on values that the model has not used.
-_UNUSED_VALUES = re.compile("does not know|model lacks|was empty|is left out")
+# The library's notes that cast doubt on the predictions.
+_DOUBTS = re.compile(
+    "does not know|model lacks|was empty|is left out|numbering may|did not finish"
+)
 # How the library writes a character that a terminal cannot show.
 _ESCAPE = re.compile(r"\\x([0-9a-f]{2})|\\u\{([0-9a-f]{1,5})\}")
 
@@ -124,7 +126,7 @@ class Model:
                 raise ValueError(without_files(str(error), name + os.sep)) from None
             notes = respell(without_files(job.text(c.NOTES), name + os.sep))
             lines = out.read_text(encoding="utf-8").split("\n")[:-1]
-        for note in filter(_UNUSED_VALUES.search, _sentences(notes)):
+        for note in filter(_DOUBTS.search, _sentences(notes)):
             warn(note)
         return _array(lines, write, file)
 

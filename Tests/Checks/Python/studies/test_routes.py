@@ -111,6 +111,23 @@ def test_each_route_tests_and_trains_further(route, rows, tmp_path):
     assert first.model.weights.keys() <= more.model.weights.keys()
 
 
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize("kind", ["linear", "sparse network"])
+@pytest.mark.parametrize("spacing", [1, 7])
+def test_a_numbering_that_is_off_by_one_gets_a_warning(spacing, kind, tmp_path):
+    # No row has feature 0, so the file does not show that it counts from 0.
+    places = np.arange(30), spacing * np.arange(1, 31)
+    rows, file = sparse.csr_matrix((np.ones(30), places)), tmp_path / "train"
+    dump_svmlight_file(rows, CODES, str(file))
+    (run,) = rs.train(file, **OPTIONS, **MODELS[kind])
+    with pytest.warns(Warning, match="differ by one.*zero_based"):
+        run.predict(rows if spacing == 1 else rows[:20])
+    (run,) = rs.train(file, zero_based=True, **OPTIONS, **MODELS[kind])
+    assert run.predict(rows).tolist() == run.predict(file).tolist()
+    with pytest.warns(Warning, match="only 9 columns"):
+        run.predict(rows[:, :9])
+
+
 def test_the_command_knows_the_classes_of_a_matrix(tmp_path):
     model, file = tmp_path / "model", tmp_path / "rows.csv"
     y = of_rows("ox", "cat", "dog")

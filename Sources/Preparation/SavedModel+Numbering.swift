@@ -1,0 +1,41 @@
+// Notices sparse rows whose features are numbered differently from those of a model. One thread uses this code.
+
+package import Datasets
+package import Objectives
+internal import Platform
+
+extension SavedModel {
+    private static let sampledNonzeros = 10_000
+
+    /// A note if the features of `rows` do not seem to be the model's. A file without a feature 0 does not show where its
+    /// numbers start, and hashed words rarely have that feature.
+    ///
+    /// The rows are never renumbered, because one row would then change the predictions of others.
+    package func noteOnNumbering(of rows: SparseDataset, isArray: Bool) -> String? {
+        guard case .features(let fromZero)? = DataPreparation(of: self)?.columns else { return nil }
+        if isArray, 2 * rows.featureCount < featureCount {
+            return "found only \(rows.featureCount) columns, so the numbering may differ from that of the model's "
+                + "\(featureCount) features"
+        }
+        let used = rows.features(ofFirst: Self.sampledNonzeros)
+        let isOneWider = (fromZero || isArray) && used.max() == featureCount && !rows.usesFirstFeature
+        guard isOneWider || knowsOnlyNeighbours(of: used) else { return nil }
+        return "the numbering may differ by one from that of the model's features; a file that counts from 0 but has "
+            + "no feature 0 needs \(Setting.zeroBased), also in training"
+    }
+
+    /// Whether most of the features are untrained, and far fewer would be if all were moved by one.
+    private func knowsOnlyNeighbours(of features: Set<Int>) -> Bool {
+        let weights = weights
+        let known = 0..<featureCount
+        // The weights of a feature's first output tell whether it was trained.
+        let stride = if case .softmax(let model) = self { model.labels.count } else { 1 }
+        func untrained(shift: Int) -> Double {
+            Double(features.count { !known.contains($0 + shift) || weights[($0 + shift) * stride] == 0 })
+        }
+        let given = untrained(shift: 0)
+        let moved = min(untrained(shift: -1), untrained(shift: 1))
+        // The difference must exceed three standard deviations of the two counts.
+        return 2 * given > Double(features.count) && given - moved > max(0.2 * given, 3 * (given + moved).squareRoot())
+    }
+}
