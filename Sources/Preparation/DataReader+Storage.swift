@@ -25,11 +25,15 @@ extension DataReader {
             if let names { file.rows = .dense(rows.with(labels: rows.labels, classNames: names)) }
         case .sparse(let rows):
             file.classes = file.columns.encoding?.classes ?? earlier?.classes
-            guard let names else { return }
-            if known == nil { file.classes = try ClassNames(fitting: names, positive: plan.positive) }
+            file.declaresLabels = input.declaredLabels != nil
+            // Numbers may spell a model's classes, but are not their indices. Only a converted table has those.
+            let needsClasses = file.hasLabels && file.classes != nil && file.columns.encoding == nil
+            guard names != nil || needsClasses else { return }
+            if known == nil, let names { file.classes = try ClassNames(fitting: names, positive: plan.positive) }
             file.declaresClasses = true
             do throws(InputError) {
-                file.rows = .sparse(try rows.relabelled(from: names, to: file.classes))
+                let own = if let names { (rows: rows, names: names) } else { try rows.indexingLabels() }
+                file.rows = .sparse(try own.rows.relabelled(from: own.names, to: file.classes))
             } catch {
                 guard purpose == .predicting else { throw error }
                 add(["found \(error.found), so all rows are read without labels"], on: rows.name)

@@ -30,6 +30,8 @@ package final class DataReader {
         var classes: ClassNames?
         /// Whether the labels of sparse rows are known to be classes, whatever their values.
         var declaresClasses = false
+        /// Whether a program has passed the labels of sparse rows, and expects to get them back.
+        var declaresLabels = false
         /// The number of columns of a dense array that is read as numbered features.
         var arrayWidth: Int?
     }

@@ -63,7 +63,12 @@ extension LabelMap {
         case .sparse(let rows) where loss == .softmax: classes = try rows.distinctClasses().map(\.text)
         case .sparse(let rows):
             try requireTwo(texts ?? [], in: rows.name)
-            let rule = try Self.rule(positive, file.classes) ?? Self.usualRule(for: rows)
+            var rule = try Self.rule(positive, file.classes) ?? Self.usualRule(for: rows)
+            if file.declaresLabels, case .labels(let own) = rule, case .model(let a, let b) = Self.usualRule(for: rows),
+                own == [a] || own == [b]
+            {
+                rule = .model(positive: own[0], negative: own == [a] ? b : a)
+            }
             let labels = try rows.binaryClasses(rule).modelLabels
             classes = [labels.negative.text, labels.positive.text]
             if case .labels(let own) = rule {

@@ -14,7 +14,7 @@ package struct ClassNames: Codable, Sendable, Equatable {
 extension ClassNames {
     /// The classes of a new model. Nil if all `names` are small whole numbers, which can be labels themselves.
     package init?(fitting names: [String], positive: [String]?) throws(InputError) {
-        if names.allSatisfy({ Spellings.isWholeNumber($0.utf8) && $0.count < 8 }) { return nil }
+        if names.allSatisfy({ Spellings.isWholeNumber($0.utf8) && $0.count < 8 || $0 == "+1" }) { return nil }
         if let positive, names.count > 2 {
             self.init(names: try names.twoClasses(positive: positive), positive: positive)
         } else {
@@ -24,6 +24,15 @@ extension ClassNames {
 }
 
 extension SparseDataset {
+    /// The same rows with labels that index the names of their distinct labels.
+    package func indexingLabels() throws(InputError) -> (rows: SparseDataset, names: [String]) {
+        guard case .distinct(let counts) = labelSummary() else {
+            throw InputError(at: name, found: "labels \(labelSummary().brief)", expected: "classes")
+        }
+        let places = Dictionary(counts.enumerated().map { ($1.label.value, Float($0)) }, uniquingKeysWith: min)
+        return (try relabelled { places[$0] ?? 0 }, counts.map(\.label.text))
+    }
+
     /// Converts labels that index `own` to those of a model with the `known` classes, or with numeric labels if nil.
     package func relabelled(from own: [String], to known: ClassNames?) throws(InputError) -> SparseDataset {
         if let positive = known?.positive {

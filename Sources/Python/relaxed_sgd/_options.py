@@ -53,6 +53,8 @@ def _words_of(option: Option, keyword: str, value: Any) -> list[str]:
         # Refuse values that are not paths. Otherwise json=True would write a file named
         # "yes".
         raise ValueError(f"{keyword}: found {value!r}, expected a path")
+    if name == "positive" and isinstance(value, (bool, np.bool_)):
+        return [f"--positive={int(value)}"]
     if name in ("seed", "seeds") and is_list(value):
         # Pass a list of one seed as --seed, because --seeds 7 would mean seven seeds.
         return [f"--{'seeds' if len(items) > 1 else 'seed'}={text_of(items, keyword)}"]

@@ -102,6 +102,8 @@ def path_for_predicting(
         rows = rows[0]
     if _is_path(rows):
         return _checked_path(rows, "rows"), options
+    if is_matrix(rows) and rows.ndim == 1:
+        rows = rows.reshape(1, -1)
     rows = _suiting(model, rows, "rows")
     file = folder / "rows"
     # A model has no rules for tables if it was trained on arrays.

@@ -51,8 +51,12 @@ def encoded(
             f"{keyword}: found strings and other or missing labels, expected one type"
         )
     distinct, places = np.unique(values, return_inverse=True)
-    # These are the names and the order that the same labels have in a table.
     names = [str(value).strip() for value in distinct]
+    if values.dtype.kind != "U":
+        if len(distinct) > _MOST_CLASSES:
+            return as_numbers(values, keyword), declaration(values)
+        return places.reshape(values.shape), {**declaration(distinct), "classes": names}
+    # These are the names and the order that the same labels have in a table.
     classes, numbers = np.unique(names, return_inverse=True)
     declared = {**declaration(distinct), "classes": classes.tolist()}
     return numbers[places].reshape(values.shape), declared

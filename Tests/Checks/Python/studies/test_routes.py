@@ -128,6 +128,32 @@ def test_a_numbering_that_is_off_by_one_gets_a_warning(spacing, kind, tmp_path):
         run.predict(rows[:, :9])
 
 
+@pytest.mark.parametrize("route", ["array", "matrix", "pair"])
+@pytest.mark.parametrize("pair", [(0, 1), (7, 3), (False, True), ("0", "1")])
+def test_a_positive_class_keeps_the_labels(pair, route, tmp_path):
+    y = of_rows(*pair, pair[0])
+    run = trained(route, y, tmp_path, positive=pair[1])
+    assert run.predict(MATRIX).tolist() == y.tolist()
+    assert run.model.classes.tolist() == list(pair)
+
+
+@pytest.mark.parametrize("route", ["array", "matrix"])
+def test_categories_of_integers_keep_their_order(route, tmp_path):
+    run = trained(route, LABELS["categories"], tmp_path)
+    assert run.model.classes.tolist() == [7, 20, 500]
+    assert run.predict(sparse.csr_array(X)[0]).tolist() == [500]
+
+
+def test_later_numbers_are_not_the_indices_of_classes(tmp_path):
+    model = tmp_path / "model"
+    first = trained("matrix", of_rows("-1", "+1", "+1"), tmp_path, model_out=model)
+    more = trained("matrix", of_rows(-1, 1, 1), tmp_path, model_in=model)
+    assert more.loss < first.loss
+    trained("matrix", of_rows("b", "a", "a"), tmp_path, model_out=model)
+    with pytest.raises(ValueError, match="unknown label"):
+        trained("matrix", of_rows(0, 1, 1), tmp_path, model_in=model)
+
+
 def test_the_command_knows_the_classes_of_a_matrix(tmp_path):
     model, file = tmp_path / "model", tmp_path / "rows.csv"
     y = of_rows("ox", "cat", "dog")
