@@ -145,9 +145,10 @@ public struct SafeTensors: Sendable, Equatable {
     /// Every tensor must be F32 or F64, no key may be repeated, and the tensors must fill the file without gaps or
     /// overlaps, as the format requires.
     public init(parsing bytes: ArraySlice<UInt8>, name: String) throws(InputError) {
-        // The header may have millions of names, which become strings and hash tables.
         let headerBytes = min(bytes.count, bytes.prefix(4).reversed().reduce(0) { $0 << 8 | Int($1) })
-        try MemoryEstimate(bytes.count + 12 * headerBytes).requireFit(at: name, "a model")
+        var memory = MemoryEstimate(ofNamesIn: bytes.prefix(headerBytes))
+        memory.add(bytes.count)
+        try memory.requireFit(at: name, "a model")
         let (header, dataStart) = try SafeTensorsHeader.parse(bytes, name: name)
         let data = bytes.dropFirst(dataStart)
         metadata = header.metadata

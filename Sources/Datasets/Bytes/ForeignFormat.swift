@@ -25,7 +25,7 @@ enum ForeignFormat {
 
     /// How to train on data in a format that `name` or `FileCompression.unknown` has found.
     static func remedy(for format: String) -> String {
-        if format == fastText { return remedyForText }
+        if format == fastText { return remedyForText + " (--format csv reads a table)" }
         if let reader = frameReaders[format] {
             return "read it in Python with \(reader), and pass a data frame to relaxed_sgd.train(frame, label=NAME)"
         }
@@ -47,12 +47,13 @@ enum ForeignFormat {
         return !lines.isEmpty && lines.allSatisfy(isOfVowpalWabbit) ? "lines of Vowpal Wabbit" : nil
     }
 
-    /// Whether a line has words, and begins or ends with a label such as `__label__spam`.
+    /// Whether a line has mostly words, and begins or ends with a label such as `__label__spam`.
     private static func isOfFastText(_ line: String) -> Bool {
-        let words = line.split(whereSeparator: \.isWhitespace)
+        let words = line.split { $0.isWhitespace || $0 == "," || $0 == ";" }
         let isLabel = { (word: Substring) in word.hasPrefix("__label__") }
         guard let first = words.first, let last = words.last, isLabel(first) || isLabel(last) else { return false }
-        return words.contains { !isLabel($0) && Double($0) == nil }
+        let others = words.filter { !isLabel($0) }
+        return 2 * others.count { Double($0) == nil } > others.count
     }
 
     /// Whether the first line after the comments, which begin with %, declares a relation.

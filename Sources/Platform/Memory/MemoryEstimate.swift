@@ -15,6 +15,15 @@ public struct MemoryEstimate: Sendable {
 
     package init(_ bytes: Int, times: Int = 1) { add(bytes, times: times) }
 
+    /// The memory for parsing JSON with long lists of names, each of which becomes a string and an entry of a hash table.
+    /// A name ends with a comma or with an escaped line end.
+    package init(ofNamesIn json: ArraySlice<UInt8>) {
+        let names = zip(json, json.dropFirst()).count { byte, next in
+            byte == UInt8(ascii: ",") || byte == UInt8(ascii: "\\") && next == UInt8(ascii: "n")
+        }
+        self.init(min(12 * json.count, 4 * json.count + 80 * names))
+    }
+
     /// Adds `more` bytes, `times` times.
     public mutating func add(_ more: Int, times: Int = 1) {
         let (sum, overflow) = bytes.addingReportingOverflow(more.multiplied(by: times))

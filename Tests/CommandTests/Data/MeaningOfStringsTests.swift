@@ -33,6 +33,12 @@ struct MeaningOfStringsTests {
         try expectRefusal("train lines", in: workspace, ["fastText", "TfidfVectorizer"])
     }
 
+    @Test(arguments: [", ", "\t"]) func `a table with fastText's labels stays a table`(separator: String) throws {
+        let rows = (0..<20).map { ["__label__\($0 % 2)", "0.\($0 % 2)", "\($0 % 3).5", "red\n"] }
+        try workspace.write("t", rows.map { $0.joined(separator: separator) }.joined())
+        #expect(try workspace.runs("train t --label 1 --algorithm sgd --epochs 1")[0]["samples"] == 20)
+    }
+
     @Test func `a column of sentences is named, unless they are categories`() throws {
         func write(distinct: Int) throws {
             let rows = (0..<60).map { "we had room \($0 % distinct) on floor 2,\($0 % 7),\($0 % 2)\n" }
@@ -45,7 +51,7 @@ struct MeaningOfStringsTests {
                 try workspace.relaxed("train t.csv \(storage) \(fixed)").errors.contains("\"review\" has sentences"))
         }
         _ = try workspace.runs("train t.csv --ignore nights --category review \(fixed)")
-        try write(distinct: 12)
+        try write(distinct: 25)
         _ = try workspace.runs("train t.csv --ignore nights \(fixed)")
     }
 }

@@ -8,16 +8,22 @@ extension TableFields {
     /// A few long strings are categories, such as the answers of a survey.
     private static let leastSentences = 10
 
-    /// Adds a note on each column of sentences. Throws if the rows are for training, and have no other feature.
+    /// Adds a note on each column of sentences. Throws if the rows are for training, and nothing can be learned from them.
     func checkSentences(isTraining: Bool) throws(InputError) {
         let columns = (0..<width).filter(hasSentences).map(name(ofFeature:))
-        if isTraining, columns.count == width, let first = columns.first {
+        if isTraining, columns.count == width, (0..<width).allSatisfy(hasUniqueRows), let first = columns.first {
             throw InputError(
                 at: name, found: "only sentences, as in column \"\(first)\"",
                 expected: "numbers or categories; \(ForeignFormat.remedyForText) "
                     + "(\(Setting.category) makes each whole sentence a category)")
         }
         notes += columns.map { "column \"\($0)\" has sentences; \(ForeignFormat.remedyForText)" }
+    }
+
+    /// Whether most rows have a string in feature k that no other row has.
+    private func hasUniqueRows(_ k: Int) -> Bool {
+        let counts = texts(ofFeature: k)?.table.counts ?? []
+        return 2 * counts.count { $0 == 1 } > counts.reduce(0, +)
     }
 
     /// Whether the strings of feature k have many words, and rarely repeat.

@@ -115,8 +115,7 @@ extension TableEncoding {
     }
 
     package init(json: ArraySlice<UInt8>, at place: String) throws(InputError) {
-        // A short code takes about ten times its text in lists and hash tables.
-        try MemoryEstimate(12, times: json.count).requireFit(at: place, "a list of categories")
+        try MemoryEstimate(ofNamesIn: json).requireFit(at: place, "a list of categories")
         let bytes = unsafe json.withUnsafeBufferPointer { unsafe Blocks.copy(of: $0) }
         guard let found = Self.decoding(CodeLists(in: bytes)) ?? Self.decoding(bytes), found.isValid else {
             throw InputError(at: place, found: "a damaged list of columns", expected: "the line that train wrote")
