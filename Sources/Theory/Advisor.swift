@@ -99,7 +99,8 @@ public struct Advisor {
         // A model of another size does not have the trained model's layers.
         if runs?.parameterCount != advice.parameters { codec = named }
         if codec.isSummable {
-            route = try PlainExchange.fastestRoute(for: codec, workers: workers, floats: advice.parameters, over: cost)
+            route = try PlainExchange.fastestRoute(
+                for: codec, workers: workers, floats: advice.parameters, over: cost, computing: advice.computeSeconds)
         }
         return CompressedExchange(codec, by: route, hasFeedback: try named.needsFeedback(count: 1_024))
     }

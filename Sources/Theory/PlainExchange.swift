@@ -33,29 +33,29 @@ package struct PlainExchange {
         return flat + grouped
     }
 
-    /// The fastest for vectors of `floats` elements, if all workers begin together. With `isBackToBack`, a worker begins
-    /// each exchange as soon as it has finished the one before, as in training.
-    package static func fastest(workers: Int, floats: Int, over cost: NetworkCost, isBackToBack: Bool = false)
+    /// The fastest for vectors of `floats` elements, if all workers begin together. With `computing`, each worker
+    /// instead computes for that many seconds between its exchanges, as in training. Queues drain meanwhile.
+    package static func fastest(workers: Int, floats: Int, over cost: NetworkCost, computing: Double? = nil)
         -> PlainExchange
     {
         let cost = cost.placingServers(after: workers)
         let all = all(workers: workers, over: cost)
-        let alone = all.map { $0.seconds(floats: floats, over: cost, isBackToBack: false) }
-        guard isBackToBack, let least = alone.min() else { return all[indexOfFastest(alone)] }
+        let alone = all.map { $0.seconds(floats: floats, over: cost, computing: nil) }
+        guard let computing, let least = alone.min() else { return all[indexOfFastest(alone)] }
         // No exchange ends before all workers have begun it, so overlap saves at most half of the time.
         let close = zip(all, alone).filter { $1 <= 2 * least }.map(\.0)
-        return close[indexOfFastest(close.map { $0.seconds(floats: floats, over: cost, isBackToBack: true) })]
+        return close[indexOfFastest(close.map { $0.seconds(floats: floats, over: cost, computing: computing) })]
     }
 
     /// The fastest plain AllReduce for what a codec makes of `floats` elements. The codec must be summable.
-    package static func fastestRoute(for codec: CodecConfiguration, workers: Int, floats: Int, over cost: NetworkCost)
-        throws(InputError) -> ExchangeRoute
-    {
+    package static func fastestRoute(
+        for codec: CodecConfiguration, workers: Int, floats: Int, over cost: NetworkCost, computing: Double
+    ) throws(InputError) -> ExchangeRoute {
         var sent = (floats + 1) / 2
         if !codec.hasHalfFloats, case .sums(let linear) = try codec.makeCodec(count: min(floats, 1 << 30)).aggregation {
             sent = linear.roundFloats / linear.roundCounts.count
         }
-        let best = fastest(workers: workers, floats: sent, over: cost, isBackToBack: true)
+        let best = fastest(workers: workers, floats: sent, over: cost, computing: computing)
         return if case .flat(let algorithm) = best.sum { .summed(algorithm) } else { .hierarchical(name: best.name) }
     }
 
@@ -65,18 +65,19 @@ package struct PlainExchange {
         return seconds.firstIndex { $0 <= rounding * least } ?? 0
     }
 
-    private func seconds(floats: Int, over cost: NetworkCost, isBackToBack: Bool) -> Double {
+    private func seconds(floats: Int, over cost: NetworkCost, computing: Double?) -> Double {
         let megabytes = Double(floats) * 4e-6
-        if let pattern = sum.pattern, cost.links == nil, !isBackToBack || pattern.isEven(workers: workers) {
+        if let pattern = sum.pattern, cost.links == nil, computing == nil || pattern.isEven(workers: workers) {
             return pattern.closedForm(workers: workers, megabytes: megabytes, over: cost).seconds
         }
         if case .hierarchical(let hierarchy) = sum, let form = hierarchy.closedForm(megabytes: megabytes, over: cost) {
             return form.seconds
         }
         let programs = sum.programs(elements: floats, workers: workers)
-        if isBackToBack {
-            let steps = IterationPrograms([programs], workers: workers) { _, _ in 0 }
-            return steps.steady(over: cost, iterations: 8, areAlike: true).seconds
+        if let computing {
+            let steps = IterationPrograms([programs], workers: workers) { _, _ in computing }
+            let iterations = min(32, max(8, 100_000 / steps.operationCount))
+            return max(0, steps.steady(over: cost, iterations: iterations, areAlike: true).seconds - computing)
         }
         let timeline = Timeline(running: programs, cost: cost, keepingPassages: false)
         return max(timeline.lastEnd, timeline.programsEnd)

@@ -184,9 +184,10 @@ struct CollectivePlan {
             let usual: [AllReduceAlgorithm] = [.direct, .ring, .halvingDoubling, .recursiveDoubling]
             return usual.filter { request.clock == .native || $0 != .direct }.map { .allReduce($0) }
         }
+        let computing = isBackToBack ? request.computeSeconds ?? 0 : nil
         let fastest = networks.flatMap { network in
             sizes.map {
-                PlainExchange.fastest(workers: workers, floats: $0 / 4, over: network, isBackToBack: isBackToBack).name
+                PlainExchange.fastest(workers: workers, floats: $0 / 4, over: network, computing: computing).name
             }
         }
         // Slow workers can change the order.
@@ -205,8 +206,9 @@ struct CollectivePlan {
         // No AllReduce sends fewer bytes, and only recursive doubling has fewer steps.
         guard request.clock.isModel else { return .compressed(.summed(.halvingDoubling), codec) }
         let floats = sizes[sizes.count - 1] / 4
-        return .compressed(
-            try PlainExchange.fastestRoute(for: codec, workers: workers, floats: floats, over: network), codec)
+        let route = try PlainExchange.fastestRoute(
+            for: codec, workers: workers, floats: floats, over: network, computing: request.computeSeconds ?? 0)
+        return .compressed(route, codec)
     }
 
     // MARK: Parts

@@ -68,7 +68,7 @@ struct BestExchangeTests {
         plain += (2..<workers).filter(workers.isMultiple).map { "hierarchical:groups=\($0)" }
         // Every N here divides these vectors and their halves evenly.
         for floats in [672, 67_200] {
-            let shared = "\(network) --workers \(workers)"
+            let shared = "\(network) --workers \(workers) --compute 1ms"
             // Next to a codec, the plain collectives are priced as steps of training, too.
             func fastest(floats: Int) throws -> Double {
                 let options =
@@ -86,11 +86,11 @@ struct BestExchangeTests {
             #expect(record.answer?[0].contains("plain " + choice.uncompressedCollective) == true)
 
             let advice = try workspace.relaxed(
-                "advise --parameters \(floats) --compute 1ms --codec-time 0.1ms --algorithm gradient-aggregation \(shared) --json -"
+                "advise --parameters \(floats) --codec-time 0.1ms --algorithm gradient-aggregation \(shared) --json -"
             )
             let tier = try decode(Advice.self, advice.output).tiers[0]
             let advised = tier.candidates[tier.advised]
-            #expect(abs((advised.secondsPerIteration - 1e-3) / least - 1) < 0.02, "\(floats) floats")
+            #expect(abs((advised.secondsPerIteration - 1e-3) / (least - 1e-3) - 1) < 0.02, "\(floats) floats")
             #expect(advised.exchange == choice.uncompressedCollective, "\(floats) floats")
         }
     }
