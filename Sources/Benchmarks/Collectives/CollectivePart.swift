@@ -65,7 +65,14 @@ extension BenchHarness {
 
         func undecided() -> [(part: Int, bytes: Int)] {
             let all = parts.indices.flatMap { part in parts[part].rows(of: found[part]).map { (part: part, row: $0) } }
-            return Contest(ofCollectives: all.map(\.row)).undecided.map { (all[$0].part, all[$0].row.bytes) }
+            let open = Contest(ofCollectives: all.map(\.row)).undecided.map { all[$0] }
+            // All networks get a codec's further times. Otherwise it could seem faster on a slower network.
+            func sharesTimes(_ a: Int, _ b: Int) -> Bool {
+                a == b || parts[a].pricing != nil && parts[a].pricing === parts[b].pricing
+            }
+            return all.filter { one in open.contains { $0.row.bytes == one.row.bytes && sharesTimes($0.part, one.part) }
+            }
+            .map { ($0.part, $0.row.bytes) }
         }
         try measureFurther(undecided) { cases, round in
             for own in cases.grouped(by: \.part) where !stop.isRequested {
