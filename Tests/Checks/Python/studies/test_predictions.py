@@ -171,7 +171,8 @@ def test_a_run_that_ctrl_c_has_stopped_predicts():
     with pytest.raises(KeyboardInterrupt) as caught:
         train((ROWS, LABELS["two"]), algorithm=descent, workers=1, seeds=2)
     runs = caught.value.runs
-    assert np.mean(runs[0].predict(ROWS) == LABELS["two"]) > 0.8
+    with pytest.warns(UserWarning, match="did not finish"):
+        assert np.mean(runs[0].predict(ROWS) == LABELS["two"]) > 0.8
     assert "0 of 2 runs finished, 1 interrupted, and 1 missing" in str(runs)
 
 
