@@ -73,10 +73,14 @@ public struct Advisor {
     private func candidates(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
         let all =
             if let algorithms {
-                try Candidate.running(algorithms, workers: workers, over: cost, parameters: advice.parameters).filter(
+                try Candidate.running(
+                    algorithms, workers: workers, over: cost, parameters: advice.parameters,
+                    computing: advice.computeSeconds
+                ).filter(
                     suitsModel)
             } else {
-                try Candidate.all(workers: workers, over: cost, parameters: advice.parameters)
+                try Candidate.all(
+                    workers: workers, over: cost, parameters: advice.parameters, computing: advice.computeSeconds)
             }
         func candidate(with codec: CodecConfiguration) throws(InputError) -> Candidate {
             try Candidate(exchange(with: codec, workers: workers, over: cost))
@@ -120,7 +124,8 @@ public struct Advisor {
 
     /// The synchronous candidates. They are the baseline of the speed-ups, even if `algorithms` excludes them.
     private func exactCandidates(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
-        try Candidate.all(workers: workers, over: cost, parameters: advice.parameters).filter { $0.relaxation == .none }
+        try Candidate.all(workers: workers, over: cost, parameters: advice.parameters, computing: advice.computeSeconds)
+            .filter { $0.relaxation == .none }
     }
 
     /// Compares all candidates on one network, and returns them with the mildest relaxation first. `running` is the

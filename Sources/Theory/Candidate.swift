@@ -78,11 +78,15 @@ public struct Candidate: Sendable, CustomStringConvertible {
     }
 
     /// The same with the fastest plain exchange for a model of this size, if that is not one of the usual ones.
-    static func all(workers: Int, over cost: NetworkCost, parameters: Int) throws(InputError) -> [Candidate] {
+    static func all(workers: Int, over cost: NetworkCost, parameters: Int, computing: Double?) throws(InputError)
+        -> [Candidate]
+    {
         var all = try all(workers: workers, over: cost)
-        let name = PlainExchange.fastest(workers: workers, floats: parameters, over: cost).name
-        let exact = all.filter { $0.relaxation == .none }
-        if !exact.contains(where: { $0.collective == name }) {
+        // On unequal links, steps overlap so much that another exchange can be the fastest in a long run.
+        for pause in cost.links == nil ? [nil] : [nil, computing] {
+            let name = PlainExchange.fastest(workers: workers, floats: parameters, over: cost, computing: pause).name
+            let exact = all.filter { $0.relaxation == .none }
+            if exact.contains(where: { $0.collective == name }) { continue }
             all.insert(try Candidate(.none, "gradient-aggregation", collective: name), at: exact.count)
         }
         return all
@@ -137,10 +141,10 @@ public struct Candidate: Sendable, CustomStringConvertible {
     /// The candidates of `all` and `withLongPeriods` that run one of `algorithms`. An algorithm with settings replaces
     /// the candidates' settings. Throws if an algorithm has no candidate.
     package static func running(
-        _ algorithms: [Algorithm], workers: Int, over cost: NetworkCost, parameters: Int = 1
+        _ algorithms: [Algorithm], workers: Int, over cost: NetworkCost, parameters: Int = 1, computing: Double? = nil
     ) throws(InputError) -> [Candidate] {
         let known =
-            try all(workers: workers, over: cost, parameters: parameters)
+            try all(workers: workers, over: cost, parameters: parameters, computing: computing)
             + withLongPeriods(workers: workers, over: cost)
         var chosen: [Candidate] = []
         for candidate in known {

@@ -85,7 +85,7 @@ import Testing
             try output(one + " --details"),
             [
                 "relaxation|algorithm|exchange|8 gradients|sent|speed-up|pays",
-                "compression|csgd|fp16:rounding=stochastic|60 ms|26.7 MiB|1.20|below 1.75 Gbps",
+                "compression|csgd|fp16:rounding=stochastic on halving-doubling|60 ms|26.7 MiB|1.20|below 1.75 Gbps",
                 "decentralization|dsgd:topology=ring|76 ms|61.0 MiB|0.947|above 2.00 ms",
             ])
         // diloco wins. It uses the ring in every 32nd iteration.
