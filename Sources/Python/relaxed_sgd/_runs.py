@@ -351,6 +351,10 @@ class Runs(Sequence[Run]):
         # Drop empty columns. As in a report, an empty standard error stays if its own
         # column has values.
         empty = set(frame.columns[frame.isna().all()]) - {"loss"}
+        # A study keeps its main columns, so that no program depends on its budget.
+        kept = empty.intersection(COLUMNS if study else _OF_STUDY)
+        frame = frame.astype(dict.fromkeys(kept, float))
+        empty -= kept
         frame = frame.drop(
             columns=[n for n in empty if n.removesuffix("StandardError") in empty]
         )

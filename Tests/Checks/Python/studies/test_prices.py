@@ -39,6 +39,12 @@ def network(*middle, **keywords):
     return rs.TorchProblem(model, nn.CrossEntropyLoss(), (X, Y), **keywords)
 
 
+def test_what_a_study_has_not_measured_is_nan():
+    runs = study(pairs=0)
+    for frame in (runs.to_pandas(), runs.to_pandas(study=True)):
+        assert np.isnan(frame[["sooner", "stalenessCostPercent"]].to_numpy()).all()
+
+
 def test_the_table_of_a_study_is_a_data_frame_also_after_loading(tmp_path):
     path = tmp_path / "study.json"
     runs = study(step_size=[0.5, 0.25], seeds=2, json=path)
