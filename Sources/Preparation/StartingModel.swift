@@ -134,7 +134,8 @@ package struct StartingModel {
         return moments
     }
 
-    /// Throws unless there is room for the initial parameters of so many runs. They share them unless these have changed.
+    /// Throws unless there is room for the initial parameters of all `runs`. Each run needs its own copy if the
+    /// saved parameters must be scaled or extended.
     package func requireRoom(for rows: any TrainingRows, runs: Int) throws(InputError) {
         let count = rows.problem.parameterCount
         let keepsScales = (rows as? PreparedData)?.scaleChanges.isEmpty == true && preparation?.scales.features == nil

@@ -8,7 +8,7 @@ import Training
 
 /// A scripted moment at which a command is asked to stop, as a signal would do it.
 struct StopPoint {
-    /// The command stops once it has spent time in this stage, and the stage has then changed so many more times.
+    /// The command stops once it has spent time in this stage and has then made `changes` further changes of stage.
     let stage: Stage
     var changes = 0
 }

@@ -58,7 +58,7 @@ class ModelFile:
         return "," if self.reading.get("table", {}).get("hasDecimalComma") else "."
 
     def names_for(self, count: int) -> list[str] | None:
-        """The columns of its table that an array of so many columns stands for."""
+        """The training table's names for the columns of an array of this width."""
         table = self.reading.get("table", {})
         whole = table.get("columns", [])
         choices = (
