@@ -150,7 +150,7 @@ public struct Placement: Sendable, Equatable, Encodable {
                 "\(count) workers on \(usedCPUs) CPU\(usedCPUs == 1 ? "" : "s"): up to \(oversubscription) workers take turns on one CPU"
             )
         } else if !pinned.isEmpty, rule != .distance(.smtSiblings) {
-            let sharing = cores.grouped { $0?.cpus }.filter { $0.count > 1 }.joined().count
+            let sharing = cores.grouped { $0?.cpus.first }.filter { $0.count > 1 }.joined().count
             if sharing > 0 { notices.append("\(sharing) of \(count) workers share a core with another worker (SMT)") }
         }
         if rule.gathersWorkers, earlier == nil, case let usual = try rule.order(on: topology).prefix(count),
