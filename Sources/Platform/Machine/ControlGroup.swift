@@ -38,7 +38,7 @@ struct ControlGroup: Equatable {
                     limitBytes(
                         ["/memory.max", "/memory.high"].compactMap { files.integer(folder + $0) }.min(),
                         held: files.integer(folder + "/memory.current"),
-                        cached: Self.sum(files.text(folder + "/memory.stat"), of: Self.reclaimable))
+                        cached: Self.sum(files.lines(folder + "/memory.stat"), of: Self.reclaimable))
                 }
             case "cgroup":
                 if mount.options.contains("cpuset") {
@@ -65,7 +65,7 @@ struct ControlGroup: Equatable {
                             files.integer(folder + "/memory.limit_in_bytes"),
                             held: files.integer(folder + "/memory.usage_in_bytes"),
                             cached: Self.sum(
-                                files.text(folder + "/memory.stat"), of: Self.reclaimable.map { "total_" + $0 }))
+                                files.lines(folder + "/memory.stat"), of: Self.reclaimable.map { "total_" + $0 }))
                     }
                 }
             case "cpuset":
@@ -107,16 +107,17 @@ struct ControlGroup: Equatable {
     /// exclude files in tmpfs.
     private static let reclaimable = ["active_file", "inactive_file", "slab_reclaimable"]
 
-    private mutating func limitBytes(_ limit: Int?, held: Int?, cached: Int) {
+    private mutating func limitBytes(_ limit: Int?, held: Int?, cached: @autoclosure () -> Int) {
         guard let limit, limit >= 0 else { return }
-        let left = limit - min(limit, max(0, max(0, held ?? 0) - cached))
+        let left = limit - min(limit, max(0, max(0, held ?? 0) - cached()))
         availableBytes = min(availableBytes ?? left, left)
     }
 
     /// The sum of the lines `NAME NUMBER` with one of these names. Ignores numbers above `Int.max / 100`, so that the
     /// sum cannot overflow.
-    private static func sum(_ text: String?, of names: [String]) -> Int {
-        (text ?? "").split(separator: "\n").reduce(0) { sum, line in
+    private static func sum(_ lines: [Substring]?, of names: [String]) -> Int {
+        (lines ?? []).reduce(0) { sum, line in
+            guard names.contains(where: { line.utf8.starts(with: $0.utf8) }) else { return sum }
             let words = line.split(separator: " ")
             guard words.count == 2, names.contains(String(words[0])), let number = Int(words[1]),
                 (0..<Int.max / 100).contains(number)

@@ -15,7 +15,7 @@ struct ControlGroupMount {
     /// root, so each mount is assumed to show its whole hierarchy.
     static func all(of files: MachineFiles) -> [ControlGroupMount] {
         func lines(_ path: String) -> [Substring]? {
-            files.text(path, maximumBytes: MachineFiles.maximumBytesOfMounts)?.split(separator: "\n")
+            files.lines(path, maximumBytes: MachineFiles.maximumBytesOfMounts)
         }
         let mounts =
             lines("/proc/self/mountinfo")?.compactMap(Self.init(mountinfo:))
@@ -28,7 +28,8 @@ struct ControlGroupMount {
     /// Parses `ID PARENT DEVICE ROOT POINT FLAGS [TAG...] - TYPE SOURCE OPTIONS`.
     private init?(mountinfo line: Substring) {
         // Keeps empty fields, because SOURCE may be empty.
-        let words = line.split(separator: " ", maxSplits: 32, omittingEmptySubsequences: false)
+        let words = line.utf8.split(separator: UInt8(ascii: " "), maxSplits: 32, omittingEmptySubsequences: false)
+            .map(Substring.init)
         guard let dash = words.dropFirst(6).firstIndex(of: "-"), dash + 3 < words.count else { return nil }
         self.init(point: words[4], type: words[dash + 1], options: words[dash + 3], root: words[3])
     }

@@ -44,6 +44,17 @@ package struct MachineFiles {
         return String(decoding: bytes[first..<end], as: UTF8.self)
     }
 
+    /// The lines of a file, with the same limits as `text`. Splitting the bytes is much faster than splitting characters.
+    func lines(_ path: String, maximumBytes: Int = Self.maximumBytes) -> [Substring]? {
+        text(path, maximumBytes: maximumBytes)?.utf8.split(separator: UInt8(ascii: "\n")).map(Substring.init)
+    }
+
+    /// The words after `label` on the first line of a file that begins with it; nil if there is no such line.
+    func words(after label: String, in path: String) -> [Substring]? {
+        lines(path)?.first { $0.utf8.starts(with: label.utf8) }?
+            .dropFirst(label.count).split { $0 == " " || $0 == "\t" }
+    }
+
     func exists(_ path: String) -> Bool { unsafe access(root + path, F_OK) == 0 }
 
     /// The integer in a file.

@@ -25,7 +25,7 @@ struct SysfsReader {
 
     /// The CPUs and memory nodes that the process may use according to `proc/self/status`.
     func processStatus() -> (cpus: Set<Int>?, memoryNodes: Set<Int>?) {
-        let lines = (files.text("/proc/self/status") ?? "").split(separator: "\n")
+        let lines = files.lines("/proc/self/status") ?? []
         func list(_ name: String) -> Set<Int>? {
             guard let line = lines.first(where: { $0.hasPrefix(name + ":") }) else { return nil }
             let text = String(line.dropFirst(name.count + 1).drop { $0 == " " || $0 == "\t" })

@@ -43,10 +43,9 @@ public func peakMemoryBytes() -> Int { MachineFiles(root: "/").kilobytes("/proc/
 extension MachineFiles {
     /// The soft limit `name` of `/proc/self/limits`, minus the field `held` of `/proc/self/status`. Nil for `unlimited`.
     fileprivate func headroom(_ name: String, held: String) -> Int? {
-        let lines = (text("/proc/self/limits") ?? "").split(separator: "\n")
-        guard let line = lines.first(where: { $0.hasPrefix(name + " ") }),
-            let limit = line.dropFirst(name.count).split(separator: " ").first.flatMap({ Int($0) })
-        else { return nil }
+        guard let word = words(after: name + " ", in: "/proc/self/limits")?.first, let limit = Int(word) else {
+            return nil
+        }
         return max(0, max(0, limit) - (kilobytes("/proc/self/status", held) ?? 0))
     }
 
@@ -78,10 +77,7 @@ extension MachineFiles {
 
     /// The number on a line `NAME: number kB`, in bytes; nil if there is no such line or the number is invalid.
     fileprivate func kilobytes(_ path: String, _ name: String) -> Int? {
-        let lines = (text(path) ?? "").split(separator: "\n")
-        guard let line = lines.first(where: { $0.hasPrefix(name + ":") }) else { return nil }
-        guard let number = line.dropFirst(name.count + 1).split(whereSeparator: { $0 == " " || $0 == "\t" }).first,
-            let kilobytes = Int(number), kilobytes >= 0
+        guard let number = words(after: name + ":", in: path)?.first, let kilobytes = Int(number), kilobytes >= 0
         else { return nil }
         let (bytes, overflow) = kilobytes.multipliedReportingOverflow(by: 1_024)
         return overflow ? nil : bytes
