@@ -35,7 +35,7 @@ struct DataInfoCommand: VerbCommand {
         let plan = try DataPlan(given, path: data)
         let output = try OutputPlan(given, inputs: [data])
         let team = try WorkerTeam(
-            placement: output.placement(workers: given.workerCount() ?? plan.readers(on: .ofThisMachine())))
+            placement: output.placement(workers: given.workerCount() ?? plan.readers(on: .ignoringLoad())))
         let workers = team.count
         let top = given.top ?? 10
         let input = try plan.open()

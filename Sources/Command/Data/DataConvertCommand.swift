@@ -40,7 +40,7 @@ struct DataConvertCommand: VerbCommand {
         if input.format == .ratings {
             throw InputError(at: data, found: "ratings", expected: "sparse or dense rows")
         }
-        let team = try WorkerTeam(placement: given.place(workers: plan.readers(on: .ofThisMachine())).placement)
+        let team = try WorkerTeam(placement: given.place(workers: plan.readers(on: .ignoringLoad())).placement)
         var file = try RowWriter(AtomicFile(replacing: console.file(out)))
         let rows = try read(input, plan, target, team)
         given.noteIfNamedAsCompressed(out)

@@ -80,7 +80,7 @@ struct PredictCommand: VerbCommand {
                 at: "\(Options.tools.write)", found: "probabilities for a \(loss) model", expected: "labels or scores")
         }
         // With --top, use all cores, because ranking all items for each user takes far longer than reading.
-        let usual = given.top == nil ? try plan.readers(on: .ofThisMachine()) : nil
+        let usual = given.top == nil ? try plan.readers(on: .ignoringLoad()) : nil
         let placement = try given.place(workers: workers ?? usual).placement
         let isRatings = if case .ratings = model { true } else { false }
         for option in [Options.tools.top.facts, Options.tools.user.facts] where given.has(option) && !isRatings {

@@ -77,9 +77,12 @@ extension BenchmarkRequest {
     /// The memory that the benchmark may take; nil if it is unknown.
     var freeBytes: Int? { [availableMemoryBytes(), memoryLimitBytes].compactMap(\.self).min() }
 
-    /// Throws if a sweep needs more memory than is free: about `memory` bytes at the size `largest`.
-    func requireMemory(_ memory: Int, at largest: Int, for place: String = "-e") throws(InputError) {
-        guard let freeBytes, memory > freeBytes else { return }
+    /// Throws if a sweep needs more memory than is free: about `memory` bytes at the size `largest`. `known` is an
+    /// earlier value of `freeBytes`.
+    func requireMemory(_ memory: Int, within known: Int? = nil, at largest: Int, for place: String = "-e")
+        throws(InputError)
+    {
+        guard let freeBytes = known ?? freeBytes, memory > freeBytes else { return }
         throw InputError(
             at: place, found: "\(Quantity.bytes(largest)), which needs about \(Quantity.bytes(memory)) of memory",
             expected: "at most \(Quantity.bytes(freeBytes)), the free memory")

@@ -26,6 +26,8 @@ struct CollectivePlan {
 
     let request: BenchmarkRequest
     let gradient: ExchangedGradient
+    /// The machine when planning began. Reading it takes milliseconds, and a plan can have thousands of parts.
+    private let machine: Topology
     /// The number of rounds if the user asks for no other.
     let usualRounds: Int
     /// Whether the times include the real time of codecs.
@@ -55,6 +57,7 @@ struct CollectivePlan {
     /// if the wall clock would run for more than an hour.
     init(_ request: BenchmarkRequest) throws(InputError) {
         self.request = request
+        machine = try .ofThisMachine()
         gradient = try ExchangedGradient(request)
         networks =
             request.networks.isEmpty
@@ -227,7 +230,7 @@ struct CollectivePlan {
 
     /// The placement of this process's ranks among `count` ranks; nil if it has none.
     func place(ranks count: Int, by rule: PlacementRule) throws(InputError) -> Placement? {
-        guard let layout = request.processes else { return try Placement(rule, workers: count, on: .ofThisMachine()) }
+        guard let layout = request.processes else { return try Placement(rule, workers: count, on: machine) }
         return try layout.place(ranks: count, by: rule)
     }
 
@@ -240,6 +243,7 @@ struct CollectivePlan {
         let mayBePriced = request.clock == .virtual && request.timelineEvents == 0 && ExchangePricing.suits(contestant)
         let shared = ExchangePricing()
         let place = "\(Setting.algorithm)"
+        let freeBytes = request.freeBytes ?? .max
         for network in networks {
             let collective = try routed(contestant, workers: workers, over: network)
             let placement = try self.place(ranks: collective.ranks(workers: workers), by: rule)
@@ -247,20 +251,18 @@ struct CollectivePlan {
             var sweep = try sweep(of: collective, workers: workers, on: placement, over: network)
             // The memory depends on the graph. Codecs are made only after its check.
             if collective.codec == nil { try sweep.prepare(at: place) }
-            let isTooLarge = sweep.memoryBytes > min(Self.mostBytesToRun, request.freeBytes ?? .max)
+            let isTooLarge = sweep.memoryBytes > min(Self.mostBytesToRun, freeBytes)
             let pricing = mayBePriced && (isPriced || isTooLarge) ? shared : nil
             let memory = pricing?.memoryBytes(of: sweep) ?? sweep.memoryBytes
-            if let codec = collective.codec, !request.names(codec),
-                request.processes == nil, memory > request.freeBytes ?? .max
-            {
+            if let codec = collective.codec, !request.names(codec), request.processes == nil, memory > freeBytes {
                 return notes.append("left out \(codec), which needs about \(Quantity.bytes(memory)) of memory")
             }
             let largest = sweep.sizes.max() ?? 0
-            try request.requireMemory(memory, at: largest, for: gradient.paths.first ?? "-e")
+            try request.requireMemory(memory, within: freeBytes, at: largest, for: gradient.paths.first ?? "-e")
             if collective.codec != nil {
                 try sweep.prepare(at: place)
                 let prepared = pricing == nil ? sweep.memoryBytes : memory
-                try request.requireMemory(prepared, at: largest, for: gradient.paths.first ?? "-e")
+                try request.requireMemory(prepared, within: freeBytes, at: largest, for: gradient.paths.first ?? "-e")
             }
             if pricing != nil && !isPriced {
                 notes.append("the largest vectors are not sent: the switch model gives their exact times")

@@ -109,7 +109,7 @@ public struct Topology: Sendable, Equatable, Codable {
     }
 
     /// Like `ofThisMachine`, but without `busyCPUs`, which is slow to compute on a busy machine.
-    static func ignoringLoad() throws(InputError) -> Topology {
+    package static func ignoringLoad() throws(InputError) -> Topology {
         var topology = try Topology(files: MachineFiles(root: "/"), isThisMachine: true, place: "/sys")
         topology.claims = .ofThisMachine
         topology.grantedCPUs = unsafe getenv("SLURM_CPUS_PER_TASK").flatMap { Int(unsafe String(cString: $0)) }
