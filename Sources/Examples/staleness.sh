@@ -1,10 +1,10 @@
 #!/bin/sh
-# staleness.sh [TABLE LABEL [OPTION...]]
+# staleness.sh [TABLE LABEL] [OPTION...]
 # Measures staleness while it learns to predict the column LABEL of a CSV file. Default: a generated table.
 # Writes the records to staleness.json, and a page with figures to staleness.html.
 set -eu
-case $# in
-0)
+case $#:${1-} in
+0: | *:--*)
     work=$(mktemp -d)
     trap 'rm -r "$work"' EXIT
     awk 'BEGIN {
@@ -15,9 +15,9 @@ case $# in
             printf "town-%d,%d,%d\n", town, area, 3000 * area - 2000 * town + 80000 * rand()
         }
     }' >"$work/houses.csv"
-    set -- "$work/houses.csv" price
+    set -- "$work/houses.csv" price "$@"
     ;;
-1) echo "usage: $0 [TABLE LABEL [OPTION...]]" >&2; exit 2 ;;
+1:*) echo "usage: $0 [TABLE LABEL] [OPTION...]" >&2; exit 2 ;;
 esac
 table=$1 label=$2
 shift 2

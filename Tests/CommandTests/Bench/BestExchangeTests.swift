@@ -12,7 +12,7 @@ import Training
 @testable import Planning
 
 /// The exchange that `bench collectives` recommends: its rivals, its errors and its real sizes.
-struct BestExchangeTests {
+@Suite(FewFlights()) struct BestExchangeTests {
     private struct Record: Decodable {
         struct Row: Decodable {
             let algorithm: String

@@ -9,7 +9,7 @@ import Training
 @testable import Planning
 
 /// Which exchange `bench collectives` recommends, for which workers and inputs, and what it says about it.
-struct ExchangeChoiceTests {
+@Suite(FewFlights()) struct ExchangeChoiceTests {
     private struct Record: Decodable {
         struct Row: Decodable {
             let algorithm: String

@@ -167,7 +167,8 @@ import Testing
         #expect(try !study(line).contains("Gradient error") && study(line + " --details").contains("Gradient error"))
     }
 
-    @Test(arguments: ["staleness", "train"]) func `workers that outnumber the rows get a note`(verb: String) throws {
+    @Test(arguments: ["staleness --pairs 0", "train"])
+    func `workers that outnumber the rows get a note`(verb: String) throws {
         let line = "\(verb) data --algorithm asgd --epochs 1 \(virtual) --workers"
         #expect(
             try [192, 193].map { try workspace.relaxed("\(line) \($0)").errors.contains("outnumber") } == [false, true])

@@ -151,7 +151,7 @@ class Noisy:
         {"algorithm": "local-sgd:period=4"},
         {"algorithm": rs.Algorithm(own_asgd, model="window")},
         {"optimizer": lambda model: torch.optim.Adam(model.parameters())},
-        {"algorithm": "csgd", "codec": Noisy()},
+        {"algorithm": "csgd", "codec": Noisy(), "workers": [1, 2]},
         {"step_size": lambda step: 0.1 / (1 + step)},
         {"clock": None, "compute": None, "algorithm": "dsgd"},
     ],
@@ -196,7 +196,7 @@ def test_an_exception_in_an_extra_run_ends_the_study(clock, error, evaluations):
 @pytest.mark.filterwarnings("error::UserWarning")
 def test_resume_and_jobs_give_the_same_prices(tmp_path):
     problem = network(nn.Dropout(0.2))
-    options = {"step_size": 0.1, "seeds": 2}
+    options = {"step_size": 0.1, "batch_size": 16, "seeds": 2}
     expected = study(problem, jobs=1, **options).to_pandas(study=True)
     options |= {"json": tmp_path / "study.json", "resume": True}
     for jobs in (2, 1):
