@@ -23,7 +23,8 @@ let unoptimised: [SwiftSetting] = [
 ]
 
 /// Settings for tests. They spend their time in the library, so to optimise their own code would not pay.
-let tests = common + unoptimised
+/// SwiftPM indexes tests to find them, which needs no index of the system's modules.
+let tests = common + unoptimised + [.unsafeFlags(["-index-ignore-system-modules"], .when(configuration: .release))]
 
 /// Lets tests use `@testable import` on the release build, so that they need no build of their own. An optimised module
 /// then takes up to a fifth longer to compile. So most of them give `package` access to the few symbols that their
