@@ -58,6 +58,14 @@ import Training
             text.contains("--codec-time none") && text.contains("stored as \(codec)") && !text.contains("as fast as"))
     }
 
+    @Test func `a sum that overflows fp16 is refused with that limit`() throws {
+        try workspace.write("g", safetensors([("w", "F32", [100], rawBytes([Float](repeating: 1e5, count: 100)))]))
+        let line = "bench collectives --input g --workers 2 \(exact) --codec"
+        let outcome = try workspace.relaxed("\(line) fp16")
+        #expect(outcome.code == 2 && outcome.errors.contains("a sum in fp16 must stay within 65,504"))
+        #expect(try workspace.relaxed("\(line) fp16 --algorithm multi-server").code == 0)
+    }
+
     @Test(arguments: [("low-rank", 12), ("count-sketch", 6), ("fp16", 6)])
     func `sums take the AllReduce with the fewest steps if only latency counts`(codec: String, steps: Int) throws {
         let options = "--input normal -b 1K --workers 64 --latency 1 --transfer-per-mb 0 -c 0 --codec \(codec)"

@@ -22,21 +22,36 @@ struct MemoryLimitTests {
         #expect((800..<1_000).contains(needed))
     }
 
+    /// The exit codes of a job under limits that rise by `step` MiB, until it finishes.
+    private func codes(of job: String, from first: Int, step: Int, in workspace: Workspace) throws -> Set<Int32> {
+        // Each further CPU would add the stack of a thread, and a tuned malloc may reserve more than the limit.
+        let oneCPU = "taskset -pc $(awk '/^Cpus_allowed_list/ { print $2 + 0 }' /proc/self/status) $$"
+        var codes: Set<Int32> = []
+        for limit in stride(from: first, to: 640, by: step) where !codes.contains(0) {
+            let line = "\(oneCPU); unset GLIBC_TUNABLES; ulimit -d \(limit << 10); relaxed \(job) --workers 1"
+            codes.insert(try workspace.shell(line).code)
+        }
+        return codes
+    }
+
+    @Test func `a model with many long ids is refused until they fit`() throws {
+        let workspace = try Workspace()
+        let rows = (0..<60_000).map { "\($0 % 2),\(String(repeating: "u", count: 100))\($0)\n" }
+        try workspace.write("all.csv", "y,id\n" + rows.joined())
+        try workspace.write("few.csv", "y,id\n" + rows.prefix(2).joined())
+        let trained = try workspace.relaxed("train all.csv --label y --sparse --algorithm sgd --epochs 1 --model-out m")
+        try #require(trained.code == 0, "\(trained.errors)")
+        #expect(try codes(of: "predict m few.csv", from: 32, step: 6, in: workspace) == [0, 2])
+    }
+
     /// The model takes about 32 MB, so the limits rise by less than one copy of it.
     @Test(arguments: ["--hash 512K --hidden 16", "--hash 8M"])
     func `a job is refused until its limit lets it finish`(model: String) throws {
         let workspace = try Workspace()
         try workspace.write("t.csv", "y,id,site\n" + (0..<40).map { "\($0 % 2),u\($0 % 8),a\n" }.joined())
         let train = "train t.csv --label y --algorithm hogwild --epochs 1 --model-out m"
-        // Each further CPU would add the stack of a thread, and a tuned malloc may reserve more than the limit.
-        let oneCPU = "taskset -pc $(awk '/^Cpus_allowed_list/ { print $2 + 0 }' /proc/self/status) $$"
         for job in ["\(train) \(model)", "predict m t.csv", "\(train) --model-in m"] {
-            var codes: [Int32] = []
-            for limit in stride(from: 64, to: 640, by: 24) where codes.last != 0 {
-                let line = "\(oneCPU); unset GLIBC_TUNABLES; ulimit -d \(limit << 10); relaxed \(job) --workers 1"
-                codes.append(try workspace.shell(line).code)
-            }
-            #expect(Set(codes) == [0, 2], "\(job): \(codes)")
+            #expect(try codes(of: job, from: 64, step: 24, in: workspace) == [0, 2], "\(job)")
         }
     }
 
