@@ -3,6 +3,7 @@
 # Measures staleness while it learns to predict the column LABEL of a CSV file. Default: a generated table.
 # Writes the records to staleness.json, and a page with figures to staleness.html.
 set -eu
+# Without arguments, or if the first one is an option, the script generates a table.
 case $#:${1-} in
 0: | *:--*)
     work=$(mktemp -d)
