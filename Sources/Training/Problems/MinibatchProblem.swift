@@ -93,6 +93,8 @@ extension MinibatchProblem {
 }
 
 /// One worker's buffers for gradients. Only one thread may use them at a time.
+///
+/// A run may ask for more gradients than it applies: after training, `hogwild` repeats some rows to count lost writes.
 public protocol MinibatchGradients: AnyObject, Sendable {
     /// Writes (1/B) sum_i grad F(x; row chosen[i]), penalty included, to all d floats of `gradient`. Returns false if
     /// the result is not finite.

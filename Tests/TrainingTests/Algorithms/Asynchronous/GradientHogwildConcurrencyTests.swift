@@ -104,10 +104,14 @@ import Testing
     }
 }
 
-/// A problem of a user's own. Row i has the gradient i + 1 in its own 8 coordinates, and calls `visit` first.
+/// A problem of a user's own. Row i has the gradient i + 1 in its own 8 coordinates.
+///
+/// It calls `visit` only before the first gradient of each row. After a run, a pass that counts lost writes repeats as
+/// many rows as its time allows. A worker that waited in that pass for another row might wait forever.
 private final class Rows: MinibatchProblem, MinibatchGradients, ProblemEvaluator {
     let rowCount: Int
     private let visit: @Sendable (_ row: Int) -> Void
+    private let visited = Locked<Set<Int>>([])
 
     init(count: Int, visit: @escaping @Sendable (_ row: Int) -> Void) { (rowCount, self.visit) = (count, visit) }
 
@@ -122,8 +126,9 @@ private final class Rows: MinibatchProblem, MinibatchGradients, ProblemEvaluator
     func makeEvaluator(team: WorkerTeam) -> any ProblemEvaluator { self }
 
     func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool {
-        visit(chosen[0])
-        for j in gradient.indices { gradient[j] = j / 8 == chosen[0] ? Float(1 + chosen[0]) : 0 }
+        let row = chosen[0]
+        if visited.withLock({ $0.insert(row).inserted }) { visit(row) }
+        for j in gradient.indices { gradient[j] = j / 8 == row ? Float(1 + row) : 0 }
         return true
     }
 
