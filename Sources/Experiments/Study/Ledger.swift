@@ -19,6 +19,8 @@ final class Ledger {
 
     /// A shorter timing would mostly show noise.
     private static let shortestSeconds = 0.005
+    /// On a busy machine, several runs in a row may wait this long for a core. Shorter timings get more repeats.
+    private static let secondsOfWait = 0.02
 
     let budget: Double
     private let lines: [StudyLine]
@@ -126,7 +128,9 @@ final class Ledger {
         while true {
             rows = min(mostRows, 8 * rows)
             guard var last = try? time(rows) else { return (0, 0) }
-            if isEnough(last.seconds), let again = try? time(rows) { last.seconds = min(last.seconds, again.seconds) }
+            for repeats in 0..<4 where isEnough(last.seconds) && (repeats == 0 || last.seconds < Self.secondsOfWait) {
+                if let again = try? time(rows) { last.seconds = min(last.seconds, again.seconds) }
+            }
             guard isEnough(last.seconds) else { continue }
             let added = max(last.seconds - setUp, last.seconds / 4)
             return (added / max(last.rows - first.rows, last.rows / 2), setUp)

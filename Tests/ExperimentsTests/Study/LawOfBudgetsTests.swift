@@ -114,10 +114,11 @@ import Testing
             trials.record.races[1]?.own?.isLowerBound == false && trials.record.races[1]?.target?.isShortened == nil)
     }
 
-    @Test func `one pause of the machine shortens no line`() throws {
+    @Test(arguments: [(1, 60.0), (2, 0.008), (4, 0.012)])
+    func `a long pause of the machine, or a few waits for a core, shorten no line`(count: Int, seconds: Double) throws {
         for call in 1...16 {
             let trials = ScriptedTrials([[1, 2].map { .init(workers: $0, secondsPerRow: 1e-6) }])
-            trials.pausingCall = call
+            trials.pauses = (call..<call + count, seconds)
             try trials.study(budget: 200)
             #expect(
                 Set(trials.record.lengths.values) == [4 * ScriptedTrials.epochRows] && trials.record.lacking.isEmpty)

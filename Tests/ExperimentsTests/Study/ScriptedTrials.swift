@@ -39,9 +39,10 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     var record = Record()
     /// Changes the loss of a trial.
     var disturb: (_ loss: Double, Trial, _ line: Int) -> Double = { loss, _, _ in loss }
-    /// The call at which a stop is requested, and the one during which the machine pauses for a minute.
+    /// The call at which a stop is requested.
     var stoppingCall = Int.max
-    var pausingCall = Int.max
+    /// The calls during which the machine pauses, and the length of each pause.
+    var pauses = (calls: 0..<0, seconds: 0.0)
     /// The kind of each call so far.
     private(set) var calls: [String] = []
     private(set) var seconds = 0.0
@@ -103,7 +104,7 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     private func spend(_ kind: String, runs: Double, of line: Int, rows: Double) throws {
         calls.append(kind)
         if isStopped { throw CancellationError() }
-        let pause = calls.count == pausingCall ? 60.0 : 0
+        let pause = pauses.calls.contains(calls.count) ? pauses.seconds : 0
         seconds += pause + runs * (1e-4 + rows * script[line].secondsPerRow)
     }
 
