@@ -1,3 +1,4 @@
+import DataRows
 import Losses
 import Measurement
 import Platform
@@ -13,10 +14,13 @@ import Testing
     ])
     func `five workers learn as well as one`(algorithm: String, l2: Double) throws {
         let problem = try sparseNetwork(rows: 1_000, features: 500, hidden: [8], l2: l2)
+        // Under load, one worker of asgd may make all updates. Its own rows would be too few to learn from.
+        let drawsFromAllRows = algorithm == "asgd"
         func run(_ algorithm: String, workers: Int) throws -> RunRecord {
             var options = TrainingOptions(try Algorithm.list(parsing: algorithm)[0])
             options.batchSize = 1
             options.epochs = 3
+            if drawsFromAllRows { options.order = .withReplacement }
             // The mean of five gradients needs five times the step.
             options.stepSize = StepSize(algorithm == "gradient-aggregation" ? 0.1 : 0.02)
             options.stepRule.denseShare = 0.25

@@ -57,6 +57,8 @@ import Testing
             $0.batchSize = batch
             $0.evaluationsPerEpoch = 3
             $0.objective = LinearObjective(l2: l2)
+            // Under load, one worker may make all updates. A sixth of the rows would be too few to learn from.
+            if workers == 6 { $0.order = .withReplacement }
         }
         try check(result.updateLog, result.record.staleness, workers: workers, pipelined: pipelined(settings))
         let points = result.record.points
