@@ -245,10 +245,11 @@ import Testing
 
     @Test func `under the wall clock a message does not arrive before the ports allow`() throws {
         let arrivals = try run(3, .wall(Self.cost)) { communicator -> Double in
+            if communicator.rank > 0 { try communicator.send(byteCount: 1_000_000, to: 0) { _ in } }
+            // A late sender could not delay a message that rank 0 has already received.
+            try communicator.barrier()
             if communicator.rank == 0 {
                 for peer in 1..<3 { try communicator.receive(from: peer) { _ in } }
-            } else {
-                try communicator.send(byteCount: 1_000_000, to: 0) { _ in }
             }
             return communicator.now
         }
