@@ -61,7 +61,7 @@ import Testing
     @Test func `who has released the lock does not take it again before one that waits for it`() throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
         for _ in 0..<20 {
-            let lock = FairLock(threads: 2, ticketSpinning: .long, patience: .max)
+            let lock = FairLock(threads: 2, ticketSpinning: .long, patience: 1 << 40)
             let waited = Atomic<UInt64>(0)
             let isHeld = Atomic(false)
             let shared = Unprotected()
