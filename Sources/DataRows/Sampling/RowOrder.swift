@@ -117,6 +117,9 @@ public struct Partition: Sendable, Equatable {
     public private(set) var beginning = (block: 0, row: 0)
     /// With `shuffled`: whether odd epochs reverse the epoch before them. Set it before the first epoch.
     package var reversesOddEpochs = false
+    /// With `shuffleOnce`: whether that order only decides which rows a worker owns. Each epoch then shuffles these, as
+    /// `shuffled` does. Set it before the first epoch.
+    package var reshufflesRows = false
     /// With `withReplacement`: the distribution of the draws, or nil for the uniform one. Set it before the first
     /// epoch.
     package var distribution: AliasTable?
@@ -198,14 +201,18 @@ public struct Partition: Sendable, Equatable {
 
     /// Determines the order of an epoch.
     public func prepare(epoch: Int) {
-        if let (rows, blocks) = shuffled { return prepare(epoch: epoch, rows, by: blocks) }
+        var stream = RandomStream(seed: seed, for: .rowOrder, rank: UInt32(rank), step: UInt64(epoch))
+        if let (rows, blocks) = shuffled {
+            prepare(epoch: epoch, rows, by: blocks)
+            if reshufflesRows { shuffleBlocks(&stream) }
+            return
+        }
         let starts = unsafe startPointer
         if reversesOddEpochs && !epoch.isMultiple(of: 2) {
             prepare(epoch: epoch - 1)
             var order = unsafe UnsafeMutableBufferPointer(start: starts, count: blockCount)
             return unsafe order.reverse()
         }
-        var stream = RandomStream(seed: seed, for: .rowOrder, rank: UInt32(rank), step: UInt64(epoch))
         if let distribution {
             for i in 0..<blockCount { unsafe starts[i] = UInt32(distribution.draw(&stream)) }
             return
@@ -222,14 +229,19 @@ public struct Partition: Sendable, Equatable {
             }
         }
         guard order != .sequential, blockCount > 0 else { return }
-        for i in stride(from: blockCount - 1, to: 0, by: -1) {
-            let j = Int(stream.next(upperBound: UInt64(i + 1)))
-            unsafe (starts[i], starts[j]) = (starts[j], starts[i])
-        }
+        shuffleBlocks(&stream)
         guard blockLength > 1 else { return }
         beginning = (0, Int(stream.next(upperBound: UInt64(partition.rowCount))))
         while case let rows = rowCount(inBlocks: beginning.block..<beginning.block + 1), beginning.row >= rows {
             beginning = (beginning.block + 1, beginning.row - rows)
+        }
+    }
+
+    @inline(__always) private func shuffleBlocks(_ stream: inout RandomStream) {
+        let starts = unsafe startPointer
+        for i in stride(from: blockCount - 1, to: 0, by: -1) {
+            let j = Int(stream.next(upperBound: UInt64(i + 1)))
+            unsafe (starts[i], starts[j]) = (starts[j], starts[i])
         }
     }
 

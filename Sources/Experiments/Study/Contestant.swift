@@ -104,7 +104,10 @@ struct Contestant: Sendable {
     func complete(rows: Double, step: Double, seed number: Int) -> TrainingOptions {
         var run = options(rows: rows)
         run.reseed(options.seed &+ UInt64(number + 1) &* 0xD1B5_4A32_D192_ED03)
-        run.order = .shuffled
+        // Workers own random rows if they do in the long runs. With `shuffled` they own stripes of the file, so one that
+        // ends late would pull the model towards its part of a sorted file.
+        run.attached.reshufflesRows = workers > 1 && run.order == .shuffleOnce
+        if !run.attached.reshufflesRows { run.order = .shuffled }
         run.staleness = .off
         run.stepSize = StepSize(step, annealing: options.stepSize.annealing ?? .linear())
         return run

@@ -23,6 +23,7 @@ extension RunPlan {
     /// Applies the run's `orderVariant` to a newly created schedule.
     func vary(_ schedule: RowSchedule) {
         schedule.reversesOddEpochs = options.orderVariant == .flipFlop
+        schedule.reshufflesRows = options.attached.reshufflesRows
         schedule.distribution = capabilities.rowDistribution
     }
 

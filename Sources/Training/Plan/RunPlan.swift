@@ -69,8 +69,8 @@ public struct RunPlan: Sendable {
     var movedBytes: Int {
         let hasOwnRows = options.partitioning != nil && options.algorithm.facts.options.contains(.partition)
         let usesOrder = (options.algorithm.type as? any SharedAlgorithm.Type)?.usesRowOrder ?? true
-        guard options.order == .shuffleOnce, !hasOwnRows, usesOrder, let bytes = problem.shuffledBytes
-        else { return 0 }
+        let keepsOrder = options.order == .shuffleOnce && !options.attached.reshufflesRows
+        guard keepsOrder, !hasOwnRows, usesOrder, let bytes = problem.shuffledBytes else { return 0 }
         // Querying the free memory takes longer than moving a few rows.
         return bytes < 1 << 26 || bytes < (availableMemoryBytes() ?? .max) / 2 ? bytes : 0
     }

@@ -59,6 +59,15 @@ import Testing
         #expect(text.contains("> ") && !text.contains("64 workers of asgd reach"), "\(text)")
     }
 
+    /// With `--order shuffled`, each of two workers would own one class of this file. The slow one adds next to nothing.
+    @Test(arguments: 1...3) func `the order of the file does not change the rows needed`(seed: Int) throws {
+        let stripes = String(repeating: "1 1:1\n", count: 8) + String(repeating: "-1 2:1\n", count: 8)
+        try workspace.write("stripes", String(repeating: stripes, count: 64))
+        let options = "--algorithm asgd --workers 1,2 --straggler constant:0:20 --step-size 0.05 --epochs 2 --pairs 1"
+        let rows = try study("stripes \(options) --seed \(seed)").rows
+        #expect(abs(try #require(rows[1].rowsNeeded) - 1) < 0.1)
+    }
+
     @Test func `a search without time gives no verdict`() throws {
         let line = "data --algorithm asgd --workers 1,8 --epochs 1"
         let (text, rows) = try study(line, clock: "--clock virtual --compute 1ms --budget 1ms")
@@ -133,7 +142,7 @@ import Testing
                 let line =
                     "train data --test test --algorithm asgd --workers \(row.workers) --steps \(rows / row.workers)"
                 return try workspace.runs(
-                    "\(line) --step-size \(step)*linear --order shuffled --seeds 5 "
+                    "\(line) --step-size \(step)*linear --seeds 5 "
                         + virtual.replacing("--budget 1000s", with: "")
                 ).compactMap { $0.lastPoint["loss"] as? Double }.sorted()[2]
             }

@@ -38,6 +38,21 @@ import Testing
         #expect(places.count > 12)
     }
 
+    @Test(arguments: 0..<3) func `reshuffling keeps the rows of a worker, and parts their neighbours`(rank: Int) throws
+    {
+        let schedule = try RowSchedule(.shuffleOnce, rowCount: 70_002, rank: rank, workers: 3, seed: 3)
+        schedule.reshufflesRows = true
+        let orders = (0..<2).map { epoch in
+            schedule.prepare(epoch: epoch)
+            return (0..<schedule.blockCount).map { Int(schedule.starts[$0]) }
+        }
+        #expect(orders[0] != orders[1])
+        for rows in orders {
+            #expect(rows.sorted() == schedule.ownRows.sorted())
+            #expect(zip(rows, rows.dropFirst()).count { $0 + 1 == $1 } < 10)
+        }
+    }
+
     @Test func `neighbours of the file lie anywhere afterwards`() {
         // The distance of two random places out of n is n/3 on average, with a standard deviation of n/sqrt(18).
         let count = 20_000

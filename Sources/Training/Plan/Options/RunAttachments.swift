@@ -9,6 +9,8 @@ package struct RunAttachments: Sendable {
     /// Whether the run only measures the speed of its steps. It then does not shuffle the rows, and makes no other
     /// passes over them.
     package var isTrial = false
+    /// See `RowSchedule.reshufflesRows`. The rows are then not moved in memory.
+    package var reshufflesRows = false
     /// Whether the run is only set up to check that it could start.
     var isCheck = false
     /// The share of the planned epochs over which `StepSize.annealing` falls. It is below 1 if the run is meant to end
