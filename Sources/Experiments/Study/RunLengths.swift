@@ -15,6 +15,8 @@ struct RunLengths {
     private(set) var wereTooLong = false
     /// The expected time of the runs that are still to be made, with their tuning and any given pairs.
     private(set) var seconds = 0.0
+    /// The part of `seconds` that the runs themselves take.
+    private(set) var secondsOfRuns = 0.0
 
     init(of lines: [StudyLine], _ ledger: Ledger) {
         lengths = lines.map { $0.lengths[0] }
@@ -23,6 +25,9 @@ struct RunLengths {
         // The stored lines take part, so that a resumed study shortens the others as an undisturbed one does.
         if !missing.isEmpty { fit(timed, of: lines, ledger) }
         seconds = missing.reduce(0) { $0 + seconds(of: $1, lines, ledger) }
+        for index in missing {
+            secondsOfRuns += Double(lines[index].runCount) * ledger.secondsOfRun(index, rows: lengths[index].rows)
+        }
         for index in lines.indices { lengths[index] = lines[index].storedLength ?? lengths[index] }
         for index in lines.indices where lines[index].runCount == 0 {
             let own = lines.indices.filter { lines[$0].single == index && lines[$0].runCount > 0 }

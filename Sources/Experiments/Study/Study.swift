@@ -83,8 +83,9 @@ final class Study {
         }
         let open = search.lines.indices.filter { lines[$0].isTuned && trials.progress(of: $0).awaitsStep }
         try tune(open.filter { lines[$0].mustBeTuned })
-        // This limit matters only if the machine has become slower since the lengths were chosen.
-        try ledger.stage(share: 0.8) {
+        // This limit matters only if the machine has become slower since the lengths were chosen. The runs may then
+        // take twice their expected time, and they cannot be left out.
+        try ledger.stage(share: max(Self.leastShare, 0.8 - 2 * lengths.secondsOfRuns / ledger.budget)) {
             let others = open.filter { !lines[$0].mustBeTuned && !lengths.untuned.contains($0) }
             // The slowest lines have been cut most, and come last.
             try tune(others.sorted { search.rows[$0] > search.rows[$1] })

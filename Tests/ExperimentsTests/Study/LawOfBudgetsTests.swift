@@ -125,6 +125,17 @@ import Testing
         }
     }
 
+    /// Trials that run side by side suffer most if other programs take the cores.
+    @Test(arguments: [10.0, 20, 40]) func `a machine that becomes slower keeps within 1.5 budgets`(budget: Double)
+        throws
+    {
+        let trials = ScriptedTrials([(1...32).map { .init(workers: $0, secondsPerRow: 2e-6) }])
+        for index in trials.lines.indices { trials.lines[index].width = 128 }
+        trials.slowdown = (ofTrials: 8, ofOthers: 2.5)
+        #expect(try !trials.study(budget: budget) && trials.seconds < 1.5 * budget)
+        #expect(try answers(of: trials, "slower").contains { $0.hasPrefix("loss") })
+    }
+
     @Test(arguments: [false, true]) func `without time, only given pairs are made, and they are tuned`(areGiven: Bool)
         throws
     {

@@ -43,6 +43,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     var stoppingCall = Int.max
     /// The calls during which the machine pauses, and the length of each pause.
     var pauses = (calls: 0..<0, seconds: 0.0)
+    /// Once the lengths are chosen, trials and all other work take this many times as long.
+    var slowdown = (ofTrials: 1.0, ofOthers: 1.0)
     /// The kind of each call so far.
     private(set) var calls: [String] = []
     private(set) var seconds = 0.0
@@ -105,7 +107,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         calls.append(kind)
         if isStopped { throw CancellationError() }
         let pause = pauses.calls.contains(calls.count) ? pauses.seconds : 0
-        seconds += pause + runs * (1e-4 + rows * script[line].secondsPerRow)
+        let factor = self.rows.isEmpty ? 1 : kind == "trials" ? slowdown.ofTrials : slowdown.ofOthers
+        seconds += pause + factor * runs * (1e-4 + rows * script[line].secondsPerRow)
     }
 
     // MARK: StudyTrials
