@@ -20,7 +20,7 @@ extension RunPlan {
         return RunPlan(problem: varied, workers: workers, options: options)
     }
 
-    /// Applies the run's `orderVariant` to a newly created schedule.
+    /// Applies the run's `orderVariant` and `reshufflesRows` to a newly created schedule.
     func vary(_ schedule: RowSchedule) {
         schedule.reversesOddEpochs = options.orderVariant == .flipFlop
         schedule.reshufflesRows = options.attached.reshufflesRows
