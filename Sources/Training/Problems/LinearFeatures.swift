@@ -64,6 +64,14 @@ internal import Platform
             }
         }
 
+        func prefetch(_ row: Int, later: Int) {
+            unsafe prefetchForReading(rows.rowOffsets + later)
+            for end in row...row + 1 {
+                unsafe prefetchForReading(rows.indices + rows.rowOffsets[end])
+                unsafe prefetchForWriting(indices.pointer + rows.rowOffsets[end])
+            }
+        }
+
         func step(of worker: SharedWorker, on model: SharedParameters, with names: FeatureNames) -> ProblemStep {
             let features = source.data.featureCount
             if let penalty {

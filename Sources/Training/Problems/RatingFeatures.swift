@@ -63,6 +63,11 @@ struct RatingFeatures: CopiedFeatures {
             }
         }
 
+        func prefetch(_ row: Int, later: Int) {
+            unsafe prefetchForReading(data.rows + row)
+            unsafe prefetchForWriting(ratings.pointer + row)
+        }
+
         func step(of worker: SharedWorker, on model: SharedParameters, with names: FeatureNames) -> ProblemStep {
             unsafe .rating(RatingRowStep(shape, ratings.pointer, count: ratings.count, on: model.pointer, for: worker))
         }

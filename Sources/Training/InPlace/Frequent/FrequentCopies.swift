@@ -21,6 +21,8 @@ internal import Platform
 
     /// Copies have a multiple of this many features, so that two workers never share a pair of cache lines.
     private static let alignment = 2 * lineFloats
+    /// A row is prefetched this many blocks before it is renamed.
+    private static let lookAhead = 8
 
     /// One table of parameters: its position in the model, and the offset from there to its position in the wide model.
     private struct Span {
@@ -129,17 +131,21 @@ internal import Platform
             for span in self.spans {
                 self.wide.copy(span.part(of: rank, among: self.workers), from: self.model, shift: span.shift)
             }
-            let schedule = workers[rank].schedule
-            let names = unsafe self.names(of: rank)
-            if schedule.order == .shuffled {
-                // In the order of their visits, each row would miss the cache.
-                for chunk in schedule.partition.chunks { unsafe self.rows.rename(chunk, with: names) }
-                return
-            }
-            for block in 0..<schedule.blockCount {
-                let first = unsafe Int(schedule.starts[block])
-                unsafe self.rows.rename(first..<min(first + schedule.blockLength, schedule.rowCount), with: names)
-            }
+            unsafe self.renameRows(of: workers[rank].schedule, with: self.names(of: rank))
+        }
+    }
+
+    private func renameRows(of schedule: RowSchedule, with names: FeatureNames) {
+        if schedule.order == .shuffled {
+            // In the order of their visits, each row would miss the cache.
+            for chunk in schedule.partition.chunks { unsafe rows.rename(chunk, with: names) }
+            return
+        }
+        func start(_ block: Int) -> Int { unsafe Int(schedule.starts[min(block, schedule.blockCount - 1)]) }
+        for block in 0..<schedule.blockCount {
+            rows.prefetch(start(block + Self.lookAhead), later: start(block + 2 * Self.lookAhead))
+            let first = start(block)
+            unsafe rows.rename(first..<min(first + schedule.blockLength, schedule.rowCount), with: names)
         }
     }
 

@@ -92,6 +92,8 @@ struct FeatureTables: Equatable {
 protocol RenamedRows: Sendable {
     /// Writes some rows of one worker. Workers may call it at the same time, each for its own rows.
     func rename(_ rows: Range<Int>, with names: FeatureNames)
+    /// Prefetches what `rename` needs for `row`, and the position of a row that comes later.
+    func prefetch(_ row: Int, later: Int)
     /// The step of `worker` along its rows, valid while these rows and `model` exist.
     func step(of worker: SharedWorker, on model: SharedParameters, with names: FeatureNames) -> ProblemStep
 }
