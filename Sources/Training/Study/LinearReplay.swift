@@ -76,9 +76,11 @@ struct LinearReplay {
                 for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
                     unsafe z += rows.values[k] * x[Int(rows.indices[k])]
                 }
-                for lane in firstSteps.indices {
-                    slots[reader].derivatives[lane] = unsafe loss.derivative(z[lane], rows.labels[row])
-                }
+                let label = unsafe rows.labels[row]
+                // Unlike a loop over the lanes, this becomes vector code.
+                slots[reader].derivatives = Lanes(
+                    loss.derivative(z.x, label), loss.derivative(z.y, label),
+                    loss.derivative(z.z, label), loss.derivative(z.w, label))
             }
             let (row, derivatives) = slots[pending.now]
             let change = Float(steps - t) / Float(steps) * firsts * derivatives
@@ -126,10 +128,18 @@ struct QuickShuffle {
     private mutating func shuffleMore() {
         if taken == rows.count { taken = 0 }
         shuffled = min(rows.count, taken + 256)
-        for place in taken..<shuffled {
-            // Knuth's linear congruential generator. The product uses its high bits, which are the good ones.
-            state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-            rows.swapAt(place, place + Int(state.multipliedFullWidth(by: UInt64(rows.count - place)).high))
+        var ahead = state
+        unsafe rows.withUnsafeBufferPointer { [taken, shuffled] rows in
+            for place in taken..<shuffled {
+                unsafe prefetchForWriting(rows.baseAddress! + Self.draw(from: place..<rows.count, &ahead))
+            }
         }
+        for place in taken..<shuffled { rows.swapAt(place, Self.draw(from: place..<rows.count, &state)) }
+    }
+
+    /// Knuth's linear congruential generator. The product uses its high bits, which are the good ones.
+    private static func draw(from range: Range<Int>, _ state: inout UInt64) -> Int {
+        state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
+        return range.lowerBound + Int(state.multipliedFullWidth(by: UInt64(range.count)).high)
     }
 }
