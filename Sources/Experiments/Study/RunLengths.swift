@@ -25,9 +25,7 @@ struct RunLengths {
         // The stored lines take part, so that a resumed study shortens the others as an undisturbed one does.
         if !missing.isEmpty { fit(timed, of: lines, ledger) }
         seconds = missing.reduce(0) { $0 + seconds(of: $1, lines, ledger) }
-        for index in missing {
-            secondsOfRuns += Double(lines[index].runCount) * ledger.secondsOfRun(index, rows: lengths[index].rows)
-        }
+        secondsOfRuns = missing.reduce(0) { $0 + seconds(ofRunsOf: $1, lines, ledger) }
         for index in lines.indices { lengths[index] = lines[index].storedLength ?? lengths[index] }
         for index in lines.indices where lines[index].runCount == 0 {
             let own = lines.indices.filter { lines[$0].single == index && lines[$0].runCount > 0 }
@@ -55,10 +53,14 @@ struct RunLengths {
         }
     }
 
+    private func seconds(ofRunsOf index: Int, _ lines: [StudyLine], _ ledger: Ledger) -> Double {
+        Double(lines[index].runCount) * ledger.secondsOfRun(index, rows: lengths[index].rows)
+    }
+
     private func seconds(of index: Int, _ lines: [StudyLine], _ ledger: Ledger) -> Double {
         let line = lines[index]
         let rows = lengths[index].rows
-        var seconds = Double(line.runCount) * ledger.secondsOfRun(index, rows: rows)
+        var seconds = seconds(ofRunsOf: index, lines, ledger)
         if line.hasGivenPairs { seconds += ledger.seconds(ofPairs: line.pairCount, of: index, rows: rows) }
         if line.isTuned && !untuned.contains(index) {
             let sharing = lines.indices.count {

@@ -7,6 +7,7 @@ import Platform
 final class Study {
     /// The share of the budget that the searches get even if the long runs take all of it.
     private static let leastShare = 0.3
+    private static let leastShareOfTuning = 0.3
     /// The time after which new results are saved again.
     private static let secondsBetweenSaves = 5.0
 
@@ -85,7 +86,7 @@ final class Study {
         try tune(open.filter { lines[$0].mustBeTuned })
         // This limit matters only if the machine has become slower since the lengths were chosen. The runs may then
         // take twice their expected time, and they cannot be left out.
-        try ledger.stage(share: max(Self.leastShare, 0.8 - 2 * lengths.secondsOfRuns / ledger.budget)) {
+        try ledger.stage(share: max(Self.leastShareOfTuning, 0.8 - 2 * lengths.secondsOfRuns / ledger.budget)) {
             let others = open.filter { !lines[$0].mustBeTuned && !lengths.untuned.contains($0) }
             // The slowest lines have been cut most, and come last.
             try tune(others.sorted { search.rows[$0] > search.rows[$1] })

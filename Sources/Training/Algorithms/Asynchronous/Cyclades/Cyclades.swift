@@ -66,7 +66,7 @@ private final class CycladesTrainer: SharedTrainer {
         let options = run.plan.options
         let start = monotonicNanoseconds()
         let order = try RowSchedule(options.order, rowCount: problem.rowCount, rank: 0, workers: 1, seed: options.seed)
-        order.reshufflesRows = options.attached.reshufflesRows
+        run.plan.vary(order)
         order.prepare(epoch: 0)
         schedule = try ConflictFreeSchedule(
             problem.train, in: order, haveAllInCommon: problem.objective.intercept, team: run.team)
