@@ -253,8 +253,11 @@ public struct Partition: Sendable, Equatable {
         for block in 0..<blocks.blockCount {
             let first = unsafe Int(blocks.starts[block])
             if block == blocks.beginning.block { beginning = (next + blocks.beginning.row, 0) }
+            var row = 0
             for place in first..<min(first + blocks.blockLength, rowCount) {
-                unsafe startPointer[next] = UInt32(rows[place])
+                let continuesGroup = place > first && place & (rows.groupLength - 1) != 0
+                row = continuesGroup ? row + 1 : rows[place]
+                unsafe startPointer[next] = UInt32(row)
                 next += 1
             }
         }
