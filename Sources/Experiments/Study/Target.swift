@@ -47,8 +47,11 @@ struct Target {
         var loss = start - Self.shareOfGain * (start - best)
         // Without a constant, the first loss can be so high that a few steps make most of the gain.
         for (single, length) in zip(singles, lengths) where first.constantLoss == nil {
-            let rows = max(length / 32, search.lines[single].fewestRows)
-            loss = min(loss, try search.tuning(of: single, rows: rows).loss)
+            // Above twice the best loss, a short trial may still be learning the mean of the labels.
+            for parts in [32.0, 16, 8] where parts == 32 || loss - best > abs(best) {
+                let rows = max(length / parts, search.lines[single].fewestRows)
+                loss = min(loss, try search.tuning(of: single, rows: rows).loss)
+            }
         }
         scale = max(1.33 * (loss - best), 1e-3 * abs(loss), .leastNormalMagnitude)
         record = RaceTarget(loss: loss, isOnTestRows: record.isOnTestRows, isSample: record.isSample, isGiven: false)

@@ -93,6 +93,17 @@ import Testing
         #expect(trials.record.races[0]?.target?.loss == 0.2 + 800 / (longRows / 32))
     }
 
+    @Test(arguments: [(16.0, 16.0), (8, 8), (4, 8)])
+    func `an own model that starts slowly gets its target from longer trials`(parts: Double, expected: Double) throws {
+        for line in 0...1 { trials.lines[line].constantLoss = nil }
+        let slowRows = longRows / parts
+        trials.disturb = { loss, trial, _ in
+            trial.place.stepSize < 1e-20 ? 900 : loss + (trial.place.rows < slowRows ? 1 : 0)
+        }
+        try trials.study()
+        #expect(trials.record.races[0]?.target?.loss == 0.2 + 800 / (longRows / expected) + (parts < 8 ? 1 : 0))
+    }
+
     @Test(arguments: [(0.0, 0.1), (39, 0)]) func `a single worker with far more work does not set the target`(
         passes: Double, gain: Double
     ) throws {
