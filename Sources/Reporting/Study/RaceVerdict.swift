@@ -71,6 +71,8 @@ struct RaceVerdict {
                 : "\(first); \(workers) take \(times) times as long."
         }
         if sooner.standardError > sooner.value / 2 { return "\(undecided): the runs of \(best.title) vary too much." }
+        // With two or three runs, the interval spans many standard errors.
+        if abs(log(sooner.value)) > log(3) { return "\(undecided): \(best.title) has too few runs." }
         let outcome = sooner.value > 1 ? "arrive \(times) times sooner than" : "take \(times) times as long as"
         return "\(undecided): \(workers) \(outcome) \(baseline).\(doubt)"
     }
@@ -79,7 +81,7 @@ struct RaceVerdict {
         guard let arrival = series[0].arrival else { return nil }
         let target = arrival.target.text(for: series[0].runs[0])
         return "One worker needs \(Self.rounded(arrival.ofBaseline.meanRows)) rows to reach the target (\(target))."
-            + (arrival.target.isShortened == true ? " The budget has shortened the runs that set it." : "")
+            + (arrival.target.isShortened == true ? " The budget has shortened the runs behind this target." : "")
     }
 
     /// Each batch size and each optimizer has its own tolerated tau. These are the ones of the best lines.

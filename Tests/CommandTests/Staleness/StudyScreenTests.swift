@@ -61,7 +61,8 @@ import Testing
             ),
             (race(speedUp: 1.8, rows: 3.6), "first; 2 workers of hogwild:layout=frequent take 2.00 times as long."),
             (race(speedUp: 1.2, noise: 1.3), "It is undecided"),
-            (race(speedUp: 0.3, noise: 3), "It is undecided"),
+            (race(speedUp: 0.3, noise: 3), "at N = 2 vary too much"),
+            (race(speedUp: 0.25, noise: 2), "at N = 2 has too few runs"),
             (
                 race(speedUp: 1.8, rows: 1.2, isBound: true),
                 "some lines have no value, and the others lose to one worker"
