@@ -168,7 +168,7 @@ public final class RunSection: OptionSection {
         OptionTraits(
             rareVerbs: .training,
             help: [
-                .train: "Stop at this loss.", .staleness: "Stop at this loss.",
+                .train: "Stop at this loss.", .staleness: "Stop at this loss, and use it as the target.",
                 .advise: "Loss to reach. Default: just above the lowest loss of synchronous SGD.",
                 .report: "Draw this loss, and compare seconds and bytes to reach it.",
             ]))

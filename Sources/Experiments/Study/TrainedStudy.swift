@@ -121,7 +121,7 @@ final class TrainedStudy: StudyTrials {
             for index in runs(of: line) {
                 if let tuning = tunings[line] { table.runs[index].use(tuning) }
                 guard table.runs[index].lacksTuning, !isStopped else { continue }
-                let note = "\(Setting("budget")) left no time to tune some lines, so they get no price"
+                let note = "\(Setting("budget")) left no time to tune some lines, so only a new study can price them"
                 table.runs[index].origin.notes.append(Note(note))
             }
         }

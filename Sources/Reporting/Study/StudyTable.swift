@@ -88,7 +88,7 @@ struct StudyTable {
             column("rows", "of a run on shuffled rows that ends at the target") {
                 ($0.isLowerBound ? "> " : "") + Quantity.grouped(Int(min(1e18, $0.meanRows.rounded())))
             },
-            column("step size", "its first, which falls linearly to 0") { Quantity.shortest($0.stepSize, digits: 4) },
+            column("step size", "at that run's start; it falls to 0") { Quantity.shortest($0.stepSize, digits: 4) },
             column("seeds", nil) { $0.seeds.map { "\($0)" } },
             column("replayed", "whether one thread made the trials, with the line's delays") {
                 $0.isReplayed ? "yes" : "no"
