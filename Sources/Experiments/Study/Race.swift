@@ -214,7 +214,8 @@ final class Race {
             }
             entries[index].placeOfDelay = last.best
             entries[index].tolerated = ToleratedDelay(
-                tau: crossing?.position ?? last.side.position, isLowerBound: crossing == nil && last.reaches)
+                tau: crossing?.position ?? last.side.position, isLowerBound: crossing == nil && last.reaches,
+                standardError: crossing?.standardError)
         }
     }
 }

@@ -51,8 +51,11 @@ package struct RowsToTarget: Codable, Sendable, Equatable {
 package struct ToleratedDelay: Codable, Sendable, Equatable {
     package let tau: Double
     package let isLowerBound: Bool
+    /// Nil unless trials on both sides enclose `tau`.
+    package let standardError: Double?
 
-    package init(tau: Double, isLowerBound: Bool) {
+    package init(tau: Double, isLowerBound: Bool, standardError: Double? = nil) {
+        self.standardError = standardError
         self.tau = tau
         self.isLowerBound = isLowerBound
     }

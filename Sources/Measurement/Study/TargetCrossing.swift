@@ -30,6 +30,15 @@ package struct TargetCrossing {
     /// The position for each resample of the seeds. Each resample chooses its step sizes anew.
     package var resampled: [Double] { (1...Self.resamples).map { position(seeds: seeds(ofResample: $0)) } }
 
+    package var standardError: Double? { Self.relativeError(of: resampled, seeds: seedCount).map { $0 * position } }
+
+    /// The standard error of a value's logarithm, from its resamples of `seeds` seeds.
+    package static func relativeError(of resampled: [Double], seeds: Int) -> Double? {
+        MeanRatio(resampled)?.logarithm.standardError.map {
+            $0 * (Double(resampled.count) * Double(seeds) / Double(seeds - 1)).squareRoot()
+        }
+    }
+
     private func position(seeds: [Int]) -> Double {
         func gap(_ side: Side) -> Double {
             side.gaps.compactMap { gaps in seeds.map { gaps[$0] }.midpointMedian }.min() ?? 0

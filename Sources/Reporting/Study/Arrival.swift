@@ -93,8 +93,7 @@ struct Arrival {
         // If the shortest trial reaches the target, it does so in each resample.
         let count = (own.resampledRows ?? single.resampledRows)?.count ?? 0
         let both = [own, single].map { $0.resampledRows ?? Array(repeating: $0.meanRows, count: count) }
-        let spread = MeanRatio(zip(both[0], both[1]).map(/))?.logarithm.standardError
-        let error = spread.map { $0 * (Double(count) * Double(seeds) / Double(seeds - 1)).squareRoot() }
+        let error = TargetCrossing.relativeError(of: zip(both[0], both[1]).map(/), seeds: seeds)
         return MeasuredRatio(rows.value / alone.value, error: error, count: seeds)
     }
 

@@ -108,14 +108,15 @@ struct RaceVerdict {
                 && abs((one.meanTau?.value ?? 0) - others) <= 0.1 * others
         }
         let workers = witness.map { "; \($0.name) has that tau at N = \(Self.rounded(tolerated.tau + 1))" }
-        return "\(delays) of about tau = \(tau) double the rows needed\(workers ?? "")."
+        let error = tolerated.standardError.map { Self.rounded($0, like: tolerated.tau) }
+        let value = error.map { "tau = \(tau) ± \($0)" } ?? "about tau = \(tau)"
+        return "\(delays) of \(value) double the rows needed\(workers ?? "")."
     }
 
-    /// A count with two significant digits.
-    private static func rounded(_ count: Double) -> String {
-        let count = min(1e18, max(1, count))
-        let unit = pow(10, max(0, floor(log10(count)) - 1))
-        return Quantity.grouped(Int((count / unit).rounded() * unit))
+    /// A count with two significant digits, or with the last digit of `other`. It is never 0.
+    private static func rounded(_ count: Double, like other: Double? = nil) -> String {
+        let unit = pow(10, floor(log10(min(1e18, max(10, other ?? count)))) - 1)
+        return Quantity.grouped(Int(max(1, (min(1e18, count) / unit).rounded()) * unit))
     }
 }
 

@@ -29,7 +29,7 @@ import Testing
         race.own = RowsToTarget(rows: [164_000 * rows], isLowerBound: isBound, isReplayed: false, stepSize: 1)
         race.singleSpeeds = [1e7, 1e7, 1e7]
         race.ownSpeeds = [1 / noise, 1, noise].map { 1e7 * speedUp * $0 }
-        race.toleratedDelay = ToleratedDelay(tau: 1_234, isLowerBound: false)
+        race.toleratedDelay = ToleratedDelay(tau: 1_234, isLowerBound: false, standardError: 271)
         return race
     }
 
@@ -73,6 +73,7 @@ import Testing
             let answer = answer(records([1, 2], rival: rival))
             #expect(answer.contains(text), "\(answer)")
             #expect(answer.contains("needs 160,000 rows to reach the target (test loss 0.4763 on a sample)."))
+            #expect(answer.contains("delays of tau = 1,200 ± 300 double the rows needed"))
         }
     }
 

@@ -84,6 +84,20 @@ import Testing
         #expect(try own.isLowerBound && own.seeds == 3 && rowsNeeded(trials) > 51)
     }
 
+    @Test func `the error of the tolerated tau matches its spread between studies`() throws {
+        let found = try (1...30).map { study in
+            let trials = ScriptedTrials([[.init(workers: 1, secondsPerRow: 1e-6)]])
+            trials.disturb = { loss, trial, _ in
+                trial.place.tau == nil ? loss : loss + 0.02 * (ScriptedTrials.luck(study, trial.seed) - 0.5)
+            }
+            try trials.study()
+            return try #require(trials.record.races[0]?.toleratedDelay)
+        }
+        let actual = found.map { pow($0.tau - ScriptedTrials.toleratedTau, 2) }.reduce(0, +)
+        let stated = found.map { pow($0.standardError ?? 0, 2) }.reduce(0, +)
+        #expect((0.7...1.5).contains((stated / actual).squareRoot()))
+    }
+
     @Test(arguments: [100.0, 1e4]) func `a high first loss does not make an own model's target easy`(first: Double)
         throws
     {
