@@ -119,17 +119,26 @@ extension StalenessSummary {
         every: Int, _ estimate: StalenessEstimate, _ results: [UpdateMerge.Result], stamped: [StalenessRecorder],
         readSpans: [StalenessRecorder], logPeriod: UInt64
     ) {
+        self.init(sampledEvery: every, estimate, results, stamped: stamped, readSpans: readSpans, logPeriod: logPeriod)
+        fitLaw()
+    }
+
+    /// The same estimate, which leaves `fit` to `fitLaw`.
+    package init(
+        sampledEvery every: Int, _ estimate: StalenessEstimate, _ results: [UpdateMerge.Result],
+        stamped: [StalenessRecorder], readSpans: [StalenessRecorder], logPeriod: UInt64
+    ) {
         guard var delayedBy = estimate.delayedBy(results),
             let parts = estimate.parts(results, logPeriod: logPeriod)
         else {
-            self.init(method: .sampled, every: every, recorders: stamped, readSpans: readSpans)
+            self.init(.staleness, method: .sampled, every: every, recorders: stamped, readSpans: readSpans)
             delayedBy = results.map(\.delayedBy)
             return
         }
         // A worker that was paused in all windows gets the distribution of all workers.
         let all = StalenessRecorder(all: stamped)
         self.init(
-            method: .sampled, every: every,
+            .staleness, method: .sampled, every: every,
             recorders: zip(stamped, results).map { estimate.distribution($0.count > 0 ? $0 : all, $1) },
             readSpans: readSpans)
         for (rank, row) in delayedBy.enumerated() {

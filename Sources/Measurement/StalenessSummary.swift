@@ -214,9 +214,10 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
 
     public init(method: Method, every: Int, recorders: [StalenessRecorder], readSpans: [StalenessRecorder] = []) {
         self.init(.staleness, method: method, every: every, recorders: recorders, readSpans: readSpans)
+        fitLaw()
     }
 
-    /// Summarises the recorders of all workers. A distribution is fitted only to staleness, not to merge delay.
+    /// Summarises the recorders of all workers, and leaves `fit` to `fitLaw`.
     package init(
         _ counts: Counted, method: Method, every: Int, recorders: [StalenessRecorder],
         readSpans: [StalenessRecorder] = []
@@ -229,10 +230,14 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         let blocks = Blocks.map(of: recorders.count, length: 4) { $0.map { Distribution(recorders[$0], rank: $0) } }
         perWorker = Array(blocks.joined())
         if merged.count > 0 { concurrencyMean = Double(merged.sum) / Double(merged.count) + 1 }
-        if all.count > 0, counts == .staleness, method == .exact || method == .sampled {
-            fit = DelayFitter(all, every: every).fit
-        }
         if !readSpans.isEmpty { readSpan = Distribution(StalenessRecorder(all: readSpans)) }
+    }
+
+    /// Sets `fit`, if tau was measured. A wide histogram takes tenths of a second, however short the run was. A study
+    /// would mistake that for slow training, so its timings and repeats do not call this.
+    package mutating func fitLaw() {
+        guard countsTau, method == .exact || method == .sampled else { return }
+        fit = DelayFitter(all, every: every).fit
     }
 
     /// The run record stores the fields of `all` directly in this object, not in a nested one.

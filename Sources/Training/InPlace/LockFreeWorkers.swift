@@ -58,6 +58,6 @@ final class LockFreeWorkers: Sendable {
         guard team.count > 1 else { return }
         result.variesBy = .threads
         result.staleness = StalenessSummary(
-            method: records ? .exact : .off, every: records ? 1 : 0, recorders: recorders)
+            .staleness, method: records ? .exact : .off, every: records ? 1 : 0, recorders: recorders)
     }
 }

@@ -264,13 +264,13 @@ extension RowStepTrainer {
         let readSpans = workers.map(\.readSpan)
         var summary: StalenessSummary
         if sampler.period == 1 {
-            summary = StalenessSummary(method: .exact, every: 1, recorders: recorders, readSpans: readSpans)
+            summary = StalenessSummary(.staleness, method: .exact, every: 1, recorders: recorders, readSpans: readSpans)
             summary.delayedBy = workers.map(\.logResult.delayedBy)
             summary.parts = sampler.parts(workers)
             summary.estimatedParts = sampler.comparison?.means
         } else {
             summary = StalenessSummary(
-                every: sampler.period, sampler.estimate, workers.map(\.logResult), stamped: recorders,
+                sampledEvery: sampler.period, sampler.estimate, workers.map(\.logResult), stamped: recorders,
                 readSpans: readSpans, logPeriod: sampler.thresholds.logPeriod)
         }
         summary.overTime = overTime.summary

@@ -266,6 +266,7 @@ public final class TrainingRun {
         record.partition = result.partition
         record.workerLosses = result.workerLosses
         record.evaluationSeconds += result.evaluationSeconds
+        record.staleness.fitLaw()
         record.staleness.note(result.places, cpuCount: Affinity.processCPUCount)
         let limit = step.limit?.figure(isAssumed: plan.run.capabilities.isHosted)
         let passes = plan.run.capabilities.host?.figureOfPasses

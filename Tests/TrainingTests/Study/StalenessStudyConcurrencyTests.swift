@@ -98,6 +98,21 @@ import Testing
         #expect(try #require(remedy.loss) < run.points[0].loss)
     }
 
+    /// The study times its passes, and would take the time of a fit for that of training.
+    @Test(arguments: ["hogwild", "asgd"]) func `a record has a fitted law, and a pass has none`(algorithm: String)
+        throws
+    {
+        let problem = try PlainLinearModel(.logistic).problem
+        var options = TrainingOptions(try Algorithm(parsing: algorithm))
+        options.needsStaleness = true
+        let ranks = try TrainingRun.rankCount(problem: problem, workers: 2, options: options)
+        let passes = try StudyPasses(team: team(2), ranks: ranks.map(team), stop: StopRequest())
+        let ofPass = try passes.make(RunPlan(problem: problem, workers: 2, options: options)).result.staleness
+        let ofRecord = try trainingRun(problem, workers: 2, options).run().record.staleness
+        #expect(ofPass.countsTau && ofPass.fit == nil)
+        #expect(ofRecord.countsTau && ofRecord.fit != nil)
+    }
+
     @Test(arguments: ["hogwild", "hogwild:atomic=yes", "asgd"], [1, 3])
     func `staleness costs threads nothing on rows that share no feature`(algorithm: String, batchSize: Int) throws {
         let problem = LinearProblem(objective: LinearObjective(intercept: false), train: try disjointRows(576))

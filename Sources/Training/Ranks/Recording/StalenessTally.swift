@@ -72,7 +72,7 @@ final class StalenessTally {
         let meanSecondsUnderWay = secondsInFlight / Double(recorders.reduce(0) { $0 + $1.count })
         // Exclude gradients that were collected for an unfinished update.
         for (worker, recorder) in zip(computing, recorders) { recorder.forget(worker.recorder.collected(at: updates)) }
-        var summary = StalenessSummary(method: .exact, every: 1, recorders: recorders)
+        var summary = StalenessSummary(.staleness, method: .exact, every: 1, recorders: recorders)
         // If an update takes several gradients, all of them are in flight until it is applied. So multiply by their
         // number.
         summary.concurrencyMean =
