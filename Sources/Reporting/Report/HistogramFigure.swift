@@ -80,7 +80,7 @@ extension ReportFigures {
                 + (entries.contains { !$0.pace.isEmpty }
                     ? " Age: the mean time from a gradient's read to its update." : "")
                 + (hasLongTail ? "" : " Each panel shows at least 99.5 percent of the updates."),
-            x: .init("tau (updates)", hasLongTail ? .logarithmicFromZero : .linear),
+            x: .init(tauLabel, hasLongTail ? .logarithmicFromZero : .linear),
             y: .init(
                 hasWideBins ? "share of updates per tau" : "share of updates", hasLongTail ? .logarithmic : .linear),
             .curves(curves))

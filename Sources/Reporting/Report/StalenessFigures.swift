@@ -8,6 +8,11 @@ extension ReportFigures {
     /// The groups, reduced to the runs that recorded tau.
     private var tauGroups: [RunGroup] { groups.compactMap { $0.filter(\.staleness.countsTau) } }
 
+    /// The label of an axis of tau. In a paper, nothing else would show that the virtual clock has made the values.
+    var tauLabel: String {
+        tauGroups.flatMap(\.runs).allSatisfy(\.isSimulated) ? "simulated tau (updates)" : "tau (updates)"
+    }
+
     static var turnsLabel: String { ", more workers than cores" }
 
     /// Mean tau against N, with a curve for each algorithm. Empty if no run had more than one worker.
@@ -53,7 +58,7 @@ extension ReportFigures {
                 + (curves.flatMap(\.points).contains { $0.low != $0.high }
                     ? " Error bars are ± one standard error: across seeds, or within the run if there is only one."
                     : ""),
-            x: axis, y: .init("mean tau (updates)", isWide ? .logarithmicFromZero : .linear, least: 0),
+            x: axis, y: .init("mean " + tauLabel, isWide ? .logarithmicFromZero : .linear, least: 0),
             .curves(counts.last ?? 0 > 1 ? curves : []))
         figure.table = table(more: ",standardError") { staleness in
             let error = staleness.parts.map { NumberText.exact($0.total.standardErrorUpdates) } ?? ""
@@ -75,7 +80,7 @@ extension ReportFigures {
         var figure = Figure(
             "staleness-tail", title: "Updates with a staleness above tau",
             caption: "The share of updates whose gradient missed more than tau updates by others, over all seeds.",
-            x: .init("tau (updates)", .logarithmicFromZero), y: .init("share of updates above tau", .logarithmic),
+            x: .init(tauLabel, .logarithmicFromZero), y: .init("share of updates above tau", .logarithmic),
             .curves(curves.sorted { ($0.0, $0.1) < ($1.0, $1.1) }.map(\.2).filter { !$0.points.isEmpty }))
         figure.table = table { $0.all.histogram.filter { $0.count == 2 }.map { "\($0[0]),\($0[1])" } }
         return figure
@@ -114,7 +119,7 @@ extension ReportFigures {
         var figure = Figure(
             "staleness", title: "Staleness",
             caption: "The share of updates whose gradient missed at most tau updates by others.",
-            x: .init("tau (updates)", isWide ? .logarithmicFromZero : .linear, least: 0),
+            x: .init(tauLabel, isWide ? .logarithmicFromZero : .linear, least: 0),
             y: .init("share of updates", least: 0), .curves(curves, marks: marks))
         // The CSV includes the runs that the drawing leaves out.
         figure.table =
@@ -163,7 +168,7 @@ extension ReportFigures {
         return Figure(
             "staleness-per-server", title: "Staleness at each server",
             caption: "Each server counts its own updates.",
-            x: .init("tau (updates)", least: 0), y: .init("share of updates", least: 0), .curves(curves))
+            x: .init(tauLabel, least: 0), y: .init("share of updates", least: 0), .curves(curves))
     }
 
     var stalenessOverTime: Figure {
@@ -177,7 +182,7 @@ extension ReportFigures {
         return Figure(
             "staleness-over-time", title: "Staleness over time",
             caption: "Mean tau of the updates since the previous point, for the first seed.",
-            x: .init("updates", least: 0), y: .init("mean tau (updates)", least: 0), .curves(curves))
+            x: .init("updates", least: 0), y: .init("mean " + tauLabel, least: 0), .curves(curves))
     }
 
     /// For the first run of each group, a matrix of which workers delayed which, as means per update. A group is left
