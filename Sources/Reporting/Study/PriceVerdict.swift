@@ -66,7 +66,7 @@ struct PriceVerdict {
         case .undecided(let interval):
             let ends = [interval.lowerBound, interval.upperBound].map(LossPercent.signed)
             return "\(differs) by \(ends[0]) to \(ends[1]) (95% interval)"
-        case .single(let ratio): return difference(ratio) + " in a single run, so its error is unknown"
+        case .single(let ratio): return difference(ratio) + " in a single run, without a standard error"
         }
     }
 

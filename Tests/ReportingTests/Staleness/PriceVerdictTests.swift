@@ -36,7 +36,7 @@ import Testing
         ),
         ([1, 1, 1], "differs from one worker's by less than 0.01%", "costs less than 0.01% of the loss."),
         (
-            [1.5], "is 50% higher than one worker's in a single run, so its error is unknown",
+            [1.5], "is 50% higher than one worker's in a single run, without a standard error",
             "changes the loss by +50% in one repeat."
         ),
         (
