@@ -98,7 +98,7 @@ import Training
     /// Algorithms that report figures of their own on their messages.
     private static let exchanging = [
         "choco-sgd --network links", "gradient-coding", "push-sum --faults loss:0.1", "ec-sgd",
-        "gradient-coding:approximate=yes",
+        "gradient-coding:approximate=yes", "backup-workers",
         "local-sgd:period=adaptive", "delayed-sgd:probes=1",
     ].map { $0 + " --clock virtual --compute 1ms" }
 

@@ -122,10 +122,10 @@ extension RunRecord {
     }
 
     /// The speed in rows that have reached the model. `samples` also counts the gradients that a host program's loop
-    /// still had in flight at the end.
+    /// still had in flight at the end, and those that a step has not waited for.
     package var appliedRowsPerSecond: Double {
         guard identity?["code"] != nil, let last = points.last, last.epoch > 0, last.updates == updates else {
-            return samplesPerSecond
+            return samplesPerSecond * (exchange?.figures["appliedShare"] ?? 1)
         }
         return min(samplesPerSecond, last.epoch * Double(train.rows) / seconds)
     }

@@ -48,6 +48,14 @@ import Testing
         #expect(!text.contains("times as fast"))
     }
 
+    @Test(arguments: [
+        ("backup-workers --workers 1,8 --pairs 0", 7.0), ("backup-workers:take=2 --workers 8 --pairs 2", 2),
+        ("local-sgd:participants=0.5 --workers 1,8 --pairs 2", 4),
+    ]) func `the speed-up counts only the gradients that a step takes`(options: String, taken: Double) throws {
+        let rows = try study("data --algorithm \(options) --batch-size 1 --epochs 2 --step-size 0.02").rows
+        #expect(try abs(#require(rows.last?.speedUp) / taken - 1) < 0.01)
+    }
+
     /// Each row pulls one weight towards 1.1 or 0.9. A delay of tau is stable below a step size of about 1.6 / tau.
     @Test func `workers that miss the target get a bound, and are not called sooner`() throws {
         try workspace.write("line", String(repeating: "1.1 1:1\n0.9 1:1\n-1 2:1\n", count: 64))

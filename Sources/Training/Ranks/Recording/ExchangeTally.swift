@@ -32,6 +32,7 @@ struct ExchangeTally {
             figures.droppedGradients = dropped
             figures.droppedShare = Double(dropped) / (Double(dropped) + used)
         }
+        figures.figures["appliedShare"] = appliedShare(iterations: iterations)
         figures.faults = faultFigures
         let traffic = traffic
         figures.bytesPerIteration = Double(traffic.bytes) / iterations
@@ -44,6 +45,18 @@ struct ExchangeTally {
             }
         }
         return figures
+    }
+
+    /// The share of the run's samples that have reached the model; nil unless its steps leave some gradients out.
+    private func appliedShare(iterations: Double) -> Double? {
+        guard plan.counting == nil, plan.federation == nil, let taken = plan.algorithm.gradientsTaken else {
+            return nil
+        }
+        // The steps that a worker sits out are not among the samples.
+        let skipped = workers.reduce(0) { $0 + $1.stoppedSteps }
+        let begun = iterations * Double(plan.steps.gradients) - Double(skipped)
+        let applied = iterations * Double(taken)
+        return applied < begun ? applied / begun : nil
     }
 
     /// The effects of the injected faults; nil if the run injects none.
