@@ -19,7 +19,7 @@ struct Target {
     private let start: Double
     /// The distance from the target to a loss slightly below the best.
     private let scale: Double
-    /// The length of the trials that set the target.
+    /// The length of the longest trials that set the target.
     private let rows: Double
     private var allowedGap = 0.0
 
@@ -29,10 +29,9 @@ struct Target {
         let reference = first.constantLoss != nil && !first.continuesModel ? "a constant prediction" : "the first model"
         start = try search.firstLoss(of: singles[0])
         record = first.target
-        // If the budget has cut the single workers, their losses are compared at the shortest of their lengths.
-        let cut = singles.filter { search.rows[$0] < search.lines[$0].lengths[0].rows }.map { search.rows[$0] }.min()
-        let lengths = singles.map { min(search.rows[$0], cut ?? .infinity) }
-        rows = lengths[0]
+        // Each keeps its own length. Otherwise a slow worker that the budget has cut would ease the target for all.
+        let lengths = singles.map { search.rows[$0] }
+        rows = lengths.max() ?? 0
         if record.isGiven {
             guard start.isFinite, start > record.loss else {
                 throw Missing(description: "\(reference) meets the target")
@@ -55,7 +54,7 @@ struct Target {
         }
         scale = max(1.33 * (loss - best), 1e-3 * abs(loss), .leastNormalMagnitude)
         record = RaceTarget(loss: loss, isOnTestRows: record.isOnTestRows, isSample: record.isSample, isGiven: false)
-        record.isShortened = cut == nil ? nil : true
+        record.isShortened = singles.contains { search.rows[$0] < search.lines[$0].lengths[0].rows } ? true : nil
     }
 
     /// The logarithm of the distance to a loss slightly below the best, which is 0 at the target. This distance falls

@@ -114,6 +114,16 @@ import Testing
             trials.record.races[1]?.own?.isLowerBound == false && trials.record.races[1]?.target?.isShortened == nil)
     }
 
+    @Test(arguments: [false, true]) func `a single worker that is cut does not ease the target`(isFirst: Bool) throws {
+        let paces = isFirst ? [4e-5, 1e-6] : [1e-6, 4e-5]
+        let trials = ScriptedTrials(paces.map { [.init(workers: 1, secondsPerRow: $0)] })
+        try trials.study(budget: 30)
+        let lengths = trials.record.lengths.values.sorted()
+        #expect(lengths[0] < ScriptedTrials.epochRows && lengths[1] == 4 * ScriptedTrials.epochRows)
+        let target = try #require(trials.record.races[0]?.target)
+        #expect(abs(target.loss - (0.05 + 0.95 * (0.2 + 800 / lengths[1]))) < 1e-9 && target.isShortened == true)
+    }
+
     @Test(arguments: [(1, 60.0), (2, 0.008), (4, 0.012)])
     func `a long pause of the machine, or a few waits for a core, shorten no line`(count: Int, seconds: Double) throws {
         for call in 1...16 {
