@@ -21,6 +21,9 @@ final class Ledger {
     private static let shortestSeconds = 0.005
     /// On a busy machine, several runs in a row may wait this long for a core. Shorter timings get more repeats.
     private static let secondsOfWait = 0.02
+    /// A timing must last this many times as long as setting up a run. Load can double the time of that alone, and a
+    /// long run would then seem to take a hundred times as long as it does.
+    private static let leastSetUps = 4.0
 
     let budget: Double
     private let lines: [StudyLine]
@@ -123,17 +126,21 @@ final class Ledger {
         let line = lines[index]
         let mostRows = max(2 * line.fewestRows, min(line.lengths[0].rows / 8, 4 * line.epochRows))
         var rows = line.fewestRows
-        func isEnough(_ seconds: Double) -> Bool { rows == mostRows || seconds > Self.shortestSeconds + 2 * setUp }
+        var growth = 8.0
+        var enough: Double { Self.shortestSeconds + Self.leastSetUps * setUp }
+        func isEnough(_ seconds: Double) -> Bool { rows == mostRows || seconds > enough }
         guard let first = try? time(rows) else { return (0, 0) }
         while true {
-            rows = min(mostRows, 8 * rows)
+            rows = min(mostRows, growth * rows)
             guard var last = try? time(rows) else { return (0, 0) }
             for repeats in 0..<4 where isEnough(last.seconds) && (repeats == 0 || last.seconds < Self.secondsOfWait) {
                 if let again = try? time(rows) { last.seconds = min(last.seconds, again.seconds) }
             }
-            guard isEnough(last.seconds) else { continue }
-            let added = max(last.seconds - setUp, last.seconds / 4)
-            return (added / max(last.rows - first.rows, last.rows / 2), setUp)
+            if isEnough(last.seconds) {
+                let added = max(last.seconds - setUp, last.seconds / 4)
+                return (added / max(last.rows - first.rows, last.rows / 2), setUp)
+            }
+            growth = min(8, max(2, (enough / (last.seconds - setUp)).rounded(.up)))
         }
     }
 }

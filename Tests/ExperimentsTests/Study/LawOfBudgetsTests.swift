@@ -135,6 +135,18 @@ import Testing
         }
     }
 
+    /// Many workers take long to set up. During these pauses, that takes up to 3.6 times as long.
+    @Test(arguments: [2, 5], [0.07, 0.13])
+    func `a slow set-up is not taken for slow training`(count: Int, seconds: Double) throws {
+        for call in 1...16 {
+            let trials = ScriptedTrials([[1, 2].map { .init(workers: $0, secondsPerRow: 1e-6) }])
+            trials.secondsOfSetUp = 0.05
+            trials.pauses = (call..<call + count, seconds)
+            #expect(try !trials.study(budget: 200))
+            #expect(Set(trials.record.lengths.values) == [4 * ScriptedTrials.epochRows], "from call \(call)")
+        }
+    }
+
     /// Trials that run side by side suffer most if other programs take the cores.
     @Test(arguments: [10.0, 20, 40]) func `a machine that becomes slower keeps within 1.5 budgets`(budget: Double)
         throws

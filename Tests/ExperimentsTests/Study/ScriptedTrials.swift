@@ -41,6 +41,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     var disturb: (_ loss: Double, Trial, _ line: Int) -> Double = { loss, _, _ in loss }
     /// The call at which a stop is requested.
     var stoppingCall = Int.max
+    /// The time that setting up a run takes.
+    var secondsOfSetUp = 1e-4
     /// The calls during which the machine pauses, and the length of each pause.
     var pauses = (calls: 0..<0, seconds: 0.0)
     /// Once the lengths are chosen, trials and all other work take this many times as long.
@@ -108,7 +110,7 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         if isStopped { throw CancellationError() }
         let pause = pauses.calls.contains(calls.count) ? pauses.seconds : 0
         let factor = self.rows.isEmpty ? 1 : kind == "trials" ? slowdown.ofTrials : slowdown.ofOthers
-        seconds += pause + factor * runs * (1e-4 + rows * script[line].secondsPerRow)
+        seconds += pause + factor * runs * (secondsOfSetUp + rows * script[line].secondsPerRow)
     }
 
     // MARK: StudyTrials
