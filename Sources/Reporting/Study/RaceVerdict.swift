@@ -101,11 +101,12 @@ struct RaceVerdict {
             tolerated.isLowerBound
             ? Quantity.grouped(Int(min(1e18, max(0, tolerated.tau)))) : Self.rounded(tolerated.tau)
         if tolerated.isLowerBound { return "\(delays) up to tau = \(tau) do not double the rows needed." }
-        // Fewer workers do not show that tau keeps growing with N.
+        // Fewer workers do not show that tau keeps growing with N. Uneven delays do not harm like a constant one.
         let witness = series.first { one in
             let others = Double(one.workers - 1)
-            return one.race?.toleratedDelay == tolerated && others >= tolerated.tau
-                && abs((one.meanTau?.value ?? 0) - others) <= 0.1 * others
+            let hasMean = abs((one.meanTau?.value ?? 0) - others) <= 0.1 * others
+            let isEven = Double(one.p99Tau ?? 0) <= 1.1 * others + 1
+            return one.race?.toleratedDelay == tolerated && others >= tolerated.tau && hasMean && isEven
         }
         let workers = witness.map { "; \($0.name) has that tau at N = \(Self.rounded(tolerated.tau + 1))" }
         let error = tolerated.standardError.map { Self.rounded($0, like: tolerated.tau) }

@@ -163,7 +163,12 @@ struct StudyTable {
     private static func heading(of series: [StudiedSeries]) -> String {
         let first = series[0].runs[0]
         var heading = first.variantName
-        if series[0].isRival { return "rival: \(heading), batch size \(first.settings.batchSize)" }
+        let alone = series[0].rowsPerSecondAlone.map { "; one worker: \(Quantity.count($0.value)) rows/s" } ?? ""
+        if series[0].isRival {
+            // Its single worker has no line, so only this heading can show why it is the baseline.
+            let isBaseline = series[0].arrival?.baseline == series[0].name
+            return "rival: \(heading), batch size \(first.settings.batchSize)" + (isBaseline ? alone : "")
+        }
         if first.defaults?.hasAutomaticAlgorithm == true {
             heading += " as in relaxed train"
         } else if first.varied?[Setting.batchSize.name] == nil {
@@ -178,8 +183,8 @@ struct StudyTable {
         where series[index].runs[0].defaults?.shortening != series[index - 1].runs[0].defaults?.shortening {
             heading += ", \(lengths[index]) from N = \(series[index].workers)"
         }
-        if let alone = series[0].rowsPerSecondAlone { heading += "; one worker: \(Quantity.count(alone.value)) rows/s" }
-        return heading + (series.lazy.compactMap(\.runs[0].delayUnit).first.map { "; its tau counts \($0)" } ?? "")
+        return heading + alone
+            + (series.lazy.compactMap(\.runs[0].delayUnit).first.map { "; its tau counts \($0)" } ?? "")
     }
 
     // MARK: For a page or a paper

@@ -103,6 +103,30 @@ import Testing
         #expect(answer(runs).contains("asgd has that tau at N = 2.") == (workers == 2))
     }
 
+    @Test func `uneven delays give no N, although their mean is N - 1`() {
+        let recorder = StalenessRecorder()
+        recorder.record(0, count: 90)
+        recorder.record(10, count: 10)
+        var runs = records([1, 2], rival: RaceResult())
+        for index in runs.indices {
+            runs[index].pairs = []
+            runs[index].figures = AlgorithmFigures()
+            runs[index].race = race(speedUp: 1)
+            runs[index].race?.toleratedDelay = ToleratedDelay(tau: 1, isLowerBound: false)
+            runs[index].staleness = StalenessSummary(method: .exact, every: 1, recorders: [recorder])
+        }
+        #expect(StudyReport(runs).rows.last?.meanTau == 1)
+        #expect(answer(runs).contains("tau = 1 double the rows needed."))
+    }
+
+    @Test(arguments: [1e7, 2e7]) func `a rival shows its single worker's speed if that is the baseline`(speed: Double) {
+        var rival = race(speedUp: 1)
+        rival.singleSpeeds = [speed, speed, speed]
+        let text = StudyReport(records([1, 2], rival: rival)).text
+        let heading = text.split(separator: "\n").first { $0.hasPrefix("rival") } ?? ""
+        #expect(heading.hasSuffix(speed == 1e7 ? "batch size 1" : "; one worker: 20.0 M rows/s"), "\(text)")
+    }
+
     @Test func `the error of the rows needed comes from resamples that both lines share`() throws {
         var rival = race(speedUp: 1, rows: 2)
         rival.own?.seeds = 5
