@@ -52,7 +52,10 @@ import Testing
         ("backup-workers --workers 1,8 --pairs 0", 7.0), ("backup-workers:take=2 --workers 8 --pairs 2", 2),
         ("local-sgd:participants=0.5 --workers 1,8 --pairs 2", 4),
     ]) func `the speed-up counts only the gradients that a step takes`(options: String, taken: Double) throws {
-        let rows = try study("data --algorithm \(options) --batch-size 1 --epochs 2 --step-size 0.02").rows
+        // Without pairs, a budget is refused.
+        let clock = virtual.replacing(" --budget 1000s", with: "")
+        let line = "data --algorithm \(options) --batch-size 1 --epochs 2 --step-size 0.02"
+        let rows = try study(line, clock: clock).rows
         #expect(try abs(#require(rows.last?.speedUp) / taken - 1) < 0.01)
     }
 
