@@ -242,6 +242,12 @@ public struct RunRecord: RecordWithFigures, Sendable {
             set { ownFigures = newValue.alsoFinding([:]) }
         }
 
+        /// The share of the run's samples that have reached the model; nil unless its steps leave some gradients out.
+        package var appliedShare: Double? {
+            get { figures["appliedShare"] }
+            set { figures["appliedShare"] = newValue }
+        }
+
         public init(
             collective: String?, codec: String?, errorFeedback: Bool, momentum: Double, nesterov: Bool,
             weightDecay: Double, clipNorm: Double?, warmUpEpochs: Double, clock: String, latencySeconds: Double?,

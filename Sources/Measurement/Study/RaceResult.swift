@@ -125,7 +125,7 @@ extension RunRecord {
     /// still had in flight at the end, and those that a step has not waited for.
     package var appliedRowsPerSecond: Double {
         guard identity?["code"] != nil, let last = points.last, last.epoch > 0, last.updates == updates else {
-            return samplesPerSecond * (exchange?.figures["appliedShare"] ?? 1)
+            return samplesPerSecond * (exchange?.appliedShare ?? 1)
         }
         return min(samplesPerSecond, last.epoch * Double(train.rows) / seconds)
     }

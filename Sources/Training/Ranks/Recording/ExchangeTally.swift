@@ -32,7 +32,7 @@ struct ExchangeTally {
             figures.droppedGradients = dropped
             figures.droppedShare = Double(dropped) / (Double(dropped) + used)
         }
-        figures.figures["appliedShare"] = appliedShare(iterations: iterations)
+        figures.appliedShare = appliedShare(iterations: iterations)
         figures.faults = faultFigures
         let traffic = traffic
         figures.bytesPerIteration = Double(traffic.bytes) / iterations
@@ -47,7 +47,6 @@ struct ExchangeTally {
         return figures
     }
 
-    /// The share of the run's samples that have reached the model; nil unless its steps leave some gradients out.
     private func appliedShare(iterations: Double) -> Double? {
         guard plan.counting == nil, plan.federation == nil, let taken = plan.algorithm.gradientsTaken else {
             return nil
