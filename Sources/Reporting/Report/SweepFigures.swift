@@ -15,7 +15,7 @@ struct SweepResult {
     var initial: (RunRecord) -> Double? = { _ in nil }
     let value: (RunRecord) -> Double?
 
-    static func all(hasTest: Bool) -> [SweepResult] {
+    static func all(hasTest: Bool, tauLabel: String) -> [SweepResult] {
         let measures = ProgressMeasure.allCases.map { measure in
             SweepResult(
                 name: measure.rawValue, label: "final " + measure.label(hasTest: hasTest),
@@ -29,7 +29,7 @@ struct SweepResult {
                 value: { run in run.points.last.flatMap { axis.value($0, of: run) } })
         }
         return measures + costs + [
-            SweepResult(name: "staleness", label: "mean tau (updates)", value: RunColumn.meanStaleness.value),
+            SweepResult(name: "staleness", label: "mean " + tauLabel, value: RunColumn.meanStaleness.value),
             SweepResult(
                 name: "updates-per-second", label: "updates per second", value: RunColumn.updatesPerSecond.value),
             SweepResult(
@@ -60,7 +60,7 @@ extension ReportFigures {
     /// Each result against each swept setting, such as `loss-by-step-size`, and then the heat maps.
     var sweeps: [Figure] { results.flatMap { result in curves(of: result) + heatMaps(of: result) } }
 
-    var results: [SweepResult] { SweepResult.all(hasTest: hasTest) }
+    var results: [SweepResult] { SweepResult.all(hasTest: hasTest, tauLabel: tauLabel) }
 
     /// A result against each swept setting, with a curve for each combination of the other settings.
     func curves(of result: SweepResult) -> [Figure] { swept.map { figure(result, by: $0) }.filter { !$0.isEmpty } }

@@ -55,14 +55,22 @@ func figures(_ runs: [RunRecord]) throws -> ReportFigures {
                 """)
     }
 
-    @Test(arguments: ["staleness-histogram", "staleness-workers", "staleness-tail", "staleness"], ["virtual", "wall"])
+    @Test(
+        arguments: [
+            "staleness-histogram", "staleness-workers", "staleness-tail", "staleness", "staleness-by-step-size",
+        ],
+        ["virtual", "wall"])
     func `the axis of tau says whether it is simulated`(name: String, clock: String) throws {
         var run = run("asgd", workers: 4, [2: 3, 3: 8])
         run.exchange = RunRecord.Exchange(
             collective: "server", codec: nil, errorFeedback: false, momentum: 0, nesterov: false, weightDecay: 0,
             clipNorm: nil, warmUpEpochs: 0, clock: clock, latencySeconds: 0, secondsPerMegabyte: 0, ports: nil,
             straggler: nil, computeSeconds: 1, computeWasMeasured: false)
-        let figure = try figures([run]).figure(named: name, at: "--figure")
+        let sweep = ["0.1", "0.2"].map { step in
+            (run.settings.stepSize, run.settings.options) = (step, ["step-size": step])
+            return run
+        }
+        let figure = try figures(name.contains("-by-") ? sweep : [run]).figure(named: name, at: "--figure")
         let label = try #require([figure.x.label, figure.y.label].first { $0.hasSuffix("tau (updates)") })
         #expect(label.contains("simulated") == (clock == "virtual"))
     }
