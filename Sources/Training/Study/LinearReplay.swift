@@ -6,8 +6,8 @@ internal import Losses
 internal import Messaging
 internal import Platform
 
-/// Makes the steps of `delayed-sgd`, without ranks, a clock or any recording. For single sparse rows, these would take
-/// most of the time, and a study makes hundreds of such runs.
+/// Makes the steps of `delayed-sgd`, without ranks, a clock or any recording. For sparse rows, these would take most of
+/// the time, and a study makes hundreds of such runs.
 ///
 /// A step mostly waits for its row. So runs that differ only in their step sizes share one pass, in the lanes of a vector.
 struct LinearReplay {
@@ -17,7 +17,7 @@ struct LinearReplay {
     private static let lookAhead = 8
     /// The delays repeat after this many steps, because drawing one takes as long as a step.
     private static let drawnDelays = 1 << 14
-    private static let stepsPerStopCheck = 1 << 16
+    private static let stepsPerStopCheck = 1 << 10
 
     let steps: Int
     private let run: RunPlan
@@ -30,8 +30,9 @@ struct LinearReplay {
         guard let delays = options.attached.delays, let steps = options.steps, let first = options.stepSize.start,
             options.stepSize == StepSize(first, annealing: .linear()), options.order == .shuffled,
             options.stepRule.warmUpEpochs == 0, options.stepRule.warmUpSteps == 0,
-            case .derivatives(let problem) = run.storeOfDelayedGradients
+            !options.stepRule.needsOptimizer, let problem = run.capabilities.linear
         else { return nil }
+        if case .vectors = run.storeOfDelayedGradients { return nil }
         self.steps = steps
         self.run = run
         self.problem = problem
@@ -41,53 +42,65 @@ struct LinearReplay {
     /// The final models, with a lane for each first step size. Throws `CancellationError` if a stop is requested.
     func models(firstSteps: [Double], stop: StopRequest) throws -> PageBuffer<Lanes> {
         var order = QuickShuffle(count: problem.rowCount, seed: run.options.seed)
-        return try models(firstSteps: firstSteps, stop: stop) { order.next() }
+        let batch = run.options.batchSize
+        // Single rows get a copy of the code without loops over a minibatch, which saves a fifth of the time.
+        if batch == 1 { return try models(firstSteps: firstSteps, batch: 1, stop: stop) { order.next() } }
+        return try models(firstSteps: firstSteps, batch: batch, stop: stop) { order.next() }
     }
 
     @inline(__always)
-    func models(firstSteps: [Double], stop: StopRequest, nextRow: () -> Int) throws -> PageBuffer<Lanes> {
+    func models(firstSteps: [Double], batch: Int, stop: StopRequest, nextRow: () -> Int) throws -> PageBuffer<Lanes> {
         let models = try PageBuffer<Lanes>(count: problem.parameterCount, hugePages: true)
         let x = unsafe models.pointer
         for (j, start) in try run.startParameters().enumerated() { unsafe x[j] = Lanes(repeating: start) }
         var firsts = Lanes.zero
-        for (lane, first) in firstSteps.enumerated() { firsts[lane] = Float(first) }
+        for (lane, first) in firstSteps.enumerated() { firsts[lane] = Float(first / Double(batch)) }
         let rows = unsafe problem.train.rows
         let loss = problem.objective.loss
         let intercept = unsafe problem.objective.intercept ? x + problem.train.featureCount : nil
-        var slots = Array(
-            repeating: (row: 0, derivatives: Lanes.zero), count: 1 + min(law.largest, steps) + Self.lookAhead)
+        let slotCount = 1 + min(law.largest, steps) + Self.lookAhead
+        var held = Array(repeating: (row: 0, derivatives: Lanes.zero), count: slotCount * batch)
         let delays = (0..<min(steps, Self.drawnDelays)).map { law.delay(UInt64($0), seed: run.options.seed) }
         var announced = (0..<Self.lookAhead).map { _ in nextRow() }
-        var pending = PendingSteps(count: slots.count)
+        var next = 0
+        var pending = PendingSteps(count: slotCount)
         var chosen = 0
         for t in 0..<steps {
-            while chosen < min(steps, t + slots.count) {
-                let place = chosen % Self.lookAhead
-                slots[pending.last].row = announced[place]
-                unsafe rows.prefetch(announced[place]..<announced[place] + 1)
-                announced[place] = nextRow()
-                unsafe prefetchForReading(rows.rowOffsets + announced[place])
+            while chosen < min(steps, t + slotCount) {
+                for i in 0..<batch {
+                    held[pending.last * batch + i].row = announced[next]
+                    unsafe rows.prefetch(announced[next]..<announced[next] + 1)
+                    announced[next] = nextRow()
+                    unsafe prefetchForReading(rows.rowOffsets + announced[next])
+                    next = (next + 1) % Self.lookAhead
+                }
                 pending.add(delay: min(chosen, delays[chosen % Self.drawnDelays]))
                 chosen += 1
             }
             while let reader = pending.takeReader() {
-                let row = slots[reader].row
-                var z = unsafe intercept?.pointee ?? .zero
-                for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
-                    unsafe z += rows.values[k] * x[Int(rows.indices[k])]
+                for i in 0..<batch {
+                    let place = reader * batch + i
+                    let row = held[place].row
+                    var z = unsafe intercept?.pointee ?? .zero
+                    for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
+                        unsafe z += rows.values[k] * x[Int(rows.indices[k])]
+                    }
+                    let label = unsafe rows.labels[row]
+                    // Unlike a loop over the lanes, this becomes vector code.
+                    held[place].derivatives = Lanes(
+                        loss.derivative(z.x, label), loss.derivative(z.y, label),
+                        loss.derivative(z.z, label), loss.derivative(z.w, label))
                 }
-                let label = unsafe rows.labels[row]
-                // Unlike a loop over the lanes, this becomes vector code.
-                slots[reader].derivatives = Lanes(
-                    loss.derivative(z.x, label), loss.derivative(z.y, label),
-                    loss.derivative(z.z, label), loss.derivative(z.w, label))
             }
-            let (row, derivatives) = slots[pending.now]
-            let change = Float(steps - t) / Float(steps) * firsts * derivatives
-            for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
-                unsafe x[Int(rows.indices[k])] -= rows.values[k] * change
+            let sizes = Float(steps - t) / Float(steps) * firsts
+            for i in 0..<batch {
+                let (row, derivatives) = held[pending.now * batch + i]
+                let change = sizes * derivatives
+                for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
+                    unsafe x[Int(rows.indices[k])] -= rows.values[k] * change
+                }
+                unsafe intercept?.pointee -= change
             }
-            unsafe intercept?.pointee -= change
             pending.advance()
             if t.isMultiple(of: Self.stepsPerStopCheck) && stop.isRequested { throw CancellationError() }
         }

@@ -38,6 +38,7 @@ package struct TrialResult: Sendable {
         let start = monotonicNanoseconds()
         let models = try replay.models(firstSteps: runs.compactMap(\.stepSize.start), stop: stop)
         let seconds = Double(monotonicNanoseconds() - start) / 1e9
+        let rows = Double(replay.steps) * Double(run.options.batchSize)
         let evaluator = try problem.makeEvaluator(team: team)
         var gradient: [Double] = []
         return try runs.indices.map { lane in
@@ -45,7 +46,7 @@ package struct TrialResult: Sendable {
                 try evaluator.evaluate($0.span, wanted, gradient: &gradient)
             }
             let loss = (found?.test ?? found?.train)?.loss
-            return TrialResult(rows: Double(replay.steps), seconds: seconds, loss: loss ?? .infinity)
+            return TrialResult(rows: rows, seconds: seconds, loss: loss ?? .infinity)
         }
     }
 }

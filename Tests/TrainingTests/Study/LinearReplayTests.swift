@@ -1,30 +1,33 @@
 import DataRows
+import Objectives
 import Platform
 import Testing
 
 @testable import Training
 
 @Suite struct LinearReplayTests {
-    /// The runs end within the first epoch, or in the third.
-    @Test(arguments: [[[0, 1]], [[7, 1]], [[0, 5], [3, 2], [900, 1]]] as [[[UInt64]]], [150, 1_000])
-    func `the short loop makes the steps of delayed-sgd`(delays: [[UInt64]], steps: Int) throws {
-        let model = try PlainLinearModel(.logistic, rows: 400, l2: 0)
-        var options = TrainingOptions()
+    /// The 400 rows last for the shortest of these runs. The others need further epochs.
+    @Test(
+        arguments: [[[0, 1]], [[7, 1]], [[0, 5], [3, 2], [900, 1]]] as [[[UInt64]]], [(1, 150), (1, 1_000), (8, 130)])
+    func `the short loop makes the steps of delayed-sgd`(delays: [[UInt64]], length: (batch: Int, steps: Int)) throws {
+        let problem = LinearProblem(objective: LinearObjective(l2: 0), train: try classificationRows(400, features: 60))
+        var options = TrainingOptions(.delayedSGD)
+        options.attached.delays = delays
+        options.batchSize = length.batch
+        options.steps = length.steps
+        options.order = .shuffled
         let firsts = [0.1, 0.03, 0.06]
         let expected = try firsts.map { first in
-            try model.run("delayed-sgd", workers: 1, batchSize: 1) {
-                $0.attached.delays = delays
-                $0.steps = steps
-                $0.order = .shuffled
-                $0.stepSize = StepSize(first, annealing: .linear())
-                options = $0
-            }.parameters
+            options.stepSize = StepSize(first, annealing: .linear())
+            return try trainingRun(problem, workers: 1, options).run().parameters
         }
-        let run = RunPlan(problem: model.problem, workers: 1, options: options)
+        let run = RunPlan(problem: problem, workers: 1, options: options)
         let replay = try #require(LinearReplay(run))
         func models(_ firsts: [Double]) throws -> [[Float]?] {
             let sampler = try run.sampler(nil, worker: 0)
-            let models = try replay.models(firstSteps: firsts, stop: StopRequest()) { sampler.nextRow() }
+            let models = try replay.models(firstSteps: firsts, batch: length.batch, stop: StopRequest()) {
+                sampler.nextRow()
+            }
             return firsts.indices.map { models.model(inLane: $0) }
         }
         let all = try models(firsts + [.infinity])
