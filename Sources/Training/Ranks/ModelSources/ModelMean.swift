@@ -16,11 +16,14 @@ struct ModelMean {
     /// Averages `models`, with one weight for each. Default: equal weights.
     init(of models: [[Float]], weights: [Double]? = nil, team: WorkerTeam) {
         self.weights = weights ?? Array(repeating: 1, count: models.count)
-        values.reserveCapacity(models.first?.count ?? 0)
-        for block in Self.blocks(of: models) {
-            let rounded = mean(of: models, in: block, team).map { Float($0) }
-            values += rounded
+        var values = [Float](repeating: 0, count: models.first?.count ?? 0)
+        unsafe values.withUnsafeMutableBufferPointer { values in
+            for block in Self.blocks(of: models) {
+                let mean = mean(of: models, in: block, team)
+                for i in mean.indices { unsafe values[block.lowerBound &+ i] = Float(mean[i]) }
+            }
         }
+        self.values = values
     }
 
     /// The consensus distance (1/N) sum_n norm(x_n - mean)^2. Returns 0 if the models differ only by float32 rounding.
@@ -30,15 +33,15 @@ struct ModelMean {
         for block in Self.blocks(of: models) {
             let mean = mean(of: models, in: block, team)
             squares = mean.reduce(squares) { $0 + $1 * $1 }
-            distances = Self.inShares(of: models.indices, for: models, team) { [distances] ranks in
-                ranks.map { rank in
+            distances = unsafe Self.inShares(of: models.indices, for: models, team) { [distances] ranks, sums in
+                for rank in ranks {
                     let model = models[rank]
                     var sum = distances[rank]
                     for i in block {
                         let difference = Double(model[i]) - mean[i - block.lowerBound]
                         sum += difference * difference
                     }
-                    return sum
+                    unsafe sums[rank - ranks.lowerBound] = sum
                 }
             }
         }
@@ -48,12 +51,14 @@ struct ModelMean {
 
     private func mean(of models: [[Float]], in block: Range<Int>, _ team: WorkerTeam) -> [Double] {
         let total = weights.reduce(0, +)
-        return Self.inShares(of: block, for: models, team) { [weights] range in
-            var sums = [Double](repeating: 0, count: range.count)
+        return unsafe Self.inShares(of: block, for: models, team) { [weights] range, sums in
+            // Without checks of the bounds, these loops become vector code.
             for (model, weight) in zip(models, weights) {
-                for i in range { sums[i - range.lowerBound] += weight * Double(model[i]) }
+                unsafe model[range].withUnsafeBufferPointer { part in
+                    for i in 0..<part.count { unsafe sums[i] += weight * Double(part[i]) }
+                }
             }
-            return sums.map { $0 / total }
+            for i in 0..<range.count { unsafe sums[i] /= total }
         }
     }
 
@@ -62,17 +67,22 @@ struct ModelMean {
         return stride(from: 0, to: count, by: blockLength).map { $0..<min(count, $0 + blockLength) }
     }
 
-    /// Splits the range `whole` among the team's threads, calls `body` for each part, and concatenates the results.
+    /// Returns a result for each element of `whole`, which the team's threads split among them. `body` gets a part, and
+    /// the part's results, which begin as 0.
     private static func inShares(
-        of whole: Range<Int>, for models: [[Float]], _ team: WorkerTeam, _ body: @Sendable (Range<Int>) -> [Double]
+        of whole: Range<Int>, for models: [[Float]], _ team: WorkerTeam,
+        _ body: @Sendable (Range<Int>, UnsafeMutablePointer<Double>) -> Void
     ) -> [Double] {
-        if models.count * (models.first?.count ?? 0) < fewestForTeam { return body(whole) }
-        let shares = Locked([[Double]](repeating: [], count: team.count))
-        team.run { rank in
-            func start(_ rank: Int) -> Int { whole.lowerBound + whole.count * rank / team.count }
-            let own = body(start(rank)..<start(rank + 1))
-            shares.withLock { $0[rank] = own }
+        var results = [Double](repeating: 0, count: whole.count)
+        unsafe results.withUnsafeMutableBufferPointer { results in
+            guard let base = results.baseAddress else { return }
+            if models.count * (models.first?.count ?? 0) < fewestForTeam { return unsafe body(whole, base) }
+            nonisolated(unsafe) let first = unsafe base
+            team.run { rank in
+                let (start, end) = (whole.count * rank / team.count, whole.count * (rank + 1) / team.count)
+                unsafe body(whole.lowerBound + start..<whole.lowerBound + end, first + start)
+            }
         }
-        return shares.withLock { $0.flatMap(\.self) }
+        return results
     }
 }
