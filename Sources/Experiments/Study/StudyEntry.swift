@@ -24,8 +24,6 @@ package struct StudyEntry {
     package let role: Role
     /// The index of the entry that has one worker of this algorithm; nil if that is this entry, or if none is needed.
     package var single: Int?
-    /// For a single worker outside the table: an entry that makes the same steps, and shares its trials.
-    package var sameSteps: Int?
     package var entersRace = false
     package var hasGivenStep = false
     package var hasGivenPairs = false
@@ -49,12 +47,6 @@ package struct StudyEntry {
     /// The plain values of entry `index`. At most `mostAtOnce` of its trials run at the same time.
     static func line(_ index: Int, of entries: [StudyEntry], mostAtOnce: Int) -> StudyLine {
         let entry = entries[index]
-        if let other = entry.sameSteps {
-            var line = line(other, of: entries, mostAtOnce: mostAtOnce)
-            line.single = index
-            line.runCount = 0
-            return line
-        }
         let run = entry.runs[entry.first]
         let problem = run.problem
         let clock = run.options.clock
@@ -86,12 +78,12 @@ package struct StudyEntry {
         let isSmall = problem.operationsPerRow * Double(run.options.rowsPerUpdate) < fewOperations
         // The delays of a straggler belong to its rows, which a histogram does not show.
         line.isReplayed = isPlain && !run.callsHost && (!hasDelays || isSmall && run.identity[.straggler] == nil)
-        line.longestDelay = isPlain ? own.longestDelay : 0
-        let trained = line.isReplayed ? own.replaying([[0, 1]]) : own
-        line.width = trained.width(most: mostAtOnce)
-        // With one worker, `asgd` and `hogwild` are the same plain SGD, so their trials are made once.
+        line.longestDelay = isPlain && run.needs.hasTwin ? own.longestDelay : 0
+        let plain = own.replaying([[0, 1]])
+        line.width = (line.isReplayed ? plain : own).width(most: mostAtOnce)
+        // With one worker, many algorithms are the same plain SGD, so their trials are made once.
         line.identity = run.identity.ofRace
-        line.identity.add((hasDelays ? own : trained).complete(rows: line.lengths[0].rows, step: 1, seed: 0))
+        line.identity.add((isPlain && !hasDelays ? plain : own).complete(rows: line.lengths[0].rows, step: 1, seed: 0))
         for setting in [.seed, "code", .targetLoss] + (hasDelays ? [.workers, .placement] : []) as [Setting] {
             line.identity[setting] = run.identity[setting]
         }

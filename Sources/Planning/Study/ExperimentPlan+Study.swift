@@ -205,12 +205,8 @@ extension ExperimentPlan {
         rival.hasGivenStep = entries[line].hasGivenStep
         rival.single = entries[line].single
         entries.append(rival)
-        guard copies == nil else { return }
-        // One worker of synchronous SGD has its own speed, but needs the rows of plain SGD.
-        try addSingle(of: entries.count - 1, other, to: &entries)
-        if entries.last?.role == .single && run.needs.isPlainSGDWithDelays && !run.hasHostedParts {
-            entries[entries.count - 1].sameSteps = entries[line].single
-        }
+        // One worker of synchronous SGD has its own speed.
+        if copies == nil { try addSingle(of: entries.count - 1, other, to: &entries) }
     }
 
     /// Throws if the extra runs do not fit. Twins keep the order of all updates, in at most half of the memory that the

@@ -3,6 +3,9 @@
 internal import Messaging
 package import Platform
 
+/// An algorithm whose single worker makes the steps of plain SGD, because it only averages with itself.
+protocol PlainWhenAlone: MessageAlgorithm {}
+
 extension RunParts {
     private var algorithm: any TrainingAlgorithm {
         switch workers {
@@ -42,9 +45,13 @@ extension RunParts {
     /// Whether the algorithm does what `delayed-sgd` does with the same delays, apart from lost writes.
     var isPlainSGDWithDelays: Bool {
         let options = run.options
-        guard hasTwin, options.partition == nil, options.exchange.codec == nil, options.exchange.attack == nil,
+        guard options.partition == nil, options.exchange.codec == nil, options.exchange.robustSetting == nil,
             options.faults.isNone
         else { return false }
+        if run.workers == 1, algorithm is any PlainWhenAlone {
+            return mayBeRepeated && options.exchange.collective == nil
+        }
+        guard hasTwin else { return false }
         if run.workers > 1, (algorithm as? any SharingOneModel)?.asksForCopies == true { return false }
         // `delayed-sgd` has one state for all gradients.
         if InPlaceRule(run)?.state == .own { return false }

@@ -93,6 +93,16 @@ import Testing
         #expect(abs(ratios[0] / ratios[1] - 1) < 1e-6)
     }
 
+    @Test(arguments: ["", "--algorithm asgd,gradient-aggregation,dsgd,local-sgd"])
+    func `single workers that make the same steps share their trials`(algorithms: String) throws {
+        let rows = try study("data \(algorithms) --workers 1,2 --epochs 2 --batch-size 4 --pairs 1").rows
+        let singles = rows.filter { $0.workers == 1 }
+        #expect(singles.allSatisfy { $0.rowsNeeded == 1 })
+        // Each line of two workers has its own table, and so has the rival.
+        let tables = try runs().flatMap { $0["lossTables", as: [Any].self] ?? [] }
+        #expect(tables.count == 1 + singles.count + (algorithms.isEmpty ? 1 : 0))
+    }
+
     @Test func `the target lies 95 percent of the way to the best single worker`() throws {
         let rows = try study("data --algorithm asgd --workers 1,2 --epochs 2 --pairs 2").rows
         let trials = try #require(try runs()[0]["tuning.trials", as: [[String: Any]].self])

@@ -15,7 +15,7 @@ public import Platform
 /// With `period=H`, only every H-th step ends with an average (Wang and Joshi 2021). With `exchange=gradients`, workers
 /// average gradients instead: X_(t+1) = X_t - gamma G(X_t) W. Nothing then pulls the models together (section 2.1.2).
 @_documentation(visibility: internal)
-public struct DSGD: StatefulAlgorithm {
+public struct DSGD: StatefulAlgorithm, PlainWhenAlone {
     public static let facts = AlgorithmFacts(
         name: "dsgd", summary: "every worker makes a step and averages with neighbours",
         section: "5.1, eq. 5.2; Lian et al. 2017", theorem: .decentralization,

@@ -8,7 +8,7 @@ public import Platform
 /// Synchronous data-parallel SGD: every worker computes x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t). Any collective can
 /// make the sum. The workers' models stay equal, bit for bit.
 @_documentation(visibility: internal)
-public struct GradientAggregation: StatefulAlgorithm {
+public struct GradientAggregation: StatefulAlgorithm, PlainWhenAlone {
     public static let facts = AlgorithmFacts(
         name: "gradient-aggregation", summary: "data-parallel SGD: every worker applies the same gradient",
         section: "2.1.2, first", theorem: .stochasticGradient,

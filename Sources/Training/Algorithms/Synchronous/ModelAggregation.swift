@@ -15,7 +15,7 @@ public import Platform
 /// With a codec, x_(t+1) = Q((1/N) sum_n Q(x_(t+1/2))) through servers. The error of Q is then proportional to the
 /// model, and a smaller step size does not reduce it. csgd compresses gradients, so its error is multiplied by gamma.
 @_documentation(visibility: internal)
-public struct ModelAggregation: StatefulAlgorithm {
+public struct ModelAggregation: StatefulAlgorithm, PlainWhenAlone {
     public static let facts = AlgorithmFacts(
         name: "model-aggregation", summary: "every worker makes its own step, then models are averaged",
         section: "2.1.2, second", theorem: .stochasticGradient,

@@ -14,7 +14,7 @@ public import Platform
 /// With `period=adaptive`, H falls in proportion to the norm of the gradient. With `participants`, only a random share
 /// of the workers computes in each period, and a server averages their models. That server also tolerates faults.
 @_documentation(visibility: internal)
-public struct LocalSGD: StatefulAlgorithm, StepsSparsely {
+public struct LocalSGD: StatefulAlgorithm, StepsSparsely, PlainWhenAlone {
     public static let facts = AlgorithmFacts(
         name: "local-sgd", summary: "workers make H steps alone, then average their models",
         section: "6.4; Stich 2019", theorem: .decentralization,
