@@ -49,7 +49,9 @@ extension RunParts {
             options.faults.isNone
         else { return false }
         if run.workers == 1, algorithm is any PlainWhenAlone {
-            return mayBeRepeated && options.exchange.collective == nil
+            // On sparse rows, an optimizer of `delayed-sgd` may skip the parameters that a minibatch does not touch.
+            let maySkip = options.stepRule.needsOptimizer && run.capabilities.sparseRows != nil
+            return mayBeRepeated && options.exchange.collective == nil && !maySkip
         }
         guard hasTwin else { return false }
         if run.workers > 1, (algorithm as? any SharingOneModel)?.asksForCopies == true { return false }

@@ -15,13 +15,16 @@ import Testing
             "local-sgd:participants=0.5", "dsgd", "dsgd:order=mix-step", "dsgd:exchange=gradients",
         ], ["sgd", "momentum", "adagrad"])
     func `one worker makes the steps of delayed-sgd without delays`(algorithm: String, optimizer: String) throws {
-        for problem in try builtInProblems() {
-            let both = try [algorithm, "delayed-sgd:law=constant:0"].map {
-                try optimizing($0, with: optimizer, batchSize: 2)
-            }
+        let both = try [algorithm, "delayed-sgd:law=constant:0"].map {
+            try optimizing($0, with: optimizer, batchSize: 2)
+        }
+        let problems = try builtInProblems() + sparseProblems()
+        let plain = try problems.filter { try isPlain($0, workers: 1, both[0]) }
+        #expect(optimizer == "sgd" ? plain.count == problems.count : !plain.isEmpty)
+        for problem in plain {
             let models = try both.map { try trainingRun(problem, workers: 1, $0).run().parameters }
             #expect(zip(models[0], models[1]).allSatisfy { abs($0 - $1) < 1e-5 } && models[0].contains { $0 != 0 })
-            #expect(try isPlain(problem, workers: 1, both[0]) && !isPlain(problem, workers: 2, both[0]))
+            #expect(try !isPlain(problem, workers: 2, both[0]))
         }
     }
 
