@@ -77,6 +77,7 @@ struct ModelMean {
         unsafe results.withUnsafeMutableBufferPointer { results in
             guard let base = results.baseAddress else { return }
             if models.count * (models.first?.count ?? 0) < fewestForTeam { return unsafe body(whole, base) }
+            // Each thread writes only its own part, and `run` returns after all have ended.
             nonisolated(unsafe) let first = unsafe base
             team.run { rank in
                 let (start, end) = (whole.count * rank / team.count, whole.count * (rank + 1) / team.count)
