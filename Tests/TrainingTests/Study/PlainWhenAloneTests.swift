@@ -5,15 +5,16 @@ import Testing
 
 /// A study gives all single workers of plain SGD the same trials, so their steps must really be the same.
 @Suite struct PlainWhenAloneTests {
+    private static let adopters = Algorithm.builtIn.filter { $0 is any PlainWhenAlone.Type }.map { $0.facts.name }
+    private static let variants = [
+        "local-sgd:period=adaptive", "local-sgd:participants=0.5", "dsgd:order=mix-step", "dsgd:exchange=gradients",
+    ]
+
     private func isPlain(_ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions) throws -> Bool {
         try RunParts.check(problem, workers: workers, options).isPlainSGDWithDelays
     }
 
-    @Test(
-        arguments: [
-            "gradient-aggregation", "model-aggregation", "local-sgd", "local-sgd:period=adaptive",
-            "local-sgd:participants=0.5", "dsgd", "dsgd:order=mix-step", "dsgd:exchange=gradients",
-        ], ["sgd", "momentum", "adagrad"])
+    @Test(arguments: adopters + variants, ["sgd", "momentum", "adagrad"])
     func `one worker makes the steps of delayed-sgd without delays`(algorithm: String, optimizer: String) throws {
         let both = try [algorithm, "delayed-sgd:law=constant:0"].map {
             try optimizing($0, with: optimizer, batchSize: 2)
