@@ -85,6 +85,23 @@ import Testing
         #expect(!record.pairs.contains { $0.stale.loss == record.points.last?.loss })
     }
 
+    @Test(arguments: ["asgd", "gradient-aggregation"])
+    func `pairs finish a falling schedule, although their run has reached its target`(algorithm: String) throws {
+        let problem = try PlainLinearModel(.logistic, rows: 120, l2: 0).problem
+        var scope = StudyScope()
+        scope.pairCount = 2
+        let target = try finalLoss(problem, "asgd") { try $0.useFreeNetwork() }
+        let record = try studied(problem, algorithm, workers: 4, scope) {
+            try $0.useFreeNetwork()
+            $0.epochs = 50
+            $0.batchSize = 1
+            $0.stepSize = StepSize(0.1, annealing: .linear())
+            $0.targetLoss = target + 0.05
+        }
+        #expect(try record.status == .targetReached && #require(record.points.last).epoch < 25)
+        #expect(record.pairs.map(\.stale.epochs) == [50, 50])
+    }
+
     /// The warm-up ends at a step size at which one worker diverges, too.
     @Test(arguments: [("asgd", 16), ("delayed-sgd:law=constant:15", 1)])
     func `twins go on after their run has diverged`(algorithm: String, workers: Int) throws {

@@ -4,7 +4,8 @@ internal import DataRows
 internal import Measurement
 
 /// The length of all runs in the pairs of one finished run. A run that stopped at a lucky dip of its loss would bias a
-/// comparison, so pairs have no stop rules. They train for about as long as the finished run did.
+/// comparison, so pairs have no stop rules. They train for about as long as the finished run did, or until their step
+/// size has fallen.
 struct PairLength {
     /// A diverged run does not show when it would have met its stop rule. Its pairs train for at least this many
     /// epochs, if the run was planned for as many.
@@ -26,6 +27,8 @@ struct PairLength {
         epochParts = options.derived.epochParts
         includesFinishedRun = !watchesLoss && !isTimeLimited
         guard !includesFinishedRun, record.status != .completed else { return }
+        // Early in such a schedule, the run with the larger step would look worse, although it ends as well.
+        if options.stepSize.annealing != nil && !isTimeLimited { return }
 
         var wanted = record.points.last?.epoch ?? 1
         if hasDiverged { wanted = max(2 * wanted, Self.epochsAfterDivergence) }
