@@ -194,8 +194,10 @@ final class Race {
     /// Makes trials of twice the rows that a single worker of plain SGD needs, with growing delays, until they miss.
     func findToleratedDelay(of index: Int, seeds: Int) throws {
         let line = lines[index]
+        let planned = search.plannedSeeds(of: index)
         guard line.single == index, !line.hasGivenStep, let target = targets[line.race],
-            let own = entries[index].rows, !own.isLowerBound, own.seeds == search.plannedSeeds(of: index)
+            let own = entries[index].rows, !own.isLowerBound, own.seeds == planned,
+            let placeOfRows = entries[index].placeOfRows
         else { return }
         let rows = (2 * own.meanRows).rounded()
         // With a longer delay, much of the trial would not see it.
@@ -206,7 +208,8 @@ final class Race {
         let start = entries[index].placeOfDelay ?? LossTable.Place(rows: rows, stepSize: own.stepSize / 2, tau: guess)
         try unlessOut(index) {
             let fresh = LossTable.Place(rows: rows, stepSize: start.stepSize)
-            let eased = target.eased(for: try target.rung(of: index, near: fresh, seeds: seeds, search))
+            let reached = try target.rung(of: index, near: placeOfRows, seeds: planned, search)
+            let eased = target.eased(for: try target.rung(of: index, near: fresh, seeds: seeds, search), after: reached)
             let (last, crossing) = try eased.enclose(for: index, from: start, seeds: seeds, search) { rung in
                 var next = rung.best
                 next.tau = next.tau.map { rung.reaches ? 2 * $0 : $0 / 2 }

@@ -63,11 +63,11 @@ struct Target {
         log(max(0.1, 1 + (min(loss, start) - record.loss) / scale)) - allowedGap
     }
 
-    /// The target for delayed trials, if `fresh` has twice the rows needed and no delays. Doubling the rows lowers the
-    /// gap by at least 0.25. If `fresh` shows less, its seeds are unlucky, and the delayed trials share that luck.
-    func eased(for fresh: Rung) -> Target {
+    /// The target for delayed trials, if `fresh` has twice the rows needed and no delays. If it ends above the shorter
+    /// trials that have `reached` the target, its seeds are unlucky, and the delayed trials share that luck.
+    func eased(for fresh: Rung, after reached: Rung) -> Target {
         var eased = self
-        eased.allowedGap = max(0, fresh.gap + 0.25)
+        eased.allowedGap = max(0, fresh.gap - reached.gap)
         return eased
     }
 

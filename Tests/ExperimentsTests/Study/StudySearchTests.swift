@@ -84,6 +84,24 @@ import Testing
         #expect(try own.isLowerBound && own.seeds == 3 && rowsNeeded(trials) > 51)
     }
 
+    /// Close to the best loss, twice the rows gain very little.
+    @Test(arguments: [0.205, 0.21, 0.25]) func `the tolerated tau is right for a given target`(loss: Double) throws {
+        for line in 0...1 {
+            trials.lines[line].target = RaceTarget(loss: loss, isOnTestRows: true, isSample: false, isGiven: true)
+        }
+        try trials.study()
+        let tolerated = try #require(trials.record.races[0]?.toleratedDelay)
+        #expect(!tolerated.isLowerBound && abs(tolerated.tau / ScriptedTrials.toleratedTau - 1) < 0.2)
+    }
+
+    /// After a quick start, the loss falls so slowly that the default target lies on a plateau.
+    @Test func `the tolerated tau is right on a plateau`() throws {
+        trials.disturb = { loss, trial, _ in loss.isFinite ? 0.2 + 0.006 * log(1 + 1e3 * (loss - 0.2)) : loss }
+        try trials.study()
+        let tolerated = try #require(trials.record.races[0]?.toleratedDelay)
+        #expect(!tolerated.isLowerBound && abs(tolerated.tau / ScriptedTrials.toleratedTau - 1) < 0.2)
+    }
+
     @Test func `the error of the tolerated tau matches its spread between studies`() throws {
         let found = try (1...30).map { study in
             let trials = ScriptedTrials([[.init(workers: 1, secondsPerRow: 1e-6)]])
