@@ -47,7 +47,7 @@ struct Target {
         // Without a constant, the first loss can be so high that a few steps make most of the gain.
         for (single, length) in zip(singles, lengths) where first.constantLoss == nil {
             // Above twice the best loss, a short trial may still be learning the mean of the labels.
-            for parts in [32.0, 16, 8] where parts == 32 || loss - best > abs(best) {
+            for parts in [32.0, 16, 8, 4, 2] where parts == 32 || loss - best > abs(best) {
                 let rows = max(length / parts, search.lines[single].fewestRows)
                 loss = min(loss, try search.tuning(of: single, rows: rows).loss)
             }

@@ -125,7 +125,7 @@ import Testing
         #expect(trials.record.races[0]?.target?.loss == 0.2 + 800 / (longRows / 32))
     }
 
-    @Test(arguments: [(16.0, 16.0), (8, 8), (4, 8)])
+    @Test(arguments: [(16.0, 16.0), (8, 8), (4, 4), (2, 2), (1, 2)])
     func `an own model that starts slowly gets its target from longer trials`(parts: Double, expected: Double) throws {
         for line in 0...1 { trials.lines[line].constantLoss = nil }
         let slowRows = longRows / parts
@@ -133,7 +133,7 @@ import Testing
             trial.place.stepSize < 1e-20 ? 900 : loss + (trial.place.rows < slowRows ? 1 : 0)
         }
         try trials.study()
-        #expect(trials.record.races[0]?.target?.loss == 0.2 + 800 / (longRows / expected) + (parts < 8 ? 1 : 0))
+        #expect(trials.record.races[0]?.target?.loss == 0.2 + 800 / (longRows / expected) + (parts < 2 ? 1 : 0))
     }
 
     @Test(arguments: [(0.0, 0.1), (39, 0)]) func `a single worker with far more work does not set the target`(
