@@ -62,8 +62,9 @@ struct RaceVerdict {
         let doubt = isOpen ? " Lines without a value may be better." : ""
         if sooner.isClear && sooner.value > 1 {
             let isFirst = !isOpen && ranked.dropFirst().allSatisfy { ($0.sooner / sooner).isClear }
-            return
-                "\(workers) reach the target\(isFirst ? " first," : "") \(times) times sooner than \(baseline).\(doubt)"
+            let ahead = sooner.value < ranked[0].sooner.value ? " A less certain line may be better." : ""
+            return "\(workers) reach the target\(isFirst ? " first," : "") \(times) times sooner than \(baseline)."
+                + (isOpen ? doubt : ahead)
         }
         if ranked.allSatisfy(\.sooner.isClear) {
             return isOpen

@@ -81,6 +81,9 @@ import Testing
         var runs = records([1, 2], rival: race(speedUp: 3, noise: 3))
         runs[1].race = race(speedUp: 1.5)
         #expect(answer(runs).contains("2 workers of asgd reach the target 1.50 times sooner"))
+        #expect(answer(runs).contains("A less certain line may be better."))
+        runs[3].rival = RivalResult(algorithm: "hogwild:layout=frequent", race: race(speedUp: 1.2, noise: 3))
+        #expect(!answer(runs).contains("may be better"))
     }
 
     @Test func `the README shows the columns of the study`() throws {
