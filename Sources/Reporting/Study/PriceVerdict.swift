@@ -71,7 +71,8 @@ struct PriceVerdict {
     }
 
     private var whyPriceIsUnknown: String {
-        if pairs.contains(where: { $0.baseline?.hasDiverged == true }) { return "one worker diverged" }
+        let diverged = pairs.count { $0.baseline?.hasDiverged == true }
+        if diverged > 0 { return "one worker diverged in \(diverged) of \(pairs.count) repeats" }
         if series.hasZeroLoss { return "some runs reach a loss of 0, which has no percentage" }
         let losses = pairs.flatMap { [$0.stale.loss, $0.baseline?.loss] }.compactMap(\.self)
         return losses.contains { $0 < 0 }

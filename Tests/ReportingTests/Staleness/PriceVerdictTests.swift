@@ -160,6 +160,11 @@ import Testing
         #expect(answer.contains("does best at") && !answer.contains("tried") && !answer.contains("bracket"))
     }
 
+    @Test func `a baseline that diverges gives no price, and its repeats are counted`() throws {
+        let pairs = [1, Double.infinity, 1].map { pair(1, twin: 1, baseline: $0) }
+        #expect(try verdict(pairs).contains("one worker diverged in 1 of 3 repeats."))
+    }
+
     @Test func `a loss of 0 gives no percentage`() throws {
         let pairs = [pair(0.25, twin: 0), pair(0.25, twin: 0)]
         #expect(try verdict(pairs).hasSuffix("some runs reach a loss of 0, which has no percentage."))
