@@ -65,6 +65,6 @@ enum FinishedRuns {
         }
         return InputError(
             at: place, found: "a run with \(text(stored[setting]))",
-            expected: "only runs that this command makes, which has \(text(nearest[setting]))")
+            expected: "\(text(nearest[setting])), as in this command")
     }
 }
