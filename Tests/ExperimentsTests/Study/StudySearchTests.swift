@@ -102,6 +102,23 @@ import Testing
         #expect(!tolerated.isLowerBound && abs(tolerated.tau / ScriptedTrials.toleratedTau - 1) < 0.2)
     }
 
+    /// Its luck can only lower the rows needed, and with them the delay that twice these rows can bear.
+    @Test(arguments: [0.25, 0.5]) func `a lucky length does not raise the tolerated tau`(share: Double) throws {
+        var lengths: [Double] = []
+        trials.disturb = { loss, trial, _ in
+            if trial.seed > 2 { lengths.append(trial.place.rows) }
+            return loss
+        }
+        try trials.study()
+        let needed = try #require(trials.record.races[0]?.own?.meanRows)
+        let reaching = try #require(lengths.filter { $0 > needed }.min())
+        let lucky = ScriptedTrials([[.init(workers: 1, secondsPerRow: 1e-6)]])
+        lucky.disturb = { loss, trial, _ in trial.place.rows == reaching ? 0.2 + share * (loss - 0.2) : loss }
+        try lucky.study()
+        let tolerated = try #require(lucky.record.races[0]?.toleratedDelay)
+        #expect(!tolerated.isLowerBound && (0.5...1.2).contains(tolerated.tau / ScriptedTrials.toleratedTau))
+    }
+
     @Test func `the error of the tolerated tau matches its spread between studies`() throws {
         let found = try (1...30).map { study in
             let trials = ScriptedTrials([[.init(workers: 1, secondsPerRow: 1e-6)]])
