@@ -13,7 +13,7 @@ struct Target {
     private static let shareOfGain = 0.95
     /// A gain below this share of the loss is too small to race for.
     private static let leastGain = 0.01
-    /// Except on a plateau, twice the rows needed end at least at this gap.
+    /// Except on a plateau, trials of twice the rows needed end at this gap or below.
     private static let gapOfTwiceTheRows = -0.25
 
     private(set) var record: RaceTarget
@@ -67,7 +67,7 @@ struct Target {
 
     /// The target for delayed trials, if `fresh` has twice the rows needed and no delays. If it ends above the shorter
     /// trials that have `reached` the target, its seeds are unlucky, and the delayed trials share that luck.
-    /// But `reached` may itself be lucky, so `fresh` need not end lower than usual.
+    /// If `reached` ends below `gapOfTwiceTheRows`, that may be its own luck, so it counts only as that gap.
     func eased(for fresh: Rung, after reached: Rung) -> Target {
         var eased = self
         eased.allowedGap = max(0, fresh.gap - max(reached.gap, Self.gapOfTwiceTheRows))

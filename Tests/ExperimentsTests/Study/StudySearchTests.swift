@@ -102,7 +102,7 @@ import Testing
         #expect(!tolerated.isLowerBound && abs(tolerated.tau / ScriptedTrials.toleratedTau - 1) < 0.2)
     }
 
-    /// Its luck can only lower the rows needed, and with them the delay that twice these rows can bear.
+    /// Low losses at one length can only lower the rows needed. Twice these rows then tolerate less delay, not more.
     @Test(arguments: [0.25, 0.5]) func `a lucky length does not raise the tolerated tau`(share: Double) throws {
         var lengths: [Double] = []
         trials.disturb = { loss, trial, _ in
