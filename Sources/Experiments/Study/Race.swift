@@ -218,7 +218,7 @@ final class Race {
             entries[index].placeOfDelay = last.best
             entries[index].tolerated = ToleratedDelay(
                 tau: crossing?.position ?? last.side.position, isLowerBound: crossing == nil && last.reaches,
-                standardError: crossing?.standardError)
+                standardError: own.resampledRows.flatMap { crossing?.standardError(withRows: $0) })
         }
     }
 }

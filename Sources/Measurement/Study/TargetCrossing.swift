@@ -30,7 +30,11 @@ package struct TargetCrossing {
     /// The position for each resample of the seeds. Each resample chooses its step sizes anew.
     package var resampled: [Double] { (1...Self.resamples).map { position(seeds: seeds(ofResample: $0)) } }
 
-    package var standardError: Double? { Self.relativeError(of: resampled, seeds: seedCount).map { $0 * position } }
+    /// The standard error of a delay, if the length of its trials is a multiple of the rows needed. The delay that a
+    /// trial tolerates grows about in proportion to its length, so it shares the luck of these rows.
+    package func standardError(withRows resampledRows: [Double]) -> Double? {
+        Self.relativeError(of: zip(resampled, resampledRows).map(*), seeds: seedCount).map { $0 * position }
+    }
 
     /// The standard error of a value's logarithm, from its resamples of `seeds` seeds.
     package static func relativeError(of resampled: [Double], seeds: Int) -> Double? {

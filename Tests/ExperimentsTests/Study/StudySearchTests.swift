@@ -119,12 +119,30 @@ import Testing
         #expect(!tolerated.isLowerBound && (0.5...1.2).contains(tolerated.tau / ScriptedTrials.toleratedTau))
     }
 
-    @Test func `the error of the tolerated tau matches its spread between studies`() throws {
+    @Test func `the error of the tolerated tau covers the luck of the delayed trials`() throws {
+        try expectTrueErrorsOfToleratedTau { study, loss, trial in
+            trial.place.tau == nil ? loss : loss + 0.02 * (ScriptedTrials.luck(study, trial.seed) - 0.5)
+        }
+    }
+
+    /// As on real data, small delays do little harm here. The tolerated tau stays the same.
+    @Test func `the error of the tolerated tau covers the luck of the rows needed`() throws {
+        try expectTrueErrorsOfToleratedTau { study, loss, trial in
+            if let tau = trial.place.tau {
+                let share = Double(tau) / ScriptedTrials.toleratedTau
+                return 0.2 + (loss - 0.2) * (1 + share * share) / (1 + share)
+            }
+            let luck = ScriptedTrials.luck(study, trial.seed)
+            return 0.2 + (loss - 0.2) * exp(luck - 0.5)
+        }
+    }
+
+    private func expectTrueErrorsOfToleratedTau(
+        _ disturb: @escaping (_ study: Int, _ loss: Double, ScriptedTrials.Trial) -> Double
+    ) throws {
         let found = try (1...30).map { study in
             let trials = ScriptedTrials([[.init(workers: 1, secondsPerRow: 1e-6)]])
-            trials.disturb = { loss, trial, _ in
-                trial.place.tau == nil ? loss : loss + 0.02 * (ScriptedTrials.luck(study, trial.seed) - 0.5)
-            }
+            trials.disturb = { loss, trial, _ in disturb(study, loss, trial) }
             try trials.study()
             return try #require(trials.record.races[0]?.toleratedDelay)
         }
