@@ -18,7 +18,7 @@ final class Race {
         var omission: String?
     }
 
-    /// A single worker does not set the target if it has this many times the counted work per row of another.
+    /// With this many times the counted work per row of another, a line is timed late, and sets no target.
     private static let farMoreWork = 8.0
     /// No search goes beyond this multiple of the planned length.
     private static let mostLengths = 16.0
@@ -77,11 +77,11 @@ final class Race {
 
     /// Times the lines in turns, so that a change of the machine's speed affects all. On a modelled clock, one run is
     /// enough.
-    func time(rounds: Int) throws {
+    func time(rounds: Int, withSlowLines: Bool) throws {
         let ledger = search.ledger
+        let chosen = entrants.filter { withSlowLines || !isSlowToTime($0) }
         for round in 0..<rounds {
-            for index in entrants where entries[index].speeds.count == round && (round == 0 || !lines[index].isModelled)
-            {
+            for index in chosen where entries[index].speeds.count == round && (round == 0 || !lines[index].isModelled) {
                 if lines[index].isModelled, let known = search.trials.progress(of: index).rowsPerSecond {
                     entries[index].speeds = [known]
                     continue
@@ -95,6 +95,13 @@ final class Race {
                 }
             }
         }
+    }
+
+    /// Such a line is timed when its own search begins, because its timing could take the time of all other answers.
+    /// On a modelled clock, only a rival needs a run of several workers, and that run is as long as the others.
+    private func isSlowToTime(_ index: Int) -> Bool {
+        let line = lines[index]
+        return line.isModelled ? line.runCount == 0 && line.single != index : heavyLines.contains(index)
     }
 
     private func timedRows(of index: Int) -> Double {
@@ -113,17 +120,32 @@ final class Race {
 
     /// The single workers that set the target of a line. Of those with the same trials, the longest stands for all.
     private func setters(for line: Int) -> [Int] {
-        let own = lines.indices.filter { lines[$0].race == lines[line].race && lines[$0].runCount > 0 }
-            .filter { lines[lines[$0].single].hasTrials }.grouped { lines[$0].single }
-        let works = own.map { 1 + search.trials.progress(of: $0[0]).passOverRows }
-        let light = zip(own, works).filter { $1 < Self.farMoreWork * (works.min() ?? 0) }.map { lines[$0.0[0]].single }
-        return light.grouped { lines[$0].hasGivenStep ? AnyHashable($0) : lines[$0].identity }
+        singles(beside: line).filter { !heavyLines.contains($0) }
+            .grouped { lines[$0].hasGivenStep ? AnyHashable($0) : lines[$0].identity }
             .compactMap { same in same.max { search.rows[$0] < search.rows[$1] } }
     }
+
+    /// The single workers with trials whose algorithms have runs in the race of `line`.
+    private func singles(beside line: Int) -> [Int] {
+        lines.filter { $0.race == lines[line].race && $0.runCount > 0 && lines[$0.single].hasTrials }
+            .grouped(by: \.single).map { $0[0].single }
+    }
+
+    /// The lines with far more work than the lightest single worker. The long runs count that work, so a single worker
+    /// without runs counts like the first line that it serves.
+    private lazy var heavyLines: Set<Int> = {
+        let works = lines.indices.map { index in
+            let counted = lines.firstIndex { $0.single == index && $0.runCount > 0 } ?? index
+            return 1 + search.trials.progress(of: counted).passOverRows
+        }
+        let least = lines.indices.map { line in singles(beside: line).map { works[$0] }.min() ?? .infinity }
+        return Set(lines.indices.filter { works[$0] >= Self.farMoreWork * least[$0] })
+    }()
 
     /// Finds the rows that a line needs, with `seeds` seeds.
     func findRows(of index: Int, seeds: Int) throws {
         let line = lines[index]
+        if isSlowToTime(index) { try time(rounds: LossSearch.fewestSeeds, withSlowLines: true) }
         if entries[index].placeOfRows != nil, let known = entries[index].rows,
             known.seeds == seeds || known.isLowerBound
         {

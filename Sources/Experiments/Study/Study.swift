@@ -43,13 +43,13 @@ final class Study {
         chargeRuns()
         // A slow line must not take all the time of the quick ones. It continues in the next stage.
         try ledger.stage(share: 0.75) {
-            try attempt { try race.time(rounds: LossSearch.fewestSeeds) }
+            try attempt { try race.time(rounds: LossSearch.fewestSeeds, withSlowLines: false) }
             try makeSearches(isWhole: false)
         }
         try ledger.stage(share: 1) {
-            try attempt { try race.time(rounds: LossSearch.fewestSeeds) }
+            try attempt { try race.time(rounds: LossSearch.fewestSeeds, withSlowLines: false) }
             try makeSearches(isWhole: true)
-            try attempt { try race.time(rounds: 6) }
+            try attempt { try race.time(rounds: 6, withSlowLines: true) }
             if ledger.hasRefused { lacking.append("trials") }
 
             try makePairs(upTo: 2, areGiven: false)

@@ -114,6 +114,29 @@ import Testing
             trials.record.races[1]?.own?.isLowerBound == false && trials.record.races[1]?.target?.isShortened == nil)
     }
 
+    /// The first stage of the searches has 3.4 s, and three rounds of the slow lines take 5.8 s.
+    @Test(arguments: [0, 1]) func `timing a slow algorithm does not take the answer of a quick one`(place: Int) throws {
+        var algorithms: [[ScriptedTrials.Line]] = [[1, 2].map { .init(workers: $0, secondsPerRow: 1e-7) }]
+        algorithms.insert([1, 2].map { .init(workers: $0, secondsPerRow: 0.01, passOverRows: 1e5) }, at: place)
+        let trials = ScriptedTrials(algorithms)
+        try trials.study(budget: 15)
+        #expect(trials.record.races[3 - 2 * place]?.own?.isLowerBound == false)
+        #expect(trials.record.races[1 + 2 * place]?.omission == RaceResult.noTime)
+    }
+
+    @Test func `a simulated rival that is too slow for the budget leaves the other lines their answers`() throws {
+        let paces = [1e-6, 1e-3]
+        let trials = ScriptedTrials(
+            paces.map { [.init(workers: 1, secondsPerRow: 1e-6), .init(workers: 8, secondsPerRow: $0)] })
+        for line in 0..<4 { trials.lines[line].isModelled = true }
+        for line in 2..<4 { trials.lines[line].runCount = 0 }
+        trials.lines[3].work.perRow = 1e5
+        try trials.study(budget: 60)
+        let race = try #require(trials.record.races[1])
+        #expect(race.own?.seeds == 8 && race.toleratedDelay != nil)
+        #expect(trials.record.races[3]?.omission == RaceResult.noTime)
+    }
+
     @Test(arguments: [false, true]) func `a single worker that is cut does not ease the target`(isFirst: Bool) throws {
         let paces = isFirst ? [4e-5, 1e-6] : [1e-6, 4e-5]
         let trials = ScriptedTrials(paces.map { [.init(workers: 1, secondsPerRow: $0)] })
