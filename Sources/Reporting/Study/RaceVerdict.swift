@@ -61,10 +61,13 @@ struct RaceVerdict {
         let times = Quantity.short(sooner.value > 1 ? sooner : MeasuredRatio() / sooner)
         let doubt = isOpen ? " Lines without a value may be better." : ""
         if sooner.isClear && sooner.value > 1 {
-            let isFirst = !isOpen && ranked.dropFirst().allSatisfy { ($0.sooner / sooner).isClear }
-            let ahead = sooner.value < ranked[0].sooner.value ? " A less certain line may be better." : ""
+            let close = ranked.first { $0.title != best.title && ($1.value > sooner.value || !($1 / sooner).isClear) }
+            let other = close.map {
+                " \($0.workers) workers of \($0.name) may be \($1.value > sooner.value ? "better" : "as good")."
+            }
+            let isFirst = !isOpen && close == nil
             return "\(workers) reach the target\(isFirst ? " first," : "") \(times) times sooner than \(baseline)."
-                + (isOpen ? doubt : ahead)
+                + (isOpen ? doubt : other ?? "")
         }
         if ranked.allSatisfy(\.sooner.isClear) {
             return isOpen

@@ -81,9 +81,19 @@ import Testing
         var runs = records([1, 2], rival: race(speedUp: 3, noise: 3))
         runs[1].race = race(speedUp: 1.5)
         #expect(answer(runs).contains("2 workers of asgd reach the target 1.50 times sooner"))
-        #expect(answer(runs).contains("A less certain line may be better."))
+        #expect(answer(runs).contains("2 workers of hogwild:layout=frequent may be better."))
         runs[3].rival = RivalResult(algorithm: "hogwild:layout=frequent", race: race(speedUp: 1.2, noise: 3))
         #expect(!answer(runs).contains("may be better"))
+    }
+
+    @Test(arguments: [(19.5, true), (10, false)]) func `the answer names fewer workers that may be as good`(
+        speedUp: Double, isClose: Bool
+    ) {
+        var runs = records([1, 16, 32], rival: race(speedUp: 1))
+        runs[1].race = race(speedUp: speedUp, noise: 1.05)
+        runs[2].race = race(speedUp: 20, noise: 1.05)
+        #expect(answer(runs).contains("32 workers of asgd reach the target first") != isClose)
+        #expect(answer(runs).contains("16 workers of asgd may be as good.") == isClose)
     }
 
     @Test func `the README shows the columns of the study`() throws {
