@@ -101,10 +101,11 @@ extension ReportFigures {
         return figure
     }
 
-    /// The two lines on one histogram of a panel. `subject` is nil if the panel has no other. The law has only its
-    /// name, because a panel in a column of a paper is narrow.
+    /// The two lines on one histogram of a panel. `subject` is nil if the panel has no other. The law has only a
+    /// short name, because a panel in a column of a paper is narrow.
     private static func note(on subject: String?, pace: [String], fit: StalenessSummary.Fit?) -> String? {
-        let law = fit.map { $0.law.map { String($0.prefix { $0 != ":" }) } ?? "no law fits" }
+        let name = fit?.law.map { String($0.prefix { $0 != ":" }).replacing("negative-", with: "neg. ") }
+        let law = fit == nil ? nil : name ?? "no law fits"
         let second = (Array(pace.dropFirst()) + [law].compactMap(\.self)).joined(separator: ", ")
         let lines = (Array(pace.prefix(1)) + [second]).filter { !$0.isEmpty }
         return lines.isEmpty ? nil : (subject.map { $0 + ": " } ?? "") + lines.joined(separator: "\n")

@@ -114,6 +114,13 @@ import Testing
         #expect(Figure.top(ofBars: [panel[0]]) == 1)
     }
 
+    @Test func `in a column of a paper, the longest law still leaves one line for each algorithm`() throws {
+        let runs = ["asgd", "hogwild"].map { run($0, [0: 8, 1: 2, 2: 1], law: "negative-binomial:0.4:2") }
+        let grid = try PaperLayout(figures(runs).stalenessHistogram.withSharedLabels, size: size("3.3in")).grid
+        let notes = grid.titles.joined().filter { !$0.isEmpty }
+        #expect(notes.count == 2 && notes.allSatisfy { $0.hasSuffix(", neg. binomial") }, "\(notes)")
+    }
+
     @Test func `panels have one vertical range, unless it would flatten one of them`() throws {
         func top(_ counts: [UInt64: UInt64]) throws -> Double? {
             let flat = run("hogwild", [0: 1, 1: 1, 2: 1, 3: 1], law: nil, at: "one-l3")
