@@ -56,7 +56,7 @@ extension ReportFigures {
         let bounds = series.filter { $0.arrival?.own.isLowerBound == true }.compactMap { one in
             one.arrival?.sooner.map { Figure.Point(Double(one.workers), $0.value) }
         }
-        var atMost = CurveLook(color: color).curve("\(name): at most", bounds, style: .points)
+        var atMost = CurveLook(color: color).curve("\(name): sooner, at most", bounds, style: .points)
         atMost.isUpperBound = true
         // A rival has one N, at which a dot for its speed-up would look like its result.
         return [

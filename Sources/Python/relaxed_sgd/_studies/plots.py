@@ -62,7 +62,7 @@ def _draw_sooner(name: str, rows: list[Row], ax: Any) -> None:
     color = bars[0].get_color()
     ax.plot(workers, column("speedUp"), "--", color=color, label=f"{name}: speed-up")
     if not np.isnan(bounds := column("soonerAtMost")).all():
-        label = f"{name}: at most"
+        label = f"{name}: sooner, at most"
         ax.plot(workers, bounds, "v", color=color, fillstyle="none", label=label)
 
 
