@@ -7,12 +7,11 @@ import Platform
 import Training
 
 extension PreparedRun {
-    /// The share of the workers' cores that other programs take now; nil if the run itself shows that.
+    /// The share of the workers' cores that other programs take now; nil unless tau is measured on several real cores.
     ///
-    /// The workers of a host program's model wait for its threads, so they cannot notice that these lose their cores.
+    /// Tau alone can hide such programs: workers that wait for a lock or for a host program's threads pause together.
     func loadOfOthers(on team: WorkerTeam) -> Double? {
-        guard options.needsStaleness, problem is HostedProblem, !options.clock.kind.isVirtual,
-            options.clock.processes == nil,
+        guard options.needsStaleness, workers > 1, !options.clock.kind.isVirtual, options.clock.processes == nil,
             team.placement.oversubscription <= 1
         else { return nil }
         let seconds = 0.02

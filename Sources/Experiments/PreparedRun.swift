@@ -319,7 +319,7 @@ public struct PreparedRun: Sendable {
     /// The threads of `team` evaluate the model. For algorithms in shared memory, these threads are also the workers.
     /// Algorithms that exchange messages get threads of their own. Under the virtual clock one thread runs all ranks.
     package func make(
-        team: WorkerTeam, stop: StopRequest, checkpoint: ((RunRecord) -> Void)? = nil,
+        team: WorkerTeam, stop: StopRequest, probesLoad: Bool = false, checkpoint: ((RunRecord) -> Void)? = nil,
         progress: (TrainingProgress) -> Void = { _ in }
     ) throws -> TrainingResult {
         // The other MPI processes wait for this message, and then call `follow`.
@@ -328,7 +328,7 @@ public struct PreparedRun: Sendable {
         message.add(pilot?.momentum)
         message.add(pilot?.denseShare)
         try options.clock.processes?.group.broadcast(message)
-        let loadBefore = loadOfOthers(on: team)
+        let loadBefore = probesLoad ? loadOfOthers(on: team) : nil
         var result: TrainingResult
         do {
             let training = try Stage.preparing.time { try self.training(options, team: team, stop: stop) }
@@ -336,7 +336,8 @@ public struct PreparedRun: Sendable {
             result = try training.run(progress: progress)
         }
         if let again = try fallback(after: result, team: team) {
-            return try again.make(team: team, stop: stop, checkpoint: checkpoint, progress: progress)
+            return try again.make(
+                team: team, stop: stop, probesLoad: probesLoad, checkpoint: checkpoint, progress: progress)
         }
         // A single look at the cores may catch a short disturbance.
         result.record.loadOfOthers = loadBefore.map { min($0, loadOfOthers(on: team) ?? $0) }

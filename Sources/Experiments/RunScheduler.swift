@@ -243,7 +243,9 @@ final class RunScheduler {
     private func makeAlone(_ job: Job, _ call: Call) throws {
         let run = run(job)
         let own = run.placement == team.placement ? team : try WorkerTeam(placement: run.placement)
-        let result = try run.make(team: own, stop: call.stop, checkpoint: call.checkpoint) {
+        // A probe for each seed and trial would slow down many short runs.
+        let probesLoad = job.stepSize == nil && job.index == seeds[job.index].lowerBound
+        let result = try run.make(team: own, stop: call.stop, probesLoad: probesLoad, checkpoint: call.checkpoint) {
             call.observer.progress(job.stepSize == nil ? (job.index, $0) : nil)
         }
         learn(from: result.record, of: job.index)

@@ -88,6 +88,21 @@ import Training
         #expect(throws: InputError.self) { try experiment("dsgd").resume(from: path) }
     }
 
+    @Test(.enabled(if: Affinity.processCPUCount > 1, "one CPU"), arguments: ["asgd", "hogwild"], [true, false])
+    func `the first seed of several real workers probes the load for its tau`(algorithm: String, needsTau: Bool) throws
+    {
+        var options = TrainingOptions(try Algorithm(parsing: algorithm))
+        options.needsStaleness = needsTau
+        let experiment = try Experiment(
+            [1, 2].map { workers in
+                var request = RunRequest(problem: problem, workers: workers, options: options, seeds: [4, 9])
+                request.placement = .none
+                return request
+            })
+        try experiment.run()
+        #expect(experiment.records.map { $0?.loadOfOthers != nil } == [false, false, needsTau, false])
+    }
+
     @Test func `a run that cannot work is refused before any starts`() throws {
         #expect(throws: InputError.self) { try Experiment([]) }
         #expect(throws: InputError.self) { try Experiment([request("dsgd", seeds: [])]) }
