@@ -145,8 +145,10 @@ import Testing
         run.clock = .wall(CollectiveRun.cost)
         let wall = try run.outcomes()
         #expect(wall.map(\.vectors) == native.map(\.vectors) && wall.map(\.residuals) == native.map(\.residuals))
-        let predicted = try 2 * run.average(rank: 0).predictedSeconds(over: CollectiveRun.cost)
-        #expect(wall.map(\.seconds).max()! >= predicted)
+        // Two averages can take less than twice one: a worker uploads again while its server still serves the others.
+        run.clock = .virtual(CollectiveRun.cost)
+        let modelled = try #require(run.outcomes().map(\.seconds).max())
+        #expect(wall.map(\.seconds).max()! >= modelled)
     }
 
     @Test func `long chunks and many averages in a row do not mix`() throws {
