@@ -33,6 +33,9 @@ protocol InPlaceProblem: MinibatchProblem {
     /// row includes a share of the penalty; otherwise the algorithm applies the whole penalty itself. The step is valid
     /// while the function and the parameters exist.
     func makeSteps(spreadsPenalty: Bool) throws(InputError) -> StepMaker
+    /// Makes a worker's step on whole minibatches of a shared model, if that is faster than its step on each row.
+    /// Default: nil.
+    func makeBatchStep(_ setup: BatchSetup) throws(InputError) -> (any BatchStep)?
 }
 
 typealias StepMaker = @Sendable (SharedWorker, SharedParameters) -> ProblemStep
@@ -43,6 +46,7 @@ extension InPlaceProblem {
     var hasSparseSteps: Bool { true }
     var hasReplicas: Bool { true }
     var sparseFeatures: (any SparseFeatures)? { nil }
+    func makeBatchStep(_ setup: BatchSetup) -> (any BatchStep)? { nil }
     func largestCurvature() throws(InputError) -> Double? { try capabilities.linearRows?.largestCurvature() }
 
     var hasDominantClass: Bool { capabilities.linearRows?.hasDominantClass ?? false }

@@ -74,6 +74,13 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         activities = TeamActivities(workers, run.plan)
         makeStep = if let algorithm { try run.makeSteps(spreadsPenalty: algorithm.spreadsPenalty) } else { nil }
         if let makeStep { for worker in workers { worker.step = makeStep(worker, run.model(of: worker.rank)) } }
+        guard let algorithm, batchSize > 1, count > 1 else { return }
+        for worker in workers {
+            worker.batchStep = try run.problem.makeBatchStep(
+                BatchSetup(
+                    worker: worker, model: run.model(of: worker.rank), spreadsPenalty: algorithm.spreadsPenalty,
+                    isAtomic: algorithm.isAtomic))
+        }
     }
 
     /// Assigns each worker's rows to that worker's memory node.
@@ -127,6 +134,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         let rows = run.problem.capabilities.linearRows
         for worker in workers {
             worker.probe = nil
+            worker.batchStep = nil
             worker.meter = try CurvatureMeter(rows)
         }
         defer { activities?.logMerges(of: workers) }

@@ -77,6 +77,8 @@ protocol InPlaceAlgorithm: SharedAlgorithm {
     /// Whether the step on each row includes a share of the penalty. Otherwise `run` applies the whole penalty.
     /// Default: true.
     var spreadsPenalty: Bool { get }
+    /// Whether each coordinate is changed with one atomic operation. Default: false.
+    var isAtomic: Bool { get }
     /// Trains on some blocks of the worker's order, on the worker's thread.
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, with step: some RowStep)
     /// Calls the method above with the concrete type of `step`. The default implementation suits most algorithms.
@@ -85,6 +87,7 @@ protocol InPlaceAlgorithm: SharedAlgorithm {
 
 extension InPlaceAlgorithm {
     var spreadsPenalty: Bool { true }
+    var isAtomic: Bool { false }
 
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try RowStepTrainer(self, run) }
 

@@ -46,6 +46,8 @@ internal import SwitchModel
     var slowdown: Slowdown?
     /// This worker's SGD step on the model or on its copy. `RowStepTrainer` sets it.
     var step: ProblemStep!
+    /// The step on a whole minibatch; nil if the worker applies `step` to each of its rows.
+    var batchStep: (any BatchStep)?
     /// While the worker counts its writes: the ones that `SharedRowStep.addCountedWrites` needs. Otherwise nil.
     private(set) var ones: UnsafePointer<Float>?
     /// The number of writes to single coordinates that the worker has counted.

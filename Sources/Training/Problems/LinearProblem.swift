@@ -176,6 +176,18 @@ extension LinearProblem: InPlaceProblem {
         }
     }
 
+    func makeBatchStep(_ setup: BatchSetup) throws(InputError) -> (any BatchStep)? {
+        let shape = TableShape(
+            rows: train, width: 1, denseCount: objective.intercept ? 1 : 0, penalty: try rowPenalty())
+        guard shape.isWorthGathering(for: setup.worker) else { return nil }
+        return try unsafe GatheredBatch(shape, setup) { model in
+            let step = unsafe LinearStep(
+                objective: objective, features: model.features, rows: model.rows, model: model.parameters,
+                penaltyWeights: model.penaltyWeights, dither: setup.worker.dither.pointer)
+            return unsafe MinibatchLoops(step, of: setup.worker)
+        }
+    }
+
     /// Creates a step on `parameters`. It is valid while the parameters, the problem and the penalty exist. `dither` is
     /// the worker's random state for rounding the penalty.
     func step(

@@ -139,6 +139,19 @@ extension SoftmaxProblem: InPlaceProblem {
                 ).prefetching(for: worker))
         }
     }
+
+    func makeBatchStep(_ setup: BatchSetup) throws(InputError) -> (any BatchStep)? {
+        let classes = objective.classes
+        let shape = TableShape(
+            rows: train, width: classes, denseCount: objective.intercept ? classes : 0, penalty: penalty)
+        guard shape.isWorthGathering(for: setup.worker) else { return nil }
+        return try unsafe GatheredBatch(shape, setup) { model in
+            let step = unsafe SoftmaxStep(
+                model.rows, features: model.features, objective, on: model.parameters, isShared: false,
+                penalty: model.penaltyWeights, dither: setup.worker.dither.pointer)
+            return MinibatchLoops(step, of: setup.worker)
+        }
+    }
 }
 
 /// An upper bound, (1 - 1/K) / K, on the mean of p (1 - p) over K classes. That term is the curvature of the loss along

@@ -35,6 +35,20 @@ import Testing
         if sums { #expect(record.staleness.all.count == 3_000) }
     }
 
+    /// Two workers sum only the dense part of these rows, and five gather the table, too.
+    @Test(arguments: [2, 5]) func `workers with minibatches learn as well as one`(workers: Int) throws {
+        let problem = try sparseNetwork(rows: 1_000, features: 500, hidden: [16], l2: 0.001)
+        var options = TrainingOptions(try Algorithm(parsing: "hogwild:layout=shared"))
+        options.batchSize = 4
+        options.epochs = 3
+        options.stepSize = StepSize(0.08)
+        options.stepRule.denseShare = 0.25
+        let alone = try trainingRun(problem, workers: 1, options).run().record.points
+        let together = try trainingRun(problem, workers: workers, options).run().record.points
+        let (start, loss) = (alone[0].loss, alone.last!.loss)
+        #expect(loss < 0.8 * start && abs(together.last!.loss - loss) < 0.15 * (start - loss))
+    }
+
     @Test func `workers merge their sums more often at a larger step size`() throws {
         let problem = try sparseNetwork(
             rows: 4_000, features: 500, classes: 2, hidden: [8], activation: .relu)

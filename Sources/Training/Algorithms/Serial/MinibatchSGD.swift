@@ -69,27 +69,3 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, AdjustsAutomatic
 extension MinibatchSGD: StepsSparsely {
     var listedRows: (any ListsGradients)? { plan.workers == 1 && plan.hasLargeModel ? plan.listedRows() : nil }
 }
-
-/// Reads the model for the next B rows, and stores their derivatives. The last minibatch of an epoch may have fewer
-/// rows. Returns the number of rows, or 0 if the minibatch is not complete yet.
-@inline(__always) func readBatch(_ worker: SharedWorker, _ step: some RowStep, _ cursor: inout RowCursor) -> Int {
-    let rows = unsafe worker.batchRows.pointer
-    let size = worker.batchSize
-    var count = worker.pendingRows
-    while count < size, let row = cursor.next(step) {
-        let derivatives = unsafe worker.derivatives(count, step)
-        if unsafe !step.read(row, into: derivatives) { worker.sawNonFinite = true }
-        unsafe rows[count] = row
-        count &+= 1
-    }
-    let isComplete = count == size || worker.isAtEpochEnd
-    worker.pendingRows = isComplete ? 0 : count
-    return isComplete ? count : 0
-}
-
-/// Applies x -= (stepSize / B) * the sum of the batch's gradients, row by row.
-@inline(__always) func applyBatch(_ worker: SharedWorker, _ step: some RowStep, count: Int, stepSize: Float) {
-    let rows = unsafe worker.batchRows.pointer
-    let rowStepSize = stepSize / worker.fullBatch
-    for i in 0..<count { unsafe step.apply(rows[i], worker.derivatives(i, step), stepSize: rowStepSize) }
-}

@@ -38,8 +38,8 @@ extension SparseNetworkProblem: InPlaceProblem {
     private let rows: CSRRows
     private let model: ParameterPointer
     private let part: DensePart
-    /// The parameters of the dense part.
-    private let dense: ParameterPointer
+    /// The parameters of the dense part: those after the table, or a worker's copy of them.
+    var dense: ParameterPointer
     private let features: Int
     private let denseShare: Float
     private var isShared = false
@@ -73,6 +73,13 @@ extension SparseNetworkProblem: InPlaceProblem {
         unsafe penalty = Penalty(weights: weights, dither: worker.dither.pointer, worker: .passUnretained(worker))
     }
 
+    /// The step of `worker` on its gathered parameters.
+    init(_ problem: SparseNetworkProblem, of worker: SharedWorker, on model: GatheredModel) {
+        unsafe self.init(problem, rows: model.rows, features: model.features, on: model.parameters)
+        guard let weights = unsafe model.penaltyWeights else { return }
+        unsafe penalty = Penalty(weights: weights, dither: worker.dither.pointer, worker: .passUnretained(worker))
+    }
+
     @inline(__always) private func nonzeros(_ row: Int) -> SparseRow {
         let start = unsafe rows.rowOffsets[row]
         return unsafe SparseRow(
@@ -99,20 +106,30 @@ extension SparseNetworkProblem: InPlaceProblem {
     }
 
     func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
-        var own = unsafe nonzeros(row)
+        unsafe applyToDensePart(derivatives, stepSize: stepSize)
+        unsafe applyToTable(row, derivatives, stepSize: stepSize)
+    }
+
+    @inline(__always) func applyToDensePart(_ derivatives: UnsafePointer<Float>, stepSize: Float) {
         if let sums = unsafe sums {
-            unsafe own = sums.addFrequent(of: own, derivatives + part.tableDerivatives, stepSize: stepSize)
+            // The merge applies the penalty.
             unsafe part.addSteps(derivatives, scale: -stepSize * denseShare, to: sums.ofDensePart, isShared: false)
         } else {
             unsafe part.addSteps(derivatives, scale: -stepSize * denseShare, to: dense, isShared: isShared)
+            if let share = dueShrinkage(stepSize) { shrinkDensePart(by: share) }
+        }
+    }
+
+    @inline(__always) func applyToTable(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
+        var own = unsafe nonzeros(row)
+        if let sums = unsafe sums {
+            unsafe own = sums.addFrequent(of: own, derivatives + part.tableDerivatives, stepSize: stepSize)
         }
         guard let penalty = unsafe penalty else { return unsafe add(derivatives, scale: -stepSize, toTable: own) }
         unsafe addDecayingClassSteps(
             derivatives + part.tableDerivatives, scale: -stepSize, to: model, isShared: isShared, own.indices,
             own.values, own.count, classes: part.width, decay: stepSize * l2, weights: penalty.weights,
             dither: penalty.dither)
-        // With sums, the merge applies the penalty of the dense part.
-        if unsafe sums == nil, let share = dueShrinkage(stepSize) { shrinkDensePart(by: share) }
     }
 
     @inline(__always) private func add(_ trace: UnsafePointer<Float>, scale: Float, toTable row: SparseRow) {
@@ -130,6 +147,17 @@ extension SparseNetworkProblem: InPlaceProblem {
     }
 
     func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
+        unsafe applyToTableAtomically(row, derivatives, stepSize: stepSize)
+        unsafe part.forEachGradient(of: derivatives) {
+            unsafe addProductAtomically(-stepSize * denseShare, $1, to: dense + $0)
+        }
+        guard let share = dueShrinkage(stepSize) else { return }
+        unsafe part.forEachWeightRange {
+            for j in $0 { unsafe changeAtomically(dense + j) { $0.addingProduct(-share, $0) } }
+        }
+    }
+
+    func applyToTableAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
         let own = unsafe nonzeros(row)
         let ofTable = unsafe derivatives + part.tableDerivatives
         for i in unsafe 0..<own.count {
@@ -146,20 +174,17 @@ extension SparseNetworkProblem: InPlaceProblem {
                 }
             }
         }
-        unsafe part.forEachGradient(of: derivatives) {
-            unsafe addProductAtomically(-stepSize * denseShare, $1, to: dense + $0)
-        }
-        guard let share = dueShrinkage(stepSize) else { return }
-        unsafe part.forEachWeightRange {
-            for j in $0 { unsafe changeAtomically(dense + j) { $0.addingProduct(-share, $0) } }
-        }
     }
 
     func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
-        let own = unsafe nonzeros(row)
         unsafe part.addSteps(ones, scale: countedWrite, to: dense, isShared: isShared)
+        return unsafe addCountedWritesToTable(row, ones: ones) &+ part.parameterCount
+    }
+
+    func addCountedWritesToTable(_ row: Int, ones: UnsafePointer<Float>) -> Int {
+        let own = unsafe nonzeros(row)
         unsafe add(ones, scale: countedWrite, toTable: SparseRow(indices: own.indices, values: ones, count: own.count))
-        return unsafe own.count &* part.width &+ part.parameterCount
+        return unsafe own.count &* part.width
     }
 
     func mark(_ row: Int, in marks: LineMarks) { preconditionFailure("a network has no replicas") }

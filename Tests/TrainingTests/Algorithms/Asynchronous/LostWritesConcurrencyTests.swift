@@ -31,8 +31,10 @@ import Testing
         _ = try run.train()
         for rows in [4_000.0, 2_000] {
             let count = try #require(try engine.countWrites(rows: rows, deadline: nil))
-            #expect(count.written == UInt64(rows))
-            #expect((0..<rows).contains(count.lost) && count.lost == count.lost.rounded())
+            // A minibatch writes the weight once.
+            let minibatches = workers * ((2_000 / workers + batch - 1) / batch)
+            #expect(count.written == UInt64(Int(rows) / 2_000 * minibatches))
+            #expect((0..<Double(count.written)).contains(count.lost) && count.lost == count.lost.rounded())
             #expect((0...Double(workers - 1)).contains(count.overlap))
         }
     }

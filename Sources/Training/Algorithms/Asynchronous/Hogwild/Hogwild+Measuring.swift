@@ -72,10 +72,11 @@ func runMeasuringStaleness(
                 hasRows = false
                 break
             }
-            // With minibatches, computing the last row's derivative counts as part of the read.
-            interruptionBits = interruption?.bits
+            // Without a `BatchStep`, computing the last row's derivative counts as part of the read.
             readEnd = clock.now()
-            write = readEnd
+            computeBatch(worker, stepSize: gamma)
+            interruptionBits = interruption?.bits
+            write = clock.now()
             applyBatch(worker, step, count: count, stepSize: gamma)
         }
         interruption?.set()
@@ -109,8 +110,10 @@ func runMeasuringStaleness(
     while runUpdates(worker, step, &cursor, stepSize, atMost: untilSample) {
         let count = readBatch(worker, step, &cursor)
         if count == 0 { return }
+        let gamma = stepSize.value(worker.updates &* UInt64(worker.workers))
+        computeBatch(worker, stepSize: gamma)
         for i in 0..<count { _ = unsafe step.read(rows[i], into: atWrite + i * step.outputCount) }
-        applyBatch(worker, step, count: count, stepSize: stepSize.value(worker.updates &* UInt64(worker.workers)))
+        applyBatch(worker, step, count: count, stepSize: gamma)
         worker.updates &+= 1
         compareDerivatives(of: worker, count: count, probe)
     }

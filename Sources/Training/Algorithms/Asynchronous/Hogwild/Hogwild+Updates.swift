@@ -46,6 +46,7 @@ internal import Platform
         } else {
             let count = readBatch(worker, step, &cursor)
             if count == 0 { return false }
+            computeBatch(worker, stepSize: gamma)
             if let interruption { interruptionBits &= interruption.bits }
             applyBatch(worker, step, count: count, stepSize: gamma)
             if let marks = unsafe marks {
