@@ -9,9 +9,27 @@ import Synchronization
     /// With this many round trips in a batch, reading the clock adds about 1 percent.
     private static let roundTrips: UInt64 = 48
 
-    /// One cache line for each batch of round trips, because the time also depends on which L3 slice holds the address.
+    /// The cache lines of one pair, in pages of their own. There is one line for each batch of round trips, because the
+    /// time also depends on which L3 slice holds the address.
     private final class Lines: Sendable {
-        let counters = InlineArray<9, PaddedCounter> { _ in PaddedCounter() }
+        static let count = 9
+        private let pages: PageBuffer<UInt8>
+
+        init() throws(InputError) { pages = try PageBuffer(count: Self.count * MemoryLayout<PaddedCounter>.stride) }
+
+        /// Writes the pages for the first time, which puts them on the calling thread's memory node. A line whose home
+        /// is a third node takes a detour, so one of the pair must call this.
+        func touch() {
+            let counters = unsafe UnsafeMutableRawPointer(pages.pointer)
+                .bindMemory(to: PaddedCounter.self, capacity: Self.count)
+            for index in 0..<Self.count { unsafe (counters + index).initialize(to: PaddedCounter()) }
+        }
+
+        /// Plays one worker's side on each line, and returns the mean time of a turn for each.
+        func times(firstTurn: UInt64) -> [Double] {
+            let counters = unsafe UnsafeMutableRawPointer(pages.pointer).assumingMemoryBound(to: PaddedCounter.self)
+            return (0..<Self.count).map { unsafe pass(counters[$0], firstTurn: firstTurn) }
+        }
     }
 
     /// The seconds to transfer a cache line between each pair of workers. The workers of `placement` must be pinned to
@@ -32,7 +50,7 @@ import Synchronization
             if done > 0, used > mostSeconds / 4, used / Double(done) * Double(rounds.count) > mostSeconds {
                 throw InputError(at: .maxSeconds, "is too short for the latencies of \(team.count) CPUs")
             }
-            for (rank, time) in measure(partners, on: team) {
+            for (rank, time) in try measure(partners, on: team) {
                 seconds[rank][partners[rank]] = time
                 seconds[partners[rank]][rank] = time
             }
@@ -42,11 +60,16 @@ import Synchronization
 
     /// The time between the first and the last worker of `placement`; nil unless they are pinned to different CPUs.
     public static func seconds(across placement: Placement) throws(InputError) -> Double? {
+        guard let pair = try pair(across: placement) else { return nil }
+        return try seconds(among: pair)[0][1]
+    }
+
+    /// The first and the last worker of `placement`; nil unless they are pinned to different CPUs.
+    static func pair(across placement: Placement) throws(InputError) -> Placement? {
         guard let first = placement.workers[0].cpu, let last = placement.workers.last?.cpu, first != last else {
             return nil
         }
-        let pair = try Placement(.explicit([first, last]), on: Topology.ofThisMachine())
-        return measure([1, 0], on: try WorkerTeam(placement: pair))[0]
+        return try Placement(.explicit([first, last]), on: Topology.ofThisMachine())
     }
 
     /// For each round, the partner of each of `count` ranks. Any two ranks meet once. A rank that is its own partner
@@ -66,14 +89,14 @@ import Synchronization
     }
 
     /// The median one-way time of each pair, keyed by the pair's lower rank.
-    private static func measure(_ partners: [Int], on team: WorkerTeam) -> [Int: Double] {
-        let lines = partners.map { _ in Lines() }
+    private static func measure(_ partners: [Int], on team: WorkerTeam) throws(InputError) -> [Int: Double] {
+        let lines = try partners.indices.map { rank throws(InputError) in rank < partners[rank] ? try Lines() : nil }
+        team.run { rank in lines[rank]?.touch() }
         let found = Locked<[Int: Double]>([:])
         team.run { rank in
             let partner = partners[rank]
-            if partner == rank { return }
-            let shared = lines[min(rank, partner)]
-            let times = shared.counters.indices.map { pass(shared.counters[$0], firstTurn: rank < partner ? 0 : 1) }
+            guard partner != rank, let shared = lines[min(rank, partner)] else { return }
+            let times = shared.times(firstTurn: rank < partner ? 0 : 1)
             if rank < partner { found.withLock { $0[rank] = times.median } }
         }
         return found.withLock { $0 }
