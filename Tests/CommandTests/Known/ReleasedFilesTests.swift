@@ -74,6 +74,7 @@ struct ReleasedFilesTests {
         ("b661f5ea/staleness.json.gz", "hogwild"), ("b661f5ea/codecs.json", "sign"),
         ("f5ca972f/staleness.json.gz", "asgd"), ("f92fd0c8/staleness.json.gz", "hogwild"),
         ("f92fd0c8/exchanges.json.gz", "fp8"), ("1caac2f8/staleness.json.gz", "asgd"),
+        ("12dbf1ba/staleness.json.gz", "asgd"),
     ])
     func `an old record becomes a page`(record: String, algorithm: String) throws {
         let workspace = try workspace(with: record)
@@ -147,14 +148,20 @@ struct ReleasedFilesTests {
     }
 
     @Test(arguments: [
-        ("f5ca972f", "\(virtualStudy) --order shuffled --epochs 1 --step-size 0.05,0.1", 4),
-        ("f92fd0c8", "--workers 1,2", 4), ("1caac2f8", virtualStudy, 2),
+        ("f5ca972f", "binary.libsvm \(virtualStudy) --order shuffled --epochs 1 --step-size 0.05,0.1", 4),
+        ("f92fd0c8", "binary.libsvm --workers 1,2", 4), ("1caac2f8", "binary.libsvm \(virtualStudy)", 2),
+        // A new study would hold out rows, and take minibatches.
+        (
+            "12dbf1ba",
+            "--hidden 4 --algorithm asgd --workers 1,2 --steps 400 --pairs 2 --clock virtual --compute 1ms --latency 0 --bandwidth 100000Gbps",
+            2
+        ),
     ])
     func `an old study resumes with all its runs`(release: String, options: String, runs: Int) throws {
         let workspace = try workspace(with: release + "/staleness.json.gz", "data/binary.libsvm")
         try #require(try workspace.shell("gzip -d staleness.json.gz").code == 0)
         let old: Sweep = try decode(workspace.text("staleness.json"))
-        let outcome = try workspace.relaxed("staleness binary.libsvm \(options) --json staleness.json --resume")
+        let outcome = try workspace.relaxed("staleness \(options) --json staleness.json --resume")
         try #require(outcome.code == 0, "\(outcome.errors)")
         #expect(outcome.errors.contains("resuming: the record has \(runs) of \(runs) runs"), "\(outcome.errors)")
         let new: Sweep = try decode(workspace.text("staleness.json"))
