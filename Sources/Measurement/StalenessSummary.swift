@@ -158,6 +158,8 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     /// request, and not stored in records.
     @_spi(Bench) public var estimatedParts: StalenessParts?
     public var perWorker: [Distribution]
+    /// The number that another program's log gives each of `perWorker`; nil if these are 0, 1, 2 and so on.
+    package var workerIDs: [Int]?
     /// The number of updates that other workers made during one read of the model. If the model is split over several
     /// servers, it is the difference between the newest and the oldest version that one read found.
     public var readSpan: Distribution?
@@ -246,6 +248,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         case lostUpdateRate, lostUpdateSamples, measurementCost, fit
         case delayedByCount, perServer, reads, tornReads, concurrencyMean, concurrencyMax, meanSecondsUnderWay, overTime
         case lockWaits, perNeighbour, parts, counts, waitingForLock, perCache, perNode, takesTurns, whileAllWork
+        case workerIDs
     }
 
     public init(from decoder: any Decoder) throws {
@@ -256,6 +259,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         all = try Distribution(from: decoder)
         fit = try container.decodeIfPresent(Fit.self, forKey: .fit)
         perWorker = try container.decode([Distribution].self, forKey: .perWorker)
+        workerIDs = try container.decodeIfPresent([Int].self, forKey: .workerIDs)
         readSpan = try container.decodeIfPresent(Distribution.self, forKey: .readSpan)
         delayedBy = try container.decodeIfPresent([[UInt64]].self, forKey: .delayedBy)
         shareReadToWrite = try container.decodeIfPresent(Double.self, forKey: .shareReadToWrite)
@@ -290,6 +294,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         try container.encode(counts, forKey: .counts)
         try container.encodeIfPresent(fit, forKey: .fit)
         try container.encode(perWorker, forKey: .perWorker)
+        try container.encodeIfPresent(workerIDs, forKey: .workerIDs)
         try container.encodeIfPresent(readSpan, forKey: .readSpan)
         try container.encodeIfPresent(delayedBy, forKey: .delayedBy)
         try container.encodeIfPresent(shareReadToWrite, forKey: .shareReadToWrite)

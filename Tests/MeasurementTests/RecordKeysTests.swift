@@ -81,10 +81,11 @@ import Testing
         let found = Tree(reflecting: try JSONDecoder().decode(RunRecord.self, from: json), unset: &unset)
         #expect(found == (try JSONDecoder().decode(Tree.self, from: json)))
         // A new property needs a value in the fixture. Only ratings have `rmse`, and a distribution has a rank or a server.
-        // Only partitions by a column have `values`. The last five would change what the known run shows.
+        // Only partitions by a column have `values`, and only logs have `workerIDs`. The last five would change what the known run shows.
         #expect(
             unset == [
-                "estimatedParts", "rmse", "rank", "server", "values", "probes", "pricedBytesSent", "bound", "ownLoss",
+                "estimatedParts", "rmse", "rank", "server", "values", "workerIDs", "probes", "pricedBytesSent", "bound",
+                "ownLoss",
                 "inRowsPerSecond",
             ])
     }

@@ -80,7 +80,7 @@ extension StalenessSummary {
         let workers = columns.byWorker.count
         try Self.check(workers: workers, name: name)
         let ids = columns.byWorker.keys.sorted()
-        self.init(workers: workers) { rank in
+        self.init(workers: ids) { rank in
             let counts = columns.counts[ids[rank]]
             return (columns.byWorker[ids[rank]] ?? []).enumerated().map { ($1, counts?[$0] ?? 1) }
         }
@@ -111,7 +111,7 @@ extension StalenessSummary {
         for i in updates.indices { updates[i].worker = ranks[updates[i].worker]! }
         var taus = [[UInt64]](repeating: [], count: workers)
         for update in updates { taus[update.worker].append(update.tau) }
-        self.init(workers: workers) { rank in
+        self.init(workers: ids) { rank in
             defer { taus[rank] = [] }
             return taus[rank].map { ($0, 1) }
         }

@@ -6,17 +6,21 @@ extension StalenessSummary {
     /// A number of updates with the same staleness.
     package typealias Delay = (tau: UInt64, count: UInt64)
 
-    /// Summarises the delays that `ofWorker` lists for each worker.
-    init(workers: Int, ofWorker: (Int) -> [Delay]) {
+    /// Summarises the delays that `ofWorker` lists for each worker. `ids` has the workers' numbers in their log.
+    init(workers ids: [Int], ofWorker: (_ rank: Int) -> [Delay]) {
         let all = StalenessRecorder()
-        let perWorker = (0..<workers).map { rank in
+        let perWorker = ids.indices.map { rank in
             let delays = ofWorker(rank)
             for delay in delays { all.record(delay.tau, count: delay.count) }
             return Distribution(delays, rank: rank)
         }
         self.init(method: .exact, every: 1, recorders: [all])
         self.perWorker = perWorker
+        workerIDs = ids.elementsEqual(ids.indices) ? nil : ids
     }
+
+    /// The number by which the user knows the worker at this place of `perWorker`.
+    package func id(ofWorker rank: Int) -> Int { workerIDs?.dropFirst(rank).first ?? rank }
 }
 
 extension StalenessSummary.Distribution {

@@ -58,7 +58,7 @@ extension TrainingTables {
         }
         let workers = staleness.perWorker.count > 1 ? staleness.perWorker.prefix(16) : []
         let lines: [Line] =
-            workers.enumerated().map { ("worker \($0)", $1) }
+            workers.enumerated().map { ("worker \(staleness.id(ofWorker: $0))", $1) }
             + (staleness.perServer ?? []).prefix(16).map { ("server \($0.server ?? 0)", $0) }
             + [("all workers", staleness.all)] + (staleness.readSpan.map { [("read span", $0)] } ?? [])
         return RowTable<Line>([
