@@ -136,6 +136,9 @@ public final class ToolSection: OptionSection {
                 .staleness:
                     "The time to plan for. Default epochs, searches and pairs are reduced to fit. Default: 1min per point of a sweep."
             ]), in: 1e-3...1e6)
+    public let quick = flag(
+        "quick", "Measure only tau and the speeds, in a few seconds: with short runs, and without tuning.",
+        [.staleness], OptionTraits(soughtAs: ["fast", "preview", "short"]))
     public let pairs = count(
         "pairs", in: 0...1_000,
         "Measure the price of N workers with this many repeats of each run. 0 also turns off the search for the rows needed. Default: 3 to 16.",

@@ -43,6 +43,10 @@ package struct ExperimentPlan {
             requests[index].data.defaults = version
             requests[index].scaleDataOfStudy()
         }
+        // All variants must be judged by the same rows.
+        if requests.allSatisfy(\.prefersHeldOutFlights) {
+            for index in requests.indices { requests[index].holdOutFlights() }
+        }
         self.machine = machine
         team = try WorkerTeam(placement: Self.readerPlacement(of: first, on: machine))
         variants = try VariantData.all(of: requests, on: machine, team: team)
@@ -66,6 +70,15 @@ package struct ExperimentPlan {
         experiment.mostAtOnce =
             runs[0][0].callsHost ? 1 : request.jobs ?? request.placement.defaultWorkerCount(on: machine)
         return experiment
+    }
+
+    /// The plan of a quick study of the first variant, on the rows that this plan has read.
+    func quickStudy() throws -> ExperimentPlan {
+        var quick = self
+        quick.variants = [variants[0].forPreview]
+        try quick.plan(for: variants[0].basis)
+        quick.study = try quick.planStudy(resuming: [])
+        return quick
     }
 
     /// Places the threads that read the data. If the user gave N for a single training variant, its workers do the

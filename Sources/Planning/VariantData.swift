@@ -212,11 +212,20 @@ package struct VariantData {
         }
     }
 
-    /// The batch size that replaces a default of 1 in a study of a dense network. Single rows take ten times as long.
+    /// The batch size that replaces a default of 1 in a study of a neural network. Single rows take up to ten times as
+    /// long, and each would write all dense layers of a shared model.
     private var batchSizeOfStudy: Int? {
-        let isDenseNetwork = kind == .dense && rows.networkRecord?.hidden.isEmpty == false
-        let isNew = request.algorithms.purpose == .staleness && !request.data.defaults.isAtMost(.v07)
-        return isDenseNetwork && isNew && request.batchSize == nil && request.stepSizeChoice == nil ? 32 : nil
+        let isNetwork = rows.networkRecord?.hidden.isEmpty == false || rows.problem is SparseNetworkProblem
+        let tookSingleRows = request.data.defaults.isAtMost(kind == .dense ? .v07 : .v08)
+        let isOpen = request.batchSize == nil && request.stepSizeChoice == nil
+        return isNetwork && isOpen && request.algorithms.purpose == .staleness && !tookSingleRows ? 32 : nil
+    }
+
+    /// The same rows and settings for the preview of a study.
+    var forPreview: VariantData {
+        var other = self
+        other.request = request.preview
+        return other
     }
 
     /// The same rows and settings with another algorithm. Throws if that cannot use the settings.

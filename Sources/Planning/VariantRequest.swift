@@ -31,7 +31,7 @@ package struct VariantRequest {
     package let purpose: RunPurpose
     package var data: DataPlan
     package var algorithms: AlgorithmChoice
-    package let seeds: [UInt64]
+    package internal(set) var seeds: [UInt64]
     /// The options that all algorithms share. The properties below override the step size, batch size, epochs, order
     /// and clock.
     package var commonOptions = TrainingOptions()
@@ -44,11 +44,13 @@ package struct VariantRequest {
     /// For a staleness study: the seconds to plan for, and the number of pairs of a run and its twin.
     package var budget: Double?
     package var pairs: Int?
+    /// Whether a staleness study measures only tau and the speeds.
+    package var isQuick = false
     /// The clock of the budget, and the memory that the process can still use. Tests supply their own.
     package var now: BudgetClock = realClock
     package var freeBytes: () -> Int? = { availableMemoryBytes() }
-    /// False if a study neither shows nor saves the gradient error and the control runs.
-    package var needsControls = true
+    /// False if a study neither shows nor saves its details, such as the prices and the control runs.
+    package var needsDetails = true
     /// The files of a saved model and of a recorded order.
     package var modelIn, replay: String?
 
@@ -128,6 +130,7 @@ package struct VariantRequest {
 
     /// Throws if a value is out of range. These checks are the same for all data.
     package func check() throws(InputError) {
+        try checkQuickStudy()
         for algorithm in algorithms.running(on: .sparse) { try options(of: algorithm, on: .sparse).check() }
     }
 

@@ -189,6 +189,8 @@ package final class DataReader {
         let isAsked = plan.scaling != nil && plan.scaling != .unscaled || plan.defaults.isAtMost(.v06)
         let isText = plan.scalesAsNeeded && !plan.defaults.isAtMost(.v07) && Self.resemblesText(rows)
         if rows.canBeDense && (isAsked || rows.hasSmallDenseCopy && !isText) { return true }
+        // The features of the bundled flights are 0 or 1, and need no centring.
+        if plan.path == nil { return false }
         let remedy = rows.canBeDense ? "; \(Setting.standardise) by-kind makes them dense" : ""
         add(["the rows stay sparse, so the neural network's inputs are not centred" + remedy], on: baseName(rows.name))
         return false

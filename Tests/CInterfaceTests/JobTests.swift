@@ -92,7 +92,7 @@ import Training
         client.answer(first)
         #expect(client.finish() == 0)
         #expect(try (client.record(1)["settings"] as? [String: Any])?["workers"] as? Int == 3)
-        #expect(try client.text(RELAXED_OUTPUT).contains("asgd, batch size 1"))
+        #expect(try client.text(RELAXED_OUTPUT).contains("Staleness tau"))
     }
 
     @Test func `the default step size is the problem's, or a guess with a note`() throws {

@@ -30,7 +30,7 @@ import Testing
         ("train data --algorithm gradient-aggregation,asgd --workers 2 --epochs 1 --tune step-size --seeds 2", 40),
         (
             "staleness data --workers 1-4 --seeds 2 --clock virtual --compute 1ms --algorithm asgd,gradient-aggregation",
-            31
+            40
         ),
         ("theory data --compute 1ms", 40), ("topology", 40), ("topology ring --workers 300", 40),
         ("topology one-peer-exponential --workers 16", 40), ("topology ring", 40),

@@ -35,7 +35,7 @@ def on_price(text: str) -> Claim:
 
 
 def is_called_sooner(text: str) -> bool:
-    return bool(re.search(r"workers of \S+ reach the target (first|\d)", text))
+    return bool(re.search(r"workers of [^.]+ reach the target (first|\d)", text))
 
 
 def on_cost(text: str) -> Claim:

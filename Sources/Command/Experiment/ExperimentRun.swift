@@ -15,7 +15,7 @@ final class ExperimentRun {
     let experiment: Experiment
     private let series: [ExperimentPlan.Series]
     /// The notes that were printed.
-    private(set) var notes: Set<Note> = []
+    private var notes: Set<Note> = []
     private let stop: StopRequest
     private let grid: OptionGrid
     private let output: OutputPlan
@@ -41,6 +41,11 @@ final class ExperimentRun {
         guard Processes.isFollower else { return plan }
         try plan.follow(stop: console.stopRequest())
         return nil
+    }
+
+    /// Whether a terminal shows the progress of the runs. A host program shows its own.
+    static func showsProgress(_ output: OutputPlan) -> Bool {
+        ProgressLine(isQuiet: output.isQuiet || console.host != nil).isShown
     }
 
     /// Throws if there are too many runs, or if the record cannot be resumed. All series have equally many seeds.
@@ -75,7 +80,7 @@ final class ExperimentRun {
         if kept > 0 && host == nil {
             output.note("resuming: the record has \(kept) of \(Quantity.plural(runs.count, "run"))")
         }
-        line = ProgressLine(isQuiet: output.isQuiet || host != nil)
+        line = ProgressLine(isQuiet: !Self.showsProgress(output))
         self.experiment = experiment
         self.series = series
         self.grid = grid
@@ -96,11 +101,13 @@ final class ExperimentRun {
     var records: [RunRecord] { experiment.records.compactMap(\.self) }
 
     /// Executes the runs that have no record yet. `show` gets all records in the order of the runs, each as early as
-    /// possible.
+    /// possible. `preview` stands above the progress line meanwhile.
     func run(
-        evaluated: ((TrainingPoint) -> Void)? = nil, trained: @escaping (TrainedModel) -> [any Error] = { _ in [] },
+        preview: String? = nil, evaluated: ((TrainingPoint) -> Void)? = nil,
+        trained: @escaping (TrainedModel) -> [any Error] = { _ in [] },
         show: @escaping (RunRecord) -> Void
     ) throws {
+        if let preview { line.setPreview(preview) }
         var shown = 0
         func loaded(_ index: Int) -> VariantData { series[index / series[0].runs.count].loaded }
         func showNext(skipsMissing: Bool) {

@@ -31,8 +31,9 @@ extension VariantRequest {
         budget = given.budget
         now = console.budgetClock
         pairs = given.pairs
+        isQuick = given.quick != nil
         jobs = given.jobs
-        needsControls = output.isDetailed || given.json != nil || console.host != nil
+        needsDetails = output.isDetailed || given.json != nil || console.host != nil
         order = given.order.flatMap(RowOrder.init)
         hasGivenOptimizer = given.optimizer != nil || given.momentum != nil
         modelIn = given.modelIn

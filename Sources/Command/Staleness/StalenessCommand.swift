@@ -34,12 +34,13 @@ struct StalenessCommand: VerbCommand {
         guard let plan = try ExperimentRun.plan(requests, output) else { return }
         var runs: [PreparedRun] = []
         let stop = console.stopRequest()
+        let preview = ExperimentRun.showsProgress(output) ? plan.preview(stop: stop) : nil
         let making = try ExperimentRun(grid, plan, output, environment: environment) {
             StalenessResult($0, of: runs, wasStopped: stop.isRequested).file
         }
         runs = making.experiment.runs
-        let display = StalenessDisplay(output, namedCounts: requests[0].workers ?? [])
-        try making.run(show: display.show)
+        let display = StalenessDisplay(output)
+        try making.run(preview: preview.map { "A preview from short runs:\n\n" + $0 }) { _ in }
 
         let result = StalenessResult(making.experiment, wasStopped: stop.isRequested)
         try making.handOver(result.records)
@@ -49,7 +50,7 @@ struct StalenessCommand: VerbCommand {
             making.attempt { try StalenessFile.write(RunRecords(byWorkers: result.records), to: path) }
         }
         // End the display last, because it ends the process if the reader of standard output has closed the pipe.
-        display.end(result.records, notes: making.notes.count)
+        display.end(result.records)
         try making.end()
     }
 
@@ -68,8 +69,7 @@ struct StalenessCommand: VerbCommand {
         var record = RunRecord(log: log, staleness)
         record.notes = notes.map { Note($0) }
         if output.showsTables {
-            var table = StalenessTable(first: nil, workers: [record.settings.workers])
-            output.show(table.header + table.line(workers: record.settings.workers, [staleness]))
+            output.show(StudyReport.text(ofLog: record))
             if output.isDetailed { output.show("\n" + TrainingTables.staleness(of: record)) }
         }
         try output.writeCSV(StalenessRow.all(of: [record]))

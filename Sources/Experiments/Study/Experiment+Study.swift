@@ -56,7 +56,8 @@ extension Experiment {
         }
         let names = shortened.map(\.run.options.algorithm.name).distinct.listed("and")
         let onLength = "to fit \(budget), runs of \(names) are shortened; \(Setting.epochs) sets their length"
-        let notes = [shortened.isEmpty ? nil : onLength, overrun].compactMap { $0.map { Note($0) } }
+        let isShortAnyway = plan.entries[0].isQuick
+        let notes = [shortened.isEmpty || isShortAnyway ? nil : onLength, overrun].compactMap { $0.map { Note($0) } }
         for index in runs.indices { scheduler.runs[index].origin.notes += notes }
         return overrun
     }

@@ -44,9 +44,13 @@ final class Race {
         }
         entries = lines.indices.map { index in
             let ofOthers = lines.indices.filter { lines[$0].single == index }.map { stored[$0]?.singleSpeeds }
-            return Entry(speeds: ([stored[index]?.ownSpeeds] + ofOthers).compactMap(\.self).first ?? [])
+            return Entry(
+                speeds: ([stored[index]?.ownSpeeds] + ofOthers).compactMap(\.self).first ?? [],
+                spans: stored[index]?.lineSpans ?? [])
         }
-        for index in entrants where !lines[index].hasTrials { entries[index].omission = RaceResult.noCompleteRuns }
+        for index in entrants where !lines[index].hasTrials && !lines[index].isQuick {
+            entries[index].omission = RaceResult.noCompleteRuns
+        }
     }
 
     /// The result of a line; nil if it does not race. `reason` says why a search has not ended.

@@ -70,7 +70,7 @@ struct RunLengths {
         }
         // The target needs trials of one worker. Unless these tune a line anyway, the first line that needs them pays.
         let single = lines[line.single]
-        let paysForTarget = line.race != nil && index == lines.firstIndex { $0.single == line.single }
+        let paysForTarget = line.race != nil && !line.isQuick && index == lines.firstIndex { $0.single == line.single }
         if paysForTarget && line.lengths.count > 1 && !untuned.contains(index)
             && (single.runCount == 0 || !single.isTuned)
         {

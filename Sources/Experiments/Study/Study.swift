@@ -36,6 +36,7 @@ final class Study {
 
     /// Makes what is missing, the most important first. It ends when the plan is done or the budget is spent.
     func make() throws {
+        if lines[0].isQuick { return try makeQuickly() }
         var lacking: [String] = []
         defer { save(reason: trials.isStopped ? "the study was interrupted" : RaceResult.noTime, lacking) }
 
@@ -60,6 +61,17 @@ final class Study {
         try makePairs(upTo: .max, areGiven: true)
     }
 
+    /// Makes the runs without tuning, and times the lines in turns.
+    private func makeQuickly() throws {
+        defer { save(reason: RaceResult.onlySpeeds, []) }
+        try trials.makeRuns(tunings: [:])
+        chargeRuns()
+        try ledger.stage(share: 1) {
+            try attempt { try race.time(rounds: LossSearch.fewestSeeds, withSlowLines: false) }
+            try attempt { try race.time(rounds: 6, withSlowLines: true) }
+        }
+    }
+
     /// Does `work`, unless the budget or a stop request ends it. Later work is still attempted, because the tables of a
     /// resumed study may hold all its trials.
     private func attempt(_ work: () throws -> Void) throws {
@@ -69,7 +81,8 @@ final class Study {
 
     private func save(reason: String, _ lacking: [String]) {
         savedAt = ledger.secondsUsed
-        let races = lines.indices.map { race.result(of: $0, reason: reason) }
+        var races = lines.indices.map { race.result(of: $0, reason: reason) }
+        for index in races.indices where lacking.contains("trials") { races[index]?.lacksTrials = true }
         trials.save(races, lines.indices.map { search[$0] }, lacking: lacking)
     }
 

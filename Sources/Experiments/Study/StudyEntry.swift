@@ -18,6 +18,8 @@ package struct StudyEntry {
     /// A model with fewer operations in a step is replayed on one thread. Its workers are no faster than that, and its
     /// trials are too short for them to overlap.
     private static let fewOperations = 2e4
+    /// The steps of each worker in a quick study on the virtual clock, whose results must not depend on real time.
+    private static let quickSteps = 256.0
 
     /// One for each seed.
     package let runs: [PreparedRun]
@@ -27,6 +29,7 @@ package struct StudyEntry {
     package var entersRace = false
     package var hasGivenStep = false
     package var hasGivenPairs = false
+    package var isQuick = false
     package var mayBeTimedFirst = false
     package var scope = StudyScope()
     /// The expected peak memory of the process during the extra runs.
@@ -58,6 +61,8 @@ package struct StudyEntry {
         line.fewestRows = own.fewestRows
         line.lengths = ([nil] + entry.shortenings).map(entry.length)
         line.storedLength = entry.stored.map { entry.length(entry.shortened == nil ? nil : $0.shortening) }
+        line.isQuick = entry.isQuick
+        if entry.isQuick && clock.kind.isVirtual { line.lengths = [entry.quickLength(of: line)] }
         line.mostSeconds = (clock.kind.isVirtual ? nil : run.options.maxSeconds) ?? .infinity
         line.automaticStep = run.needs.stepSize
         line.hasGivenStep = entry.hasGivenStep
@@ -105,6 +110,13 @@ package struct StudyEntry {
         line.constantLoss = line.target.isOnTestRows ? builtIn?.constantLoss : builtIn?.constantTrainingLoss
         line.continuesModel = run.options.startParameters != nil
         return line
+    }
+
+    /// The length that gives each worker about `quickSteps` steps. A line without runs is only timed, at any length.
+    private func quickLength(of line: StudyLine) -> StudyLine.Length {
+        let rows = Self.quickSteps * line.fewestRows
+        if role != .run { return (nil, min(rows, line.lengths[0].rows)) }
+        return line.lengths.first { $0.rows <= rows } ?? line.lengths[line.lengths.count - 1]
     }
 
     /// Lengths of 2^k epochs below the planned one. With finer steps, noise would give each line another length.

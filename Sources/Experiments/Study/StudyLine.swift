@@ -36,6 +36,8 @@ struct StudyLine {
     var pairCount = 0
     var hasGivenPairs = false
     var hasControls = false
+    /// Whether the study only measures the line's tau and speed.
+    var isQuick = false
 
     var isModelled = false
     /// Whether trials may run before a host program has seen the plan.

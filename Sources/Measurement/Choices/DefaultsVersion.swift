@@ -14,6 +14,8 @@ package struct DefaultsVersion: Sendable, BitwiseCopyable {
         case v06 = "0.6.0"
         /// A study had no rival, shortened all its lines alike, and trained a dense network on single rows.
         case v07 = "0.7.0"
+        /// A study judged the flights by their bundled test rows, and trained a sparse network on single rows.
+        case v08 = "0.8.0"
     }
 
     /// Nil for this version.

@@ -64,6 +64,7 @@ package struct ToleratedDelay: Codable, Sendable, Equatable {
 /// What the search of a study has found for one algorithm with one worker count.
 package struct RaceResult: Codable, Sendable, Equatable {
     package static let noTime = "\(Setting("budget")) left no time to search for it; raise it"
+    package static let onlySpeeds = "\(Setting("quick")) measures only tau and the speeds"
     package static let noCompleteRuns = "the step size of this algorithm cannot fall to 0"
 
     package var target: RaceTarget?
@@ -74,8 +75,12 @@ package struct RaceResult: Codable, Sendable, Equatable {
     package var toleratedDelay: ToleratedDelay?
     /// The rows per second of these workers and of the single worker, in each round in which the lines took turns.
     package var ownSpeeds, singleSpeeds: [Double]?
+    /// The time of a cache line around each of these rounds; nil unless the study has workers on several real cores.
+    package var lineSpans: [LineSpan]?
     /// Why `own` is missing.
     package var omission: String?
+    /// True if the budget has left time for fewer trials or timings than planned; otherwise nil.
+    package var lacksTrials: Bool?
 
     package init() {}
 }

@@ -3,7 +3,7 @@
 internal import Experiments
 internal import Measurement
 internal import Messaging
-package import Platform
+internal import Platform
 internal import Preparation
 internal import Reporting
 internal import Training
@@ -15,23 +15,20 @@ extension VariantData {
 
     /// The notes on what a study leaves out.
     var studyNotes: [String] {
-        let isSteered = maySteerRuns && request.pairs == nil
+        let isSteered = maySteerRuns && request.pairs == nil && !request.isQuick
         let notes = [
             isSteered
                 ? "a callback may steer the runs, so they are not repeated; with \(Setting("pairs")), repeats run without it"
                 : nil,
-            request.clock == .mpi && !request.hasGivenStep
+            request.clock == .mpi && !request.hasGivenStep && !request.isQuick
                 ? "over MPI, the step size is not tuned; tune it on the virtual clock, and give \(Setting.stepSize)"
                 : nil,
         ]
         return notes.compactMap(\.self)
     }
 
-    /// Whether the study finds the best step size of each run. A time limit leaves open over which length it would fall.
-    var findsBestSteps: Bool {
-        request.isStudyWithGoodRuns && request.algorithms.purpose == .staleness && request.clock != .mpi
-            && request.commonOptions.maxSeconds == nil && !maySteerRuns
-    }
+    /// Whether the study finds the best step size of each run.
+    var findsBestSteps: Bool { request.tunesEachLine && request.algorithms.purpose == .staleness && !maySteerRuns }
 
     /// Whether the study may make extra runs of `run` with one worker. A host program's loop may fail with one worker,
     /// so it runs alone only if the user asks for that.
@@ -43,12 +40,17 @@ extension VariantData {
     /// The extra runs that follow `run`. `counts` are the study's numbers of workers.
     func studyScope(of run: PreparedRun, counts: [Int]) -> StudyScope {
         var scope = StudyScope()
+        if request.isQuick { return scope }
         let algorithm = run.options.algorithm
         let isLargest = run.workers == counts.max() || algorithm.facts.isSerial
         scope.explainsRun =
-            isLargest && run.options.needsStaleness && run.needs.comparesGradients && request.needsControls
+            isLargest && run.options.needsStaleness && run.needs.comparesGradients && request.needsDetails
         let hasPrice = algorithm.facts.isSerial ? run.needs.hasTwin : run.workers > 1
-        guard hasPrice, mayCompare(run, counts: counts) else { return scope }
+        // On a modelled clock, the repeats also give the speed-up its error.
+        let servesOnlyDetails = findsBestSteps && request.pairs == nil && request.clock == .native && run.workers > 1
+        guard hasPrice, mayCompare(run, counts: counts), request.needsDetails || !servesOnlyDetails else {
+            return scope
+        }
         // The pairs of all seeds are pooled.
         let seeds = request.seeds.count
         scope.pairCount = ((request.pairs ?? Self.usualPairs(of: run)) + seeds - 1) / seeds
@@ -64,44 +66,7 @@ extension VariantData {
     }
 }
 
-extension VariantRequest {
-    /// Whether the user has chosen the step size, or a way to find it.
-    var hasGivenStep: Bool {
-        stepSizeChoice != nil || tuning != nil || commonOptions.stepRule.optimizer.facts.ownStepSize != nil
-    }
-
-    /// Whether this is a study in real time whose length the user has not given.
-    var hasOpenLength: Bool {
-        clock == .native && epochs == nil && commonOptions.steps == nil && commonOptions.rounds == nil
-            && commonOptions.maxSeconds == nil
-    }
-
-    /// Whether this is a study that scales its data and tunes its step sizes.
-    var isStudyWithGoodRuns: Bool { purpose == .staleness && !hasGivenStep && !data.defaults.isAtMost(.v06) }
-
-    /// The same study of the algorithm that `relaxed train` would choose. `given` has the settings that differ from their
-    /// defaults.
-    package func ofDefaultTraining(given: Set<Setting>, isHosted: Bool) throws(InputError) -> VariantRequest {
-        var request = self
-        request.algorithms = try AlgorithmChoice(
-            nil, focus: nil, given: given, clock: clock, purpose: .training, isHosted: isHosted,
-            optimizer: commonOptions.stepRule.optimizer)
-        request.algorithms.keepFastestLayout()
-        return request
-    }
-
-    /// Lets a study scale its data as `relaxed train` does. A penalty refers to the data as they are.
-    mutating func scaleDataOfStudy() {
-        guard isStudyWithGoodRuns, data.l2 == nil, commonOptions.stepRule.weightDecay == 0 else { return }
-        data.scalesAsNeeded = true
-        keys = ([keys.rows, "scaled"] as [AnyHashable], [keys.model, "scaled"] as [AnyHashable])
-    }
-}
-
 extension ExperimentPlan {
-    /// The default budget for each point of a sweep.
-    private static let usualSeconds = 60.0
-
     /// The lines of the study. They keep the lengths that the `stored` runs have.
     mutating func planStudy(resuming stored: [RunRecord]) throws -> StudyPlan {
         let request = series[0].loaded.request
@@ -112,7 +77,7 @@ extension ExperimentPlan {
                 at: Setting("pairs"),
                 "needs delayed-sgd or at least 2 workers, in one process; your own algorithm also needs a run with 1")
         }
-        let needsBudget = hasPairs || entries.contains { $0.shortened != nil }
+        let needsBudget = hasPairs || entries.contains { $0.entersRace || $0.shortened != nil }
         if request.budget != nil && !needsBudget {
             throw InputError(
                 at: Setting("budget"),
@@ -131,7 +96,7 @@ extension ExperimentPlan {
         }
         let points = Set(series.map(\.loaded.request.names.swept)).count
         return StudyPlan(
-            entries, budget: request.budget ?? Self.usualSeconds * Double(points), on: request.now,
+            entries, budget: request.budget ?? request.usualBudget * Double(points), on: request.now,
             isOfEarlierVersion: request.data.defaults.isAtMost(.v07))
     }
 
@@ -147,6 +112,7 @@ extension ExperimentPlan {
             && !request.data.defaults.isAtMost(.v06)
         entry.hasGivenStep = request.hasGivenStep
         entry.hasGivenPairs = request.pairs != nil
+        entry.isQuick = request.isQuick
         entry.scope = loaded.studyScope(of: run, counts: counts)
         try checkMemory(of: &entry, series: index, freeBytes: request.freeBytes())
         // Earlier versions gave all lines one length.
@@ -180,6 +146,7 @@ extension ExperimentPlan {
         var single = StudyEntry(runs, role: .single)
         single.entersRace = own.entersRace
         single.hasGivenStep = own.hasGivenStep
+        single.isQuick = own.isQuick
         entries.append(single)
     }
 
@@ -203,6 +170,7 @@ extension ExperimentPlan {
         var rival = StudyEntry(runs, role: .rival(of: line))
         rival.entersRace = true
         rival.hasGivenStep = entries[line].hasGivenStep
+        rival.isQuick = entries[line].isQuick
         rival.single = entries[line].single
         entries.append(rival)
         // One worker of synchronous SGD has its own speed.

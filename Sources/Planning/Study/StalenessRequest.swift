@@ -35,6 +35,8 @@ public struct StalenessRequest: Sendable {
     public var order: RowOrder?
     /// The number of repeats at each N. Each compares the run with one worker, and with its twins. With 0, the study does not search for the rows needed either.
     public var pairs: Int?
+    /// Whether to measure only tau and the speeds, with short runs and without tuning, as `--quick` does.
+    public var isQuick = false
     /// The time to plan for, in seconds.
     public var budgetSeconds: Double?
     public var seeds: [UInt64] = [1]
@@ -158,6 +160,7 @@ public struct StalenessRequest: Sendable {
         request.batchSize = batchSize
         request.stepSizeChoice = stepSize.map { .given($0) }
         request.pairs = pairs
+        request.isQuick = isQuick
         request.budget = budgetSeconds
         request.now = now
         request.freeBytes = freeBytes

@@ -67,6 +67,9 @@ public struct StalenessResult: Sendable, CustomStringConvertible {
         return StudyReport(records).text + notes.map { Note($0).description.wrapped() + "\n" }.joined()
     }
 
+    /// The tables that `--details` adds: the step sizes, the losses, the prices and the control runs.
+    public var details: String { StudyDetails(StudyReport(records)).tables }
+
     /// Saves the record that `relaxed staleness --json` writes, from which `relaxed report` draws figures.
     public func write(to path: String) throws {
         try file.write(RunEnvironment(seed: records.first?.settings.seed), to: path)

@@ -280,6 +280,15 @@ class Runs(Sequence[Run]):
     def __repr__(self) -> str:
         return self._table
 
+    def details(self) -> str:
+        """The further tables of a staleness study: step sizes, losses and prices."""
+        studies = prices([run.record for run in self])
+        if not studies:
+            raise ValueError("details: found no study, expected the runs of staleness")
+        return "\n\n".join(
+            f"{s.name}:\n{s.details}" if s.name else s.details for s in studies
+        )
+
     def table(self, *columns: str) -> str:
         """A line for each run, under the name that a report gives its series.
 

@@ -76,7 +76,8 @@ def train(data: Any = None, **options: Any) -> Runs:
 def staleness(data: Any = None, **options: Any) -> Runs:
     """Measures staleness by algorithm and number of workers, as `relaxed staleness` does.
 
-    It takes the same arguments as `train`.
+    It takes the same arguments as `train`. With `quick=True`, it measures only tau and
+    the speeds, in a few seconds.
     """
     if message := _keywords.first_unknown(options, "staleness"):
         raise ValueError(message)

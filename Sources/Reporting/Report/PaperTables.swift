@@ -12,12 +12,7 @@ extension ReportFigures {
 
     /// The table of a staleness study; nil for other runs.
     var studyTable: PaperTable? {
-        guard groups.flatMap(\.runs).areOfStudy else { return nil }
-        let named = groups.grouped(by: \.algorithm).flatMap { own in
-            StudiedSeries.byWorkers(own.flatMap(\.runs)).map { (name: own[0].algorithm, series: $0) }
-        }
-        return StudyTable(series: StudiedSeries.withArrivals(named.map(\.series)), content: .all).paperTable(
-            names: named.map(\.name))
+        groups.flatMap(\.runs).areOfStudy ? StudyTable(whole: studiedSeries).paperTable : nil
     }
 
     /// The table of one record of a benchmark. It leaves out the columns for which no row has a value.

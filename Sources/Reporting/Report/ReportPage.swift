@@ -28,8 +28,10 @@ extension ReportFigures {
         var drawn = self
         drawn.targetLoss = targetLoss ?? (groups.count > 1 ? commonLoss : nil)
         let layout = PageLayout(drawn)
-        for figures in layout.answers { page += try Self.section(figures) }
-        if !groups.isEmpty { page += "<section><h2>Runs</h2>\n" + runsTable(targetLoss) + "</section>\n" }
+        for figures in layout.answers.prefix(1) { page += try Self.section(figures) }
+        page += studySection()
+        for figures in layout.answers.dropFirst() { page += try Self.section(figures) }
+        page += runsSection(targetLoss: targetLoss)
         for figures in layout.details { page += try Self.section(figures) }
         for (title, timeline, isRing) in timelines {
             page += "<section><h2>\(HTML.escaped("Timeline: " + title))</h2><div class=\"wide timeline\">"
@@ -71,23 +73,13 @@ extension ReportFigures {
         return "<p class=\"verdict\">\(HTML.escaped(verdict.text.asTitle)).</p>\n"
     }
 
-    /// The answer and the table of `relaxed staleness`; empty for other records.
-    private var stalenessFindings: String {
-        let sentences = records.map { StalenessFindings($0.runs) }.flatMap { $0.answer + $0.explanations }
-        let items = sentences.map { "<li>\(HTML.escaped($0))</li>" }.joined()
-        let list = sentences.isEmpty ? "" : "<ul class=\"findings\">\(items)</ul>\n"
-        guard let table = studyTable else { return list }
-        return list + "<section><h2>What N workers gain and lose</h2><div class=\"wide\">"
-            + HTML.table(table.head, table.rows) + "</div><p>\(HTML.escaped(table.caption))</p></section>\n"
-    }
-
     /// The verb that wrote the first record with runs.
     var verb: String? { records.first { !$0.runs.isEmpty }?.content.commandLine?.dropFirst().first }
 
     /// The heading of the section on the records' origin. Every page has it.
     package static let originTitle = "Where the figures come from"
 
-    var origin: String { "<section><h2>\(Self.originTitle)</h2>\n" + environments + "</section>\n" }
+    var origin: String { "<section class=\"origin\"><h2>\(Self.originTitle)</h2>\n" + environments + "</section>\n" }
 
     /// The warnings about results on the page that could mislead. Groups with the same warning share a line.
     var warnings: [String] {
@@ -187,7 +179,7 @@ extension ReportFigures {
             h1 { margin: 0; overflow-wrap: anywhere } h2 { overflow-wrap: anywhere; font-size: 1.05rem; margin: 0.5rem 0 }
             main > p { margin: 0; overflow-wrap: anywhere } .verdict { font-size: 1.1rem; font-weight: 600 }
             section { min-width: 0 } figure { margin: 0 } figure svg[role] { max-width: 100%; height: auto }
-            figcaption, section p { font-size: 0.85rem; opacity: 0.8 } figcaption code { display: inline-block }
+            figcaption, section p, .words { font-size: 0.85rem; opacity: 0.8 } figcaption code { display: inline-block }
             .wide { overflow-x: auto } .timeline > svg { display: block; width: 1216px }
             .timeline rect:not([class]) { fill: none } .timeline text:not([fill]) { fill: var(--c1) }
             .timeline line { stroke: var(--c2) } .timeline rect[class] { stroke: var(--c0) }
@@ -203,12 +195,12 @@ extension ReportFigures {
             \(hiddenCurves)
             .key svg { flex: none; margin-top: 0.25rem }
             th:first-child, td:first-child { text-align: left } thead th { vertical-align: bottom }
-            section:last-child td { text-align: left; white-space: normal; overflow-wrap: anywhere }
-            section:last-child td:first-child { white-space: nowrap; min-width: 5rem }
+            .origin td { text-align: left; white-space: normal; overflow-wrap: anywhere }
+            .origin td:first-child { white-space: nowrap; min-width: 5rem }
             @media (max-width: 40rem) {
               thead { display: none } table, tbody { display: block }
               tr { display: block; border-bottom: 1px solid var(--c2); padding: 0.3rem 0 }
-              td, section:last-child td { display: flex; justify-content: space-between; gap: 1rem; border: 0;
+              td, .origin td { display: flex; justify-content: space-between; gap: 1rem; border: 0;
                 padding: 0.1rem 0; text-align: right; white-space: normal }
               td::before { content: attr(data-column); opacity: 0.7; text-align: left }
               td.none { display: none } td:first-child { font-weight: 600 } td:first-child::before { content: none } }

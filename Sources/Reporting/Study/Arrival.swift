@@ -32,9 +32,18 @@ struct MeasuredRatio {
         return a * inverse
     }
 
+    /// This ratio or its inverse, whichever is at least 1.
+    var atLeastOne: MeasuredRatio { value >= 1 ? self : MeasuredRatio() / self }
+
     var standardError: Double { value * errors[0] }
     /// The 95% interval.
     var interval: ClosedRange<Double> { value / exp(errors[1])...value * exp(errors[1]) }
+
+    /// The factor between the ends of that interval.
+    var uncertainty: Double { exp(2 * errors[1]) }
+
+    /// Whether the whole interval lies within 10 percent of 1.
+    var isNearOne: Bool { abs(log(value)) + errors[1] < log(1.1) }
 
     /// Whether the ratio differs from 1 by over 5 percent, and its interval excludes 1. A lead needs the 99% interval,
     /// because a study compares many lines with its baseline, and reports the best.
@@ -47,17 +56,18 @@ struct Arrival {
     /// The name of the baseline's algorithm.
     let baseline: String
     let own, ofBaseline: RowsToTarget
+    /// The baseline's time to the target.
+    let baselineSeconds: Double?
     /// The rows to the target, over those of the baseline. It is a lower bound if `own` is one.
     let rowsNeeded: MeasuredRatio
     /// The baseline's time to the target, over that of this series. It is an upper bound if `own` is a lower one.
     let sooner: MeasuredRatio?
 
-    /// The arrival of each series; nil where no search has found one.
-    static func all(of series: [StudiedSeries]) -> [Arrival?] {
+    /// For each series, the one whose single worker is its baseline; nil where no search has found one.
+    static func baselines(of series: [StudiedSeries]) -> [StudiedSeries?] {
         let races = series.map(\.race)
-        func key(_ index: Int) -> [AnyHashable] { [races[index]?.target, series[index].runs[0].identity?.ofRace] }
-        var arrivals = [Arrival?](repeating: nil, count: series.count)
-        for entrants in series.indices.filter({ races[$0]?.target != nil }).grouped(by: key) {
+        var baselines = [StudiedSeries?](repeating: nil, count: series.count)
+        for entrants in series.indices.filter({ races[$0]?.target != nil }).grouped(by: { series[$0].raceKey }) {
             let times = entrants.compactMap { index -> (index: Int, seconds: Double)? in
                 guard let single = races[index]?.single, !single.isLowerBound else { return nil }
                 // A rival's single worker has no line, so it must be clearly faster to become the baseline.
@@ -65,12 +75,13 @@ struct Arrival {
                 return series[index].rowsPerSecondAlone.map { (index, handicap * single.meanRows / $0.value) }
             }
             guard let first = times.min(by: { $0.seconds < $1.seconds }) else { continue }
-            for index in entrants { arrivals[index] = Arrival(series[index], baseline: series[first.index]) }
+            for index in entrants { baselines[index] = series[first.index] }
         }
-        return arrivals
+        return baselines
     }
 
-    private init?(_ series: StudiedSeries, baseline: StudiedSeries) {
+    /// Nil if no search has found the rows that `series` needs.
+    init?(_ series: StudiedSeries, baseline: StudiedSeries) {
         guard let race = series.race, let target = race.target, let own = race.own, let single = baseline.race?.single,
             let rows = Self.ratio(of: own, to: single)
         else { return nil }
@@ -78,6 +89,7 @@ struct Arrival {
         self.baseline = baseline.name
         self.own = own
         ofBaseline = single
+        baselineSeconds = baseline.rowsPerSecondAlone.map { single.meanRows / $0.value }
         rowsNeeded = rows
         sooner = Self.speed(of: series, over: baseline).map { $0 / rows }
     }
@@ -98,7 +110,7 @@ struct Arrival {
     }
 
     /// The rows per second of a series, over those of the baseline's single worker.
-    private static func speed(of series: StudiedSeries, over baseline: StudiedSeries) -> MeasuredRatio? {
+    static func speed(of series: StudiedSeries, over baseline: StudiedSeries) -> MeasuredRatio? {
         if let own = series.timings?.own, let single = baseline.timings?.single {
             return MeanRatio(zip(own, single).map(/)).map(MeasuredRatio.init)
         }
@@ -107,20 +119,4 @@ struct Arrival {
         guard let alone = series.rowsPerSecondAlone, let other = baseline.rowsPerSecondAlone else { return nil }
         return speedUp * MeasuredRatio(alone) / MeasuredRatio(other)
     }
-}
-
-extension Quantity {
-    /// A ratio with its standard error, in at most three digits and two decimals. The error is rounded up to the last
-    /// digit, and an exact value has none.
-    static func short(_ value: Double, error: Double) -> String {
-        guard value.isFinite, error.isFinite, value > 0 else { return value == 0 ? "0" : "-" }
-        guard value >= 0.05, value < 1e6, error < 1e6 else { return estimate(value, error) }
-        let ofError = error > 0 ? -Int(floor(log10(error))) : 2
-        let decimals = max(0, min(2, ofError, 2 - Int(floor(log10(value)))))
-        let unit = pow(10, -Double(decimals))
-        let digits = fixed(value, decimals: decimals)
-        return error > 1e-3 * unit ? digits + " ± " + fixed(max(error, unit), decimals: decimals) : digits
-    }
-
-    static func short(_ ratio: MeasuredRatio) -> String { short(ratio.value, error: ratio.standardError) }
 }

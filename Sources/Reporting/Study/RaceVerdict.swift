@@ -1,96 +1,113 @@
 // Says which workers reach the target first, and how much staleness the problem tolerates.
 
-import Glibc
 import Measurement
 import Platform
 
 /// The answer for the series that share a target.
 struct RaceVerdict {
-    /// Never empty. Each has an arrival.
+    /// With a larger relative error of the rows needed, no usual speed-up can be decided.
+    private static let noisyRows = 0.15
+
+    /// At least one has a time to the target.
     let series: [StudiedSeries]
-    /// Whether some series of the same race has no arrival.
-    private let hasUnknown: Bool
+    private let arrival: Arrival
 
     static func all(of series: [StudiedSeries]) -> [RaceVerdict] {
-        series.filter { $0.arrival?.sooner != nil }
-            .grouped { [$0.arrival?.target, $0.runs[0].identity?.ofRace] as [AnyHashable] }.map { own in
-                let others = series.filter { $0.runs[0].identity?.ofRace == own[0].runs[0].identity?.ofRace }
-                return RaceVerdict(
-                    series: own, hasUnknown: others.contains { $0.arrival?.sooner == nil })
-            }
+        series.grouped(by: \.raceKey).compactMap { own in
+            own.compactMap(\.arrival).first { $0.sooner != nil }.map { RaceVerdict(series: own, arrival: $0) }
+        }
     }
 
-    /// The reasons why series have no "sooner", each with the series that it concerns.
+    /// The reasons why series have no time to the target, each with the series that it concerns.
     static func omissions(in series: [StudiedSeries]) -> [String] {
         series.filter { $0.race?.omission != nil }.grouped(by: \.race?.omission).map { own in
-            let titles = own.grouped(by: \.name).map { lines in
-                let isWhole = lines.count == series.count { $0.name == lines[0].name }
-                return lines[0].name
-                    + (isWhole ? "" : " at N = " + lines.map { "\($0.workers)" }.joined(separator: ", "))
-            }
-            let which =
-                own.count == series.count
-                ? "" : " for " + titles.prefix(3).joined(separator: "; ") + (titles.count > 3 ? " and others" : "")
-            return "\"Sooner\" is left out\(which): \(own[0].race?.omission ?? "")."
+            let titles = own.titles(among: series)
+            let some = " for " + titles.prefix(3).joined(separator: "; ") + (titles.count > 3 ? " and others" : "")
+            let which = own.count == series.count ? "" : some
+            return "The time to a good model is unknown\(which): \(own[0].race?.omission ?? "")."
         }
     }
 
-    /// The series with several workers that were seen to arrive, the soonest first.
-    var ranked: [(series: StudiedSeries, sooner: MeasuredRatio)] {
-        series.filter { $0.workers > 1 && $0.arrival?.own.isLowerBound == false }
-            .compactMap { one in one.arrival?.sooner.map { (one, $0) } }.sorted { $0.1.value > $1.1.value }
+    /// All that the race has shown.
+    var sentences: [String] { conclusions + [onTarget] }
+
+    /// The answer, the tolerated tau, and what to try next.
+    var conclusions: [String] { (answer.isEmpty ? [] : [answer.joined(separator: " ")]) + onTolerances + advice }
+
+    // MARK: The answer
+
+    /// What is decided, and then what is not. Empty if no series with several workers has a time to the target.
+    var answer: [String] {
+        let standings = Standing.all(of: series)
+        guard let best = standings.first else { return [] }
+        let studied = standings.filter { !$0.series.isRival }
+        if best.outcome == .sooner {
+            guard best.series.isRival, let own = studied.first else { return onWinner(best) }
+            // The user has asked about the other algorithms, so their result is given even if the rival wins.
+            guard own.outcome == .sooner else { return onWinner(best) + onOthers(studied) }
+            let isAhead = (best.sooner / own.sooner).isClear
+            return [own.text, "\(best.workers) \(isAhead ? "are" : "may be") better still, at \(best.times) sooner."]
+        }
+        let open = standings.first { $0.outcome == .undecided }
+        let decided = standings.filter { $0.outcome != .undecided }.grouped(by: \.series.isRival)
+        let ordered = decided.sorted { !$0[0].series.isRival && $1[0].series.isRival }
+        return ordered.flatMap(onOthers) + [open?.text].compactMap(\.self)
     }
 
-    var text: String { ([onWinner, onTarget].compactMap(\.self) + onTolerances).joined(separator: " ") }
+    /// Whether some series with several workers has no time to the target.
+    private var hasUnknown: Bool { series.contains { $0.workers > 1 && $0.arrival?.sooner == nil } }
 
-    private var onWinner: String {
-        let baseline = "one worker of \(series[0].arrival?.baseline ?? "")"
-        let ranked = ranked
-        // A series whose search was cut short may still be the first.
-        let bounds = series.filter { $0.arrival?.own.isLowerBound == true }.compactMap(\.arrival?.sooner?.value)
-        let isOpen = hasUnknown || bounds.contains { $0 > max(1, ranked.first?.sooner.value ?? 0) }
-        let first = "Of these lines, \(baseline) reaches the target first"
-        let undecided = "It is undecided whether more workers pay"
-        // A line that clearly pays answers the question, even if a less certain one has a higher value.
-        // Otherwise the best uncertain line is what leaves it open.
-        let named = ranked.first { $1.isClear && $1.value > 1 } ?? ranked.first { !$1.isClear } ?? ranked.first
-        guard let (best, sooner) = named else {
-            return isOpen ? "\(undecided): some searches ended before they reached the target." : "\(first)."
+    private func onWinner(_ best: Standing) -> [String] {
+        let others = Standing.ranked(series).dropFirst()
+        if hasUnknown || others.contains(where: { $0.isBound && $0.sooner.value > best.sooner.value }) {
+            return [best.text, "Those without a time may be better."]
         }
-        let workers = "\(best.workers) workers of \(best.name)" + (best.lackedCores ? " (short of cores)" : "")
-        let times = Quantity.short(sooner.value > 1 ? sooner : MeasuredRatio() / sooner)
-        let doubt = isOpen ? " Lines without a value may be better." : ""
-        if sooner.isClear && sooner.value > 1 {
-            let close = ranked.first { $0.title != best.title && ($1.value > sooner.value || !($1 / sooner).isClear) }
-            let other = close.map {
-                " \($0.workers) workers of \($0.name) may be \($1.value > sooner.value ? "better" : "as good")."
-            }
-            let isFirst = !isOpen && close == nil
-            return "\(workers) reach the target\(isFirst ? " first," : "") \(times) times sooner than \(baseline)."
-                + (isOpen ? doubt : other ?? "")
+        let close = others.first { other in
+            !other.isBound && (other.sooner.value > best.sooner.value || !(other.sooner / best.sooner).isClear)
         }
-        if ranked.allSatisfy(\.sooner.isClear) {
-            return isOpen
-                ? "\(undecided): some lines have no value, and the others lose to \(baseline)."
-                : "\(first); \(workers) take \(times) times as long."
+        guard let close else {
+            return ["\(best.workers) reach the target first, \(best.times) sooner than one worker."]
         }
-        if sooner.standardError > sooner.value / 2 { return "\(undecided): the runs of \(best.title) vary too much." }
-        // With two or three runs, the interval spans many standard errors.
-        if abs(log(sooner.value)) > log(3) { return "\(undecided): \(best.title) has too few runs." }
-        let outcome = sooner.value > 1 ? "arrive \(times) times sooner than" : "take \(times) times as long as"
-        return "\(undecided): \(workers) \(outcome) \(baseline).\(doubt)"
+        return [best.text, "\(close.workers) may be \(close.sooner.value > best.sooner.value ? "better" : "as good")."]
     }
 
-    private var onTarget: String? {
-        guard let arrival = series[0].arrival else { return nil }
-        let target = arrival.target.text(for: series[0].runs[0])
-        return "One worker needs \(Self.rounded(arrival.ofBaseline.meanRows)) rows to reach the target (\(target))."
-            + (arrival.target.isShortened == true ? " The budget has shortened the runs behind this target." : "")
+    /// The sentence on algorithms that have not won. `standings` has the best first.
+    private func onOthers(_ standings: [Standing]) -> [String] {
+        guard let best = standings.first else { return [] }
+        guard best.outcome == .later else { return [best.text] }
+        let names = standings.map(\.series.label)
+        let lines = series.filter { $0.workers > 1 && names.contains($0.label) }
+        let sharing = series.filter { $0.workers > 1 && $0.sharesOneModel }
+        let isAllSharing = lines.count == sharing.count && lines.allSatisfy(\.sharesOneModel)
+        let subject = isAllSharing ? "Sharing one model is" : names.listed("and") + (names.count > 1 ? " are" : " is")
+        let scope = lines.contains { $0.arrival?.sooner == nil } ? ", as far as it was measured" : ""
+        let ofAlgorithm = isAllSharing || names.count > 1 ? " of \(best.series.label)" : ""
+        let doubt = best.series.lackedCores ? " (short of cores)" : ""
+        let workers = (lines.count > 1 ? "at best, " : "") + "\(best.series.workers) workers\(ofAlgorithm)\(doubt)"
+        let sentence = "\(subject) slower than one worker\(scope): \(workers) take \(best.times) as long."
+        return [best.series.isRival ? sentence.asTitle : sentence]
     }
+
+    // MARK: The target
+
+    /// The target, and what the best single worker needs for it.
+    var onTarget: String {
+        let target = arrival.target
+        let own = series.first { $0.name == arrival.baseline }
+        // The single worker of a line with prescribed delays has none.
+        let hasDelays = own.map { $0.workers == 1 && $0.race?.own != $0.race?.single } ?? false
+        let name = (own?.label ?? arrival.baseline) + (hasDelays ? " without its delays" : "")
+        let time = arrival.baselineSeconds.map { " and \(Quantity.seconds($0))" } ?? ""
+        return "The target is \(target.isGiven ? "" : "a good model: ")a \(target.text(for: series[0].runs[0])). "
+            + "The best single worker (\(name)) needs \(arrival.ofBaseline.text) rows\(time) for it."
+            + (target.isShortened == true ? " The budget has shortened the runs behind this target." : "")
+    }
+
+    // MARK: The tolerated tau
 
     /// Each batch size and each optimizer has its own tolerated tau. These are the ones of the best lines.
-    private var onTolerances: [String] {
-        let lines = (ranked.map(\.series) + series).filter { $0.race?.toleratedDelay != nil }
+    var onTolerances: [String] {
+        let lines = (Standing.ranked(series).map(\.series) + series).filter { $0.race?.toleratedDelay != nil }
         return lines.grouped(by: \.race?.toleratedDelay?.tau).prefix(3).compactMap { onTolerance(of: $0[0]) }
     }
 
@@ -101,10 +118,7 @@ struct RaceVerdict {
         }
         let settings = varied.sorted(by: <).map { " and \($0) \($1)" }.joined()
         let delays = "At batch size \(line.runs[0].settings.batchSize)\(settings), simulated delays"
-        let tau =
-            tolerated.isLowerBound
-            ? Quantity.grouped(Int(min(1e18, max(0, tolerated.tau)))) : Self.rounded(tolerated.tau)
-        if tolerated.isLowerBound { return "\(delays) up to tau = \(tau) do not double the rows needed." }
+        if tolerated.isLowerBound { return "\(delays) up to tau = \(tolerated.text) do not double the rows needed." }
         // Fewer workers do not show that tau keeps growing with N. Uneven delays do not harm like a constant one.
         let witness = series.first { one in
             let others = Double(one.workers - 1)
@@ -112,26 +126,48 @@ struct RaceVerdict {
             let isEven = Double(one.p99Tau ?? 0) <= 1.1 * others + 1
             return one.race?.toleratedDelay == tolerated && others >= tolerated.tau && hasMean && isEven
         }
-        let workers = witness.map { "; \($0.name) has that tau at N = \(Self.rounded(tolerated.tau + 1))" }
-        let error = tolerated.standardError.map { Self.rounded($0, like: tolerated.tau) }
-        let value = error.map { "tau = \(tau) ± \($0)" } ?? "about tau = \(tau)"
-        return "\(delays) of \(value) double the rows needed\(workers ?? "")."
+        let count = Quantity.rounded(max(10, tolerated.tau + 1), digits: 2)
+        let near = tolerated.tau < 9 ? Quantity.fixed(tolerated.tau + 1, decimals: 0) : count
+        let workers = witness.map { "; \($0.name) has that tau near N = \(near)" } ?? ""
+        let about = tolerated.standardError == nil ? "about " : ""
+        return "\(delays) of \(about)tau = \(tolerated.text) double the rows needed\(workers)."
     }
 
-    /// A count with two significant digits, or with the last digit of `other`. It is never 0.
-    private static func rounded(_ count: Double, like other: Double? = nil) -> String {
-        let unit = pow(10, floor(log10(min(1e18, max(10, other ?? count)))) - 1)
-        return Quantity.grouped(Int(max(1, (min(1e18, count) / unit).rounded()) * unit))
+    // MARK: What to try next
+
+    private var advice: [String] { [onTestRows, onExample].compactMap(\.self) }
+
+    /// Test rows that differ from the training rows make the loss of a trial noisy. The study cannot tell whether they
+    /// do, so this is only a suggestion.
+    private var onTestRows: String? {
+        let identity = series[0].runs[0].identity
+        let hasTestFile = arrival.target.isOnTestRows && identity?[.holdOut] == nil && identity?["problem"] == nil
+        // Lines that need many more rows are noisy because of their delays.
+        let errors = series.compactMap(\.arrival).filter { !$0.own.isLowerBound && $0.rowsNeeded.value < 1.5 }
+            .map { $0.rowsNeeded.standardError / $0.rowsNeeded.value }
+        guard hasTestFile, errors.contains(where: { $0 > Self.noisyRows }) else { return nil }
+        return "The rows needed vary much between seeds. If the test rows are unlike the training rows, "
+            + "\(Setting.holdOut) 20% in their place gives a steadier target."
+    }
+
+    private var onExample: String? {
+        let first = series[0].runs[0]
+        let isLinearFlights =
+            baseName(first.train.name) == "flights-late.train.libsvm.gz" && first.identity?[.hidden] == nil
+        let inPlace = Standing.all(of: series).filter(\.series.writesInPlace)
+        guard isLinearFlights, inPlace.first?.outcome == .later else { return nil }
+        return "This linear model is the worst case for sharing: its updates are tiny, and write the same weights. "
+            + "To see workers pay, study a small neural network: \(Setting.hidden) 16,32 \(Setting.epochs) 1"
     }
 }
 
 extension RaceTarget {
-    /// A phrase such as `test loss 0.3402`, in the unit of the tables of `run`.
+    /// A phrase such as `test loss of 0.3402`, in the unit of the tables of `run`.
     func text(for run: RunRecord) -> String {
         let first = run.points[0]
         // The loss of ratings is proportional to the square of their RMSE.
-        let value = first.rmse.map { "RMSE \(Quantity.number($0 * (loss / first.loss).squareRoot()))" }
-        return (isOnTestRows ? "test " : "training ") + (value ?? "loss \(Quantity.number(loss))")
-            + (isSample ? " on a sample" : "")
+        let value = first.rmse.map { "RMSE of \(Quantity.number($0 * (loss / first.loss).squareRoot()))" }
+        return (isOnTestRows ? "test " : "training ") + (value ?? "loss of \(Quantity.number(loss))")
+            + (isSample ? ", on a sample of the rows" : "")
     }
 }

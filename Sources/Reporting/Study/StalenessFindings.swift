@@ -6,8 +6,11 @@ import Platform
 
 /// The findings of a study. Each names the algorithm and the N on which it rests, and has one or a few sentences.
 package struct StalenessFindings {
-    let races: [RaceVerdict]
-    private let omissions: [String]
+    static let meaningOfGradientError =
+        "The gradient error is the distance between a stale gradient and the fresh one, over the fresh one's length."
+
+    private let races: [RaceVerdict]
+    let omissions: [String]
     private let prices: [PriceVerdict]
     let bestSteps: [BestSteps]
     /// For each algorithm, its series with the most workers that extra runs have explained.
@@ -30,23 +33,23 @@ package struct StalenessFindings {
     /// All findings.
     package var sentences: [String] { bestSteps.map(\.text) + prices.map(\.text) + explanations + onRaces }
 
-    var onRaces: [String] { races.map(\.text) + omissions }
+    private var onRaces: [String] { races.flatMap(\.sentences) + omissions }
 
     /// The answer to the study's question. It gives each algorithm's price only at its largest N, because the table has
     /// the others. A list of step sizes is summed up by the best ones.
     var answer: [String] { onRaces + bestSteps.map(\.text) + largestPrices.map(\.text) }
 
-    /// The answer for a terminal, with the highest price alone. With `isShortest`, a sweep names only its last race and
-    /// its largest N.
-    func brief(isShortest: Bool) -> [String] {
+    /// What the default output says about the loss: divergences, and the best of a list of step sizes. The highest price
+    /// answers only if no race does.
+    var onLoss: [String] {
         let highest = largestPrices.max { $0.severity < $1.severity }
-        let steps = isShortest ? bestSteps.grouped(by: \.name).compactMap(\.last) : bestSteps
-        return races.suffix(isShortest ? 1 : races.count).map(\.text) + omissions + steps.map(\.text)
-            + [highest?.brief].compactMap(\.self)
+        let isOnlyAnswer = races.allSatisfy(\.answer.isEmpty) && highest?.series.pairs.isEmpty == false
+        let isNeeded = isOnlyAnswer || highest?.series.divergedRuns ?? 0 > 0
+        return bestSteps.map(\.text) + [isNeeded ? highest?.brief : nil].compactMap(\.self)
     }
 
-    /// Whether all prices are known to be below 1 percent.
-    var arePricesSmall: Bool { largestPrices.allSatisfy { $0.series.price?.ratio.interval?.upperBound ?? 2 < 1.01 } }
+    /// The findings that only the details show.
+    var furtherSentences: [String] { prices.map(\.text).filter { !onLoss.contains($0) } }
 
     private var largestPrices: [PriceVerdict] {
         let summedUp = Set(bestSteps.flatMap(\.series).map(\.name))
@@ -62,7 +65,7 @@ package struct StalenessFindings {
         times.flatMap { $0.sentences(wasBusy: wasBusy) } + [gradientErrors].compactMap(\.self)
     }
 
-    /// A table of the control runs' times, after an empty line. Empty if there were none.
+    /// A table of the control runs' times, with its legend. Empty if there were none.
     var controlsTable: String {
         if times.isEmpty { return "" }
         var table = TextTable(
@@ -79,7 +82,10 @@ package struct StalenessFindings {
                 cacheLines += "\(time.series.name): \(lines.text)".printable.wrapped() + "\n"
             }
         }
-        return "\n" + table.rendered() + cacheLines
+        let legend =
+            "Each column is a short control run that adds one cost: one worker alone, N workers with private models, "
+            + "the same while they measure tau, and the same on one shared model. The last is the run itself."
+        return table.rendered() + legend.wrapped() + "\n" + cacheLines
     }
 
     private var gradientErrors: String? {

@@ -18,9 +18,14 @@ struct StudiedSeries {
     let race: RaceResult?
     /// How the series compares with the baseline of the whole study. Only `all` sets it.
     private(set) var arrival: Arrival?
+    /// The rows per second, over those of that baseline. Only `all` sets it.
+    private(set) var speedOverBaseline: MeasuredRatio?
 
     /// Whether this is a rival. Its `runs` are then only a stand-in, which gives its name, its N and its problem.
     private(set) var isRival = false
+
+    /// The name that tells this series from the others of a report on several records.
+    var nameInReport: String?
 
     init(_ runs: [RunRecord]) {
         self.runs = runs
@@ -52,9 +57,11 @@ struct StudiedSeries {
     /// The series followed by their rivals, each with its arrival.
     static func withArrivals(_ own: [StudiedSeries]) -> [StudiedSeries] {
         let series = own + own.compactMap(\.rival)
-        return zip(series, Arrival.all(of: series)).map { one, arrival in
+        return zip(series, Arrival.baselines(of: series)).map { one, baseline in
+            guard let baseline else { return one }
             var one = one
-            one.arrival = arrival
+            one.arrival = Arrival(one, baseline: baseline)
+            one.speedOverBaseline = Arrival.speed(of: one, over: baseline)
             return one
         }
     }
@@ -71,12 +78,33 @@ struct StudiedSeries {
 
     var name: String { runs[0].variantName }
     var workers: Int { runs[0].settings.workers }
+    /// The name for people. A rival is called what it is, because the user has not chosen it by its name.
+    var label: String {
+        guard isRival else { return nameInReport ?? name }
+        let algorithm = runs[0].settings.algorithm
+        let kind = algorithm.contains("layout=") ? "Hogwild with private copies" : "synchronous SGD"
+        return kind + name.dropFirst(algorithm.count)
+    }
+    /// Series with equal keys race to the same target.
+    var raceKey: [AnyHashable] { [race?.target, runs[0].identity?.ofRace] }
     /// The name for sentences, such as `asgd at N = 8`.
     var title: String { workers > 1 ? "\(name) at N = \(workers)" : name }
     var lossName: String { runs[0].test == nil ? "training loss" : "test loss" }
 
+    /// The runs that were not interrupted, or else all.
+    private var wholeRuns: [RunRecord] { RunSummary(ofAll: runs, columns: []).runs }
+
     /// Whether workers often had to wait for a core, so that they overlapped less than on N free cores.
     var lackedCores: Bool { runs.contains(where: \.workersTookTurns) || MachineLoad(during: runs).isBusy }
+
+    /// Whether the workers write to one model in shared memory, without messages.
+    var writesInPlace: Bool { !isRival && runs[0].staleness.countsTau && runs[0].exchange == nil }
+
+    /// Whether all workers update one model, in shared memory or on a server.
+    var sharesOneModel: Bool {
+        let run = runs[0]
+        return writesInPlace || !isRival && run.staleness.countsTau && run.delayUnit == nil && run.has(.hasServer)
+    }
 
     // MARK: The loss
 
@@ -104,7 +132,7 @@ struct StudiedSeries {
     /// a price.
     var loss: Double? {
         if isRival || divergedRuns > 0 || runs.contains(where: { $0.status == .diverged }) { return nil }
-        let losses = repeatedLosses.isEmpty ? RunSummary(ofAll: runs).runs.map(\.kept.loss) : repeatedLosses
+        let losses = repeatedLosses.isEmpty ? wholeRuns.map(\.kept.loss) : repeatedLosses
         return MeanRatio(losses)?.value ?? SampleMean(losses)?.value
     }
 
@@ -156,12 +184,32 @@ struct StudiedSeries {
     /// The rows per second, divided by those of one undisturbed worker of the same algorithm.
     var speedUp: MeanRatio? { MeanRatio(speedUps) }
 
+    /// The fewest rounds whose speeds have a useful error.
+    private static let fewestRounds = 3
+
+    /// The distances that the cores had in the timed rounds; nil if they are unknown.
+    var distances: DistanceStates? {
+        race?.lineSpans.flatMap { $0.count == race?.ownSpeeds?.count ? DistanceStates($0) : nil }
+    }
+
+    /// The rounds at the usual distance; nil if they are unknown, or too few to stand alone.
+    var usualRounds: DistanceStates.State? {
+        distances.flatMap { $0.usual.rounds.count >= Self.fewestRounds ? $0.usual : nil }
+    }
+
     /// The speeds from the rounds in which the lines took turns; nil if there are too few for an error. A modelled clock
     /// has one round, which serves only lines without complete runs.
     var timings: (own: [Double], single: [Double])? {
+        guard let speeds = speeds(inRounds: usualRounds?.rounds) else { return nil }
+        let rounds = min(speeds.own.count, speeds.single.count)
+        return rounds >= Self.fewestRounds || rounds > 0 && (speedUpsOfRuns.isEmpty || hasStopped) ? speeds : nil
+    }
+
+    /// The speeds of these workers and of one worker. Default: in all rounds.
+    func speeds(inRounds rounds: [Int]?) -> (own: [Double], single: [Double])? {
         guard let own = race?.ownSpeeds, let single = race?.singleSpeeds else { return nil }
-        let rounds = min(own.count, single.count)
-        return rounds >= 3 || rounds > 0 && (speedUpsOfRuns.isEmpty || hasStopped) ? (own, single) : nil
+        guard let rounds else { return (own, single) }
+        return (rounds.map { own[$0] }, rounds.filter(single.indices.contains).map { single[$0] })
     }
 
     /// One for each repeat.
@@ -186,6 +234,12 @@ struct StudiedSeries {
     }
 
     /// The mean over the repeats, which agrees with `speedUp`.
+    var rowsPerSecond: Double? {
+        if let speedUp, let alone = rowsPerSecondAlone { return speedUp.value * alone.value }
+        return isRival ? nil : MeanRatio(runs.map(\.appliedRowsPerSecond))?.value
+    }
+
+    /// The same speed in updates.
     var updatesPerSecond: Double? {
         let run = runs[0]
         if isRival { return nil }
@@ -205,20 +259,29 @@ struct StudiedSeries {
 
     // MARK: Staleness
 
-    /// The mean tau over the repeats. The standard error of a single run is that of its sampling.
+    /// The mean tau over the seeds. The standard error of a single run is that of its sampling.
+    ///
+    /// The repeats do not count. They record the order of all updates for their twins, which changes tau.
     var meanTau: (value: Double, standardError: Double?)? {
         if isRival { return nil }
-        let summaries = runs.map(\.staleness)
+        let summaries = wholeRuns.map(\.staleness)
         if summaries.allSatisfy({ $0.method == .serial || $0.method == .inStep }) { return (0, nil) }
-        guard summaries.allSatisfy(\.countsTau) else { return nil }
-        let mean = SampleMean(pairs.compactMap(\.stale.meanStaleness)) ?? SampleMean(summaries.map(\.all.mean))
-        return mean.map { ($0.value, $0.standardError ?? summaries[0].parts?.total.standardErrorUpdates) }
+        guard summaries.allSatisfy(\.countsTau), let mean = SampleMean(summaries.map(\.all.mean)) else { return nil }
+        return (mean.value, mean.standardError ?? summaries[0].parts?.total.standardErrorUpdates)
     }
 
-    /// The 99th percentile of tau over the updates of the same runs as `meanTau`.
-    var p99Tau: UInt64? {
-        meanTau.map { _ in StalenessTable.percentiles([0.99], of: runs.map(\.delaysOfRepeats))[0] }
+    var meanTauText: String? { meanTau.map { Quantity.short($0.value, error: $0.standardError ?? 0) } }
+
+    /// Pairs of a tau and its count, over the same runs as `meanTau`. A tau may have several pairs.
+    var delays: [[UInt64]] { wholeRuns.flatMap(\.staleness.all.histogram).filter { $0.count == 2 } }
+
+    /// The smallest tau that this share of the updates do not exceed.
+    func tau(atShare share: Double) -> UInt64? {
+        meanTau.map { _ in StalenessTable.percentiles([share], of: [delays])[0] }
     }
+
+    var p99Tau: UInt64? { tau(atShare: 0.99) }
+    var maxTau: UInt64? { tau(atShare: 1) }
 
     /// The mean gradient error. Its standard error is that over the seeds, or that of the sampling for a single seed.
     var gradientError: (value: Double, standardError: Double?)? {
@@ -227,23 +290,17 @@ struct StudiedSeries {
     }
 }
 
+extension [StudiedSeries] {
+    /// A phrase for each algorithm, such as `asgd at N = 2, 4`. It has no N if these are all its series among `all`.
+    func titles(among all: [StudiedSeries]) -> [String] {
+        grouped(by: \.label).map { own in
+            let isWhole = own.count == all.count { $0.label == own[0].label }
+            return own[0].label + (isWhole ? "" : " at N = " + own.map { "\($0.workers)" }.joined(separator: ", "))
+        }
+    }
+}
+
 extension RunRecord {
     /// Whether a study was to tune the step size, but had no time.
     var lacksTuning: Bool { !isTuned && identity?[.stepSize]?.hasPrefix("best") == true }
-}
-
-extension Quantity {
-    /// `value ± standardError`, rounded to the first digit of the error. Without an error, the value has 3 digits.
-    static func estimate(_ value: Double, _ standardError: Double?) -> String {
-        // An error that is only rounding would give a long row of digits.
-        guard let standardError, standardError > 1e-6 * abs(value), standardError > 0 else {
-            return value == 0 ? "0" : number(value, digits: 3)
-        }
-        if standardError < 1e-6 || max(abs(value), standardError) >= 1e7 {
-            return "\(shortest(value, digits: 2)) ± \(shortest(standardError, digits: 1))"
-        }
-        let text = mean(value, standardError: standardError, digits: 1)
-        // A negative value that rounds to 0 needs no sign.
-        return Double(text.prefix { $0 != " " }) == 0 ? String(text.trimmingPrefix("-")) : text
-    }
 }

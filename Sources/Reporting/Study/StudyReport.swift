@@ -1,4 +1,4 @@
-// Puts the output of a staleness study together: one table, the distributions of tau, and the answer.
+// Puts the output of a staleness study together: the distribution of tau, what the workers gain, and the answer.
 
 package import Measurement
 import Platform
@@ -8,9 +8,9 @@ package struct StudyReport {
     /// The fewest seeds whose times to a loss within one run show how much these vary.
     package static let seedsForTimeToLoss = 3
 
-    private let records: [RunRecord]
-    private let series: [StudiedSeries]
-    private let findings: StalenessFindings
+    let records: [RunRecord]
+    let series: [StudiedSeries]
+    let findings: StalenessFindings
 
     /// `records` must have their speed-ups.
     package init(_ records: [RunRecord]) {
@@ -22,50 +22,119 @@ package struct StudyReport {
     package var rows: [StudyRow] { series.filter { !$0.isRival }.map(StudyRow.init) }
     package var rivals: [StudyRow] { series.filter(\.isRival).map(StudyRow.init) }
 
-    /// The table of all worker counts, the distributions and the answer.
-    package var text: String {
-        table { _ in true } + distributions.rendered(height: 2) + Self.text(findings.brief(isShortest: false))
-    }
-
-    /// The worker counts that reach a target first.
-    package var bestWorkerCounts: [Int] { findings.races.compactMap(\.ranked.first?.series.workers) }
-
-    /// The rows and the text of the study in a record file's JSON. There are no rows if its runs are no study.
+    /// The rows and the texts of the study in a record file's JSON. There are no rows if its runs are no study.
     package static func json(ofRecord json: String) throws -> String {
         let stored = try RunRecords.decode(json) { (record: StoredRecord) in record.runs }.runs
-        let isStudy = stored.areOfStudy
-        let report = StudyReport(isStudy ? StalenessSpeedUps(stored).runs : [])
-        let content: JSONObject = ["rows": report.rows, "rivals": report.rivals, "text": isStudy ? report.text : ""]
+        let report = StudyReport(stored.areOfStudy ? StalenessSpeedUps(stored).runs : [])
+        let content: JSONObject = [
+            "rows": report.rows, "rivals": report.rivals, "text": report.text, "details": StudyDetails(report).tables,
+        ]
         return try JSONOutput.text(of: content)
     }
 
-    // MARK: The table
+    /// The default output. No part of it is left out for lack of room.
+    package var text: String {
+        if records.isEmpty { return "" }
+        let races = RaceVerdict.all(of: series)
+        let ending = divergences + findings.onLoss + findings.omissions
+        let parts = [warnings, onTau] + races.flatMap(onGains) + [onSpeeds(besides: races), Self.lines(ending)]
+        return Self.paragraphs(parts)
+    }
 
-    /// The title, the table and the remarks on it. The table has one worker, and the worker counts that `isShown`
-    /// accepts.
-    package func table(_ isShown: (_ workers: Int) -> Bool) -> String {
-        let shown = series.filter { $0.workers == 1 || $0.isRival || isShown($0.workers) }
-        guard let first = shown.first?.runs[0] else { return "" }
-        let clock = records.allSatisfy(\.isSimulated) ? "; times and tau are simulated, on the virtual clock" : ""
-        let title = "\(baseName(first.train.name).printable): \(Quantity.grouped(first.train.rows)) rows\(clock)"
-        let remarks = [
-            timesToLoss(shown), TrainingTables.remarks(on: records.filter { $0.staleness.counts == .mergeDelay }),
-            StalenessRemarks.text(on: records), StalenessRemarks.stepSizes(of: records),
-            StalenessRemarks.batchSizes(of: records), StalenessRemarks.tunedStepSizes(of: records),
-        ]
-        let unfinished = records.lazy.compactMap(\.unfinished).first.map {
-            Note(warning: $0).description.printable.wrapped() + "\n"
+    /// The tables of a quick study, for the progress of a full one.
+    package var preview: String { records.isEmpty ? "" : Self.paragraphs([onTau, onSpeeds(besides: [])]) }
+
+    /// The output for the log of another program.
+    package static func text(ofLog record: RunRecord) -> String {
+        let table = TauTable([StudiedSeries([record])], showsNames: false)
+        return paragraphs([
+            lines([TauTable.title, "The log has \(Quantity.grouped(record.updates)) updates."]), table.text(),
+        ])
+    }
+
+    /// Each text, wrapped, on lines of its own.
+    static func lines(_ texts: [String]) -> String { texts.map { $0.printable.wrapped() + "\n" }.joined() }
+
+    static func paragraphs(_ texts: [String]) -> String { texts.filter { !$0.isEmpty }.joined(separator: "\n") }
+
+    // MARK: The head
+
+    /// Short untuned runs say nothing about the loss.
+    private var isQuick: Bool { series.contains { $0.race?.omission == RaceResult.onlySpeeds } }
+
+    /// The reasons why the results cannot support a conclusion.
+    private var warnings: String {
+        let texts = [records.lazy.compactMap(\.unfinished).first, StalenessRemarks.busyMachine(during: records)]
+        return Self.lines(texts.compactMap { $0.map { Note(warning: $0).description } })
+            + (isQuick ? "" : TrainingTables.warning(on: records))
+    }
+
+    /// The data, and the settings that the study may have chosen.
+    private var onData: String {
+        let first = records[0]
+        let heldOut = first.identity?[.holdOut].flatMap { rule in
+            first.test.map {
+                ", and \(Quantity.grouped($0.rows)) held out\(rule.hasSuffix("%") ? " at random" : "") for testing"
+            }
         }
-        return (unfinished ?? "") + title.wrapped() + "\n" + StudyTable(series: shown).text
-            + TrainingTables.warning(on: records)
-            + remarks.joined().wrapped()
+        let named = series.filter { $0.runs[0].varied?[Setting.batchSize.name] == nil }.grouped(by: \.label).map {
+            $0[0]
+        }
+        let bySize = named.grouped(by: \.runs[0].settings.batchSize)
+        let sizes = bySize.map { own in
+            "\(own[0].runs[0].settings.batchSize)" + (bySize.count > 1 ? " for " + own.map(\.label).listed("and") : "")
+        }
+        let parts = [
+            "\(baseName(first.train.name)): \(Quantity.grouped(first.train.rows)) rows\(heldOut ?? "")",
+            sizes.isEmpty ? nil : "batch size " + sizes.joined(separator: ", "),
+            records.allSatisfy(\.isSimulated) ? "times and tau are simulated, on the virtual clock" : nil,
+        ]
+        return parts.compactMap(\.self).joined(separator: "; ")
+    }
+
+    // MARK: The two tables
+
+    private var onTau: String {
+        let remarks = [
+            TrainingTables.remarks(on: records.filter { $0.staleness.counts == .mergeDelay }),
+            StalenessRemarks.onTau(of: records), StalenessRemarks.batchSizes(of: records),
+        ]
+        return Self.paragraphs([
+            Self.lines([TauTable.title, onData]), TauTable(series).text() + remarks.joined().wrapped(),
+        ])
+    }
+
+    private func onGains(_ race: RaceVerdict) -> [String] {
+        let hasGivenStep = race.series.contains { $0.arrival != nil && $0.race?.isTuned == false }
+        let table = StudyTable(
+            race.series, StudyColumn.ofGains,
+            remarks: [hasGivenStep ? "These runs start with the given step size, which falls linearly to 0." : nil],
+            keepsEmptyLines: true)
+        let distance = Self.lines(StudyDistance(race.series).sentences)
+        return [
+            Self.lines(["What the workers gain, against the best single worker", race.onTarget]), table.text + distance,
+            Self.lines(race.conclusions),
+        ]
+    }
+
+    /// The speeds of the series that have no table of gains.
+    private func onSpeeds(besides races: [RaceVerdict]) -> String {
+        let keys = races.map(\.series[0].raceKey)
+        let others = series.filter { !keys.contains($0.raceKey) }
+        let table = StudyTable(others, StudyColumn.ofSpeed(others) + [.stoppedAfter]).text
+        return table.isEmpty
+            ? ""
+            : Self.paragraphs([
+                "How fast the workers train\n",
+                table + Self.lines(StudyDistance(others).sentences) + timesToLoss(others).wrapped(),
+            ])
     }
 
     /// The time to a loss within one run varies much more than the speed, so it is shown only as a range over the seeds,
     /// and only where no search has found how much sooner the workers arrive.
     private func timesToLoss(_ series: [StudiedSeries]) -> String {
         series.grouped(by: \.name).map { own in
-            guard own.allSatisfy({ $0.arrival == nil }), own[0].runs.count >= Self.seedsForTimeToLoss else { return "" }
+            guard own[0].runs.count >= Self.seedsForTimeToLoss, !isQuick else { return "" }
             let ranges = own.filter { $0.workers > 1 && $0.runs[0].speedUp?.loss != nil }.map { one -> String in
                 guard let gains = one.speedUpsToLoss, let least = gains.min(), let most = gains.max() else {
                     let misses = one.runs.contains { $0.speedUp?.ownLoss != nil || $0.status == .diverged }
@@ -80,57 +149,14 @@ package struct StudyReport {
         }.joined()
     }
 
-    // MARK: What follows the table
-
-    /// The step size hardly changes tau, so a list of step sizes shows it only for the smallest.
-    private var distributions: TerminalDistributions {
-        let repeated = Set(findings.bestSteps.flatMap { $0.series.dropFirst() }.map(\.name))
-        return TerminalDistributions(records.filter { !repeated.contains($0.variantName) })
-    }
-
-    /// The distributions and the answer in at most `room` lines, and if possible in `wantedRoom`. If the table alone
-    /// exceeds a screen, `room` is negative.
-    package func conclusions(in room: Int, wantedRoom: Int) -> String {
-        func lineCount(_ text: String) -> Int { text.count(where: \.isNewline) }
-        let distributions = distributions
-        let answers = [false, true].map { Self.text(findings.brief(isShortest: $0)) }
-        let histograms = (1...3).reversed().map { distributions.rendered(height: $0) }
-        if room < 0 {
-            // Nothing would make the output fit. But a sweep has an answer for each of its values, and many would bury
-            // the ones that matter.
-            return histograms[2] + answers[lineCount(answers[0]) <= 20 ? 0 : 1]
+    /// The series with diverged runs that no other sentence names.
+    private var divergences: [String] {
+        let summedUp = findings.bestSteps.flatMap(\.series).map(\.title)
+        let diverged = series.filter { !$0.isRival && $0.runs.contains { $0.status == .diverged } }
+            .filter { !summedUp.contains($0.title) }
+        if diverged.isEmpty || diverged.count == 1 && PriceVerdict(diverged[0])?.series.divergedRuns ?? 0 > 0 {
+            return []
         }
-        let whole = histograms.map { $0 + answers[0] }
-        let last = findings.races.count == 1 ? Self.text(findings.races.map(\.text)) : answers[1]
-        // The default study gives up a small price first, and then its histogram.
-        let small = (findings.arePricesSmall ? [histograms[2] + Self.text(findings.onRaces)] : []) + [answers[0], last]
-        let wanted = whole + (rivals.count == 1 && wantedRoom < room ? small : [])
-        let choices = [whole[2], histograms[2] + answers[1]] + answers
-        return wanted.first { lineCount($0) <= wantedRoom } ?? choices.first { lineCount($0) <= room } ?? last
-    }
-
-    /// The trials at the target, the prices, the distributions, the percentiles of tau, the control runs and all findings.
-    package var details: String {
-        let trials =
-            series.contains { $0.arrival != nil } ? "\n" + StudyTable(series: series, content: .trials).text : ""
-        let series = series.filter { !$0.isRival }
-        var table = StalenessTable(
-            first: records.first, workers: series.map(\.workers),
-            marksTurns: records.contains(where: \.workersTookTurns))
-        let hasPrices = series.contains { $0.price != nil || !$0.pairs.isEmpty }
-        var text =
-            trials + (hasPrices ? "\n" + StudyTable(series: series, content: .price).text : "") + "\n" + table.header
-        for own in series.grouped(by: \.name) {
-            let steps = own.map(\.runs[0].settings.stepSize).distinct.joined(separator: ", ")
-            text +=
-                "\(own[0].name); step size \(steps)".printable.wrapped() + "\n"
-                + own.map { table.line($0.runs) }.joined()
-        }
-        return text + TerminalDistributions(records).rendered(height: 3) + findings.controlsTable
-            + Self.text(findings.sentences)
-    }
-
-    private static func text(_ findings: [String]) -> String {
-        findings.isEmpty ? "" : "\n" + findings.map { $0.printable.wrapped() + "\n" }.joined()
+        return ["Runs diverged for \(diverged.titles(among: series).joined(separator: "; "))."]
     }
 }

@@ -17,7 +17,8 @@ public struct StudyRow: Codable, Sendable {
     /// The passes over the rows after which the price was measured.
     public let epochs: Double?
     public let updatesPerSecond: Double?
-    /// The rows per second over those of one worker.
+    public let rowsPerSecond: Double?
+    /// The rows per second over those of one worker of the same algorithm.
     public let speedUp: Double?
     public let speedUpStandardError: Double?
     /// The rows that a complete run needs to reach `targetLoss`, over those of the baseline. The baseline is the single
@@ -27,6 +28,9 @@ public struct StudyRow: Codable, Sendable {
     /// The ends of the 95% interval of `rowsNeeded`.
     public let rowsNeededLow: Double?
     public let rowsNeededHigh: Double?
+    /// The rows per second over those of the baseline.
+    public let speedOverBaseline: Double?
+    public let speedOverBaselineStandardError: Double?
     /// The baseline's time to the target, over that of these workers.
     public let sooner: Double?
     public let soonerStandardError: Double?
@@ -36,6 +40,8 @@ public struct StudyRow: Codable, Sendable {
     /// The rows of a complete run that ends at the target.
     public let rowsToTarget: Double?
     public let baseline: String?
+    /// The baseline's time to the target.
+    public let baselineSeconds: Double?
     public let targetLoss: Double?
     /// The rows on which `targetLoss` is judged: `test` or `training`.
     public let targetRows: String?
@@ -55,6 +61,7 @@ public struct StudyRow: Codable, Sendable {
     public let stalenessCostHighPercent: Double?
     public let meanTau: Double?
     public let p99Tau: UInt64?
+    public let maxTau: UInt64?
     /// What tau counts, such as `updates`.
     public let tauUnit: String?
     /// The share of the writes to a shared model that another worker overwrote.
@@ -74,6 +81,9 @@ public struct StudyRow: Codable, Sendable {
         epochs =
             series.isRival ? nil : SampleMean(series.pairs.compactMap(\.stale.epochs))?.value ?? run.points.last?.epoch
         updatesPerSecond = series.updatesPerSecond
+        rowsPerSecond = series.rowsPerSecond
+        speedOverBaseline = series.speedOverBaseline?.value
+        speedOverBaselineStandardError = series.speedOverBaseline?.standardError
         speedUp = series.speedUp?.value
         speedUpStandardError = series.speedUp?.standardError
         let isBound = series.arrival?.own.isLowerBound == true
@@ -88,6 +98,7 @@ public struct StudyRow: Codable, Sendable {
         soonerAtMost = isBound ? series.arrival?.sooner?.value : nil
         rowsToTarget = found?.own.meanRows
         baseline = series.arrival?.baseline
+        baselineSeconds = series.arrival?.baselineSeconds
         targetLoss = series.race?.target?.loss
         targetRows = series.race?.target.map { $0.isOnTestRows ? "test" : "training" }
         let tolerated = series.race?.toleratedDelay
@@ -104,6 +115,7 @@ public struct StudyRow: Codable, Sendable {
         stalenessCostHighPercent = percent(cost?.interval?.upperBound)
         meanTau = series.meanTau?.value
         p99Tau = series.p99Tau
+        maxTau = series.maxTau
         tauUnit = meanTau.map { _ in run.delayUnit ?? "updates" }
         lostUpdateRate = series.isRival ? nil : SampleMean(series.runs.compactMap(\.staleness.lostUpdateRate))?.value
         updatesToTarget = series.updatesToTarget

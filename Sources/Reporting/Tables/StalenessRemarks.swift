@@ -9,9 +9,12 @@ package enum StalenessRemarks {
     package static let turnsMark = "*"
 
     package static func text(on records: [RunRecord]) -> String {
-        [turns(records), interruptions(records), ports(records)].compactMap {
-            $0.map { $0 + "\n" }
-        }.joined()
+        onTau(of: records) + (busyMachine(during: records).map { $0 + "\n" } ?? "")
+    }
+
+    /// The lines on why tau is not that of N free cores.
+    static func onTau(of records: [RunRecord]) -> String {
+        [turns(records), ports(records)].compactMap { $0.map { $0 + "\n" } }.joined()
     }
 
     /// Options for a network so fast that the modelled server's port is never busy.
@@ -24,7 +27,7 @@ package enum StalenessRemarks {
         return "\(turnsMark) more workers than cores took turns: this is not the tau or loss of N cores"
     }
 
-    private static func interruptions(_ records: [RunRecord]) -> String? {
+    static func busyMachine(during records: [RunRecord]) -> String? {
         let warning = records.lazy.compactMap { RunWarnings.busyMachine(during: [$0]) }.first
         return warning.map { (records.count > 1 ? "in some runs, " : "") + $0 }
     }
@@ -47,33 +50,12 @@ package enum StalenessRemarks {
             + (adjustable.map { ", and \($0):read=asked makes them read before they queue" } ?? "")
     }
 
-    /// The step sizes that tuning or a pilot has found, by algorithm and N.
+    /// The step sizes that tuning has found, by algorithm and N.
     package static func tunedStepSizes(of records: [RunRecord]) -> String {
-        let tuned = records.filter {
-            $0.isTuned || $0.pilot != nil && $0.speedUp != nil && $0.defaults?.hasAutomaticAlgorithm != true
-        }
-        let falling = "*linear"
-        let own = tuned.grouped(by: \.variantName)
-        guard tuned.areOfStudy,
-            tuned.allSatisfy({ $0.settings.stepSize.hasSuffix(falling) })
-        else {
-            return own.map { runs in
-                let steps = runs.map { "\($0.settings.stepSize) (N = \($0.settings.workers))" }.distinct
-                return "\(runs[0].variantName): tuned step size \(steps.joined(separator: ", "))\n"
-            }.joined()
-        }
-        let parts = own.map { runs in
-            var steps: [(step: String, workers: Int)] = []
-            for run in runs.sorted(by: { $0.settings.workers < $1.settings.workers }) {
-                let first = Double(run.settings.stepSize.dropLast(falling.count))
-                let step = first.map { Quantity.shortest($0, digits: 2) } ?? run.settings.stepSize
-                if steps.last?.step != step { steps.append((step, run.settings.workers)) }
-            }
-            let later = steps.dropFirst().map { "\($0.step) from N = \($0.workers)" }
-            let name = runs[0].variantName
-            return name + (name.contains(" ") ? ": " : " ") + ([steps[0].step] + later).joined(separator: ", ")
-        }
-        return "tuned step size, falling to 0: \(parts.joined(separator: "; "))\n"
+        records.filter(\.isTuned).grouped(by: \.variantName).map { runs in
+            let steps = runs.map { "\($0.settings.stepSize) (N = \($0.settings.workers))" }.distinct
+            return "\(runs[0].variantName): tuned step size \(steps.joined(separator: ", "))\n"
+        }.joined()
     }
 
     /// A line for each algorithm whose batch size was not the same for all N.

@@ -7,10 +7,15 @@ import Writers
 public enum Terminal {
     /// Columns of the terminal on standard output. Nil if standard output is not a terminal; lines may then have any
     /// length.
-    public static var width: Int? {
+    public static var width: Int? { size(of: STDOUT_FILENO, \.ws_col) }
+
+    /// Lines of the terminal behind `descriptor`; nil if that is no terminal.
+    static func height(of descriptor: Int32) -> Int? { size(of: descriptor, \.ws_row) }
+
+    private static func size(of descriptor: Int32, _ side: (winsize) -> UInt16) -> Int? {
         var size = winsize()
-        guard unsafe ioctl(STDOUT_FILENO, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0 else { return nil }
-        return Int(size.ws_col)
+        guard unsafe ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0, side(size) > 0 else { return nil }
+        return Int(side(size))
     }
 
     /// The width of short output: 80 columns, or fewer on a narrow terminal.

@@ -90,4 +90,14 @@ def test_staleness_is_exact_in_virtual_time(data):
         **VIRTUAL,
     )
     assert [run.record["staleness"]["p50"] for run in runs] == [0, 3, 127]
-    assert "mean tau" in str(runs)
+    assert "Staleness tau" in str(runs)
+
+
+def test_a_quick_study_of_an_own_model_tunes_nothing(data):
+    options = {"algorithm": "asgd", "workers": [1, 4], "batch_size": 1}
+    runs = rs.staleness(
+        data[0].problem(), quick=True, clock="virtual", compute="1ms", **options
+    )
+    assert [run.record["staleness"]["p50"] for run in runs] == [0, 3]
+    assert not any("tuning" in run.record or "pairs" in run.record for run in runs)
+    assert "quick=True measures only tau" in " ".join(str(runs).split())

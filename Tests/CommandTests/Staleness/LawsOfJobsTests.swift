@@ -65,7 +65,7 @@ import Training
     @Test(arguments: [
         ("train data --algorithm sgd --epochs 1", "loss"),
         ("train data --algorithm sgd,dsgd --workers 2 --epochs 1", "dsgd"),
-        ("staleness data --algorithm asgd --workers 1,2 --epochs 1 --pairs 2 --step-size 0.1", "mean tau"),
+        ("staleness data --algorithm asgd --workers 1,2 --epochs 1 --pairs 2 --step-size 0.1", "Staleness tau"),
         ("survey data --workers 2 --budget 1ms", "tau"),
     ])
     func `a full disk loses no results`(line: String, result: String) throws {

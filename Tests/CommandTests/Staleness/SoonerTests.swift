@@ -67,7 +67,7 @@ import Testing
         let text = try workspace.relaxed("staleness line \(options) --pairs 2 \(virtual) --json record").output
         let rows = try decode(File.self, workspace.text("record")).study
         #expect(rows[1].rowsNeeded == nil && rows[1].sooner == nil && rows[1].rowsNeededAtLeast ?? 0 > 1)
-        #expect(text.contains("> ") && !text.contains("64 workers of asgd reach"), "\(text)")
+        #expect(text.contains(" over ") && !text.contains("64 workers of asgd reach"), "\(text)")
     }
 
     /// With `--order shuffled`, each of two workers would own one class of this file. The slow one adds next to nothing.
@@ -88,7 +88,7 @@ import Testing
     @Test func `all algorithms of a table have one baseline and one target`() throws {
         let (text, rows) = try study("data --algorithm asgd,gradient-aggregation --workers 8 --epochs 2 --pairs 2")
         #expect(rows.count == 2 && Set(rows.map(\.baseline)).count == 1 && Set(rows.map(\.targetLoss)).count == 1)
-        #expect(text.contains("relative to one worker of \(try #require(rows[0].baseline))"))
+        #expect(text.contains("The best single worker (\(try #require(rows[0].baseline)))"))
         let ratios = rows.map { ($0.rowsToTarget ?? 0) / ($0.rowsNeeded ?? .nan) }
         #expect(abs(ratios[0] / ratios[1] - 1) < 1e-6)
     }
@@ -115,9 +115,13 @@ import Testing
     }
 
     @Test func `a given target is the target`() throws {
-        let rows = try study("data --algorithm asgd --workers 1,2 --epochs 4 --pairs 2 --target-loss 0.6").rows
+        let (text, rows) = try study("data --algorithm asgd --workers 1,2 --epochs 4 --pairs 2 --target-loss 0.6")
         #expect(rows.map(\.targetLoss) == [0.6, 0.6] && rows[1].sooner != nil)
         #expect(try runs().allSatisfy { $0.text("status") == "targetReached" })
+        // The long runs stop later than the shortest run that reaches the target, which must not look like a second answer.
+        #expect(
+            text.contains("needs \(Quantity.fixed(rows[0].rowsToTarget ?? 0, decimals: 0)) rows")
+                && !text.contains("stopped after"), "\(text)")
     }
 
     @Test func `without a gain there is no sooner`() throws {
@@ -157,7 +161,7 @@ import Testing
             #expect(
                 row.targetRows == "test"
                     && text.contains(
-                        " \(row.workers) \(Quantity.grouped(length)) \(Quantity.shortest(step, digits: 4)) ")
+                        " \(row.workers) \(Quantity.rounded(Double(length))) \(Quantity.shortest(step, digits: 4)) ")
             )
             let medians = try [length / 3, 3 * length].map { rows in
                 let line =
@@ -176,11 +180,11 @@ import Testing
         let rival = try #require(try decode(File.self, workspace.text("record")).rivals?.first)
         #expect(try rows.map(\.algorithm) == ["asgd", "asgd", "asgd"] && runs().count == 3)
         #expect(rival.workers == 4 && abs((rival.speedUp ?? 0) - 4) < 0.01 && rival.sooner != nil)
-        #expect(rival.meanTau == nil && rival.loss == nil && text.contains("rival: gradient-aggregation, batch size 2"))
+        #expect(rival.meanTau == nil && rival.loss == nil && text.contains("synchronous SGD 4 4.00x"))
         #expect(rival.baseline == "asgd" && rows[0].sooner == 1)
         _ = try study("data --workers 1,2,4,6 --epochs 1 --batch-size 2 --pairs 1 --resume")
         #expect(try decode(File.self, workspace.text("record")).rivals?.map(\.workers) == [6])
-        #expect(try !study("data --algorithm asgd --workers 1,4 --epochs 1 --pairs 1").text.contains("rival"))
+        #expect(try !study("data --algorithm asgd --workers 1,4 --epochs 1 --pairs 1").text.contains("synchronous"))
     }
 
     @Test(arguments: [("", 32), ("--step-size 0.1", 1), ("--batch-size 4", 4)])
@@ -206,21 +210,21 @@ import Testing
         #expect(loss < 0.01 * first)
     }
 
-    @Test(arguments: 1...4) func `the mean tau and its p99 cover the same runs`(seed: Int) throws {
-        try workspace.write("few", sampleRows(6))
-        let row = try study(
-            "few --algorithm asgd --workers 2 --epochs 1 --step-size 0.1 --pairs 24 --straggler lognormal:3 --seed \(seed)"
-        ).rows[0]
-        let histogram = try #require(try runs()[0].json["delaysOfRepeats"] as? [[Double]])
+    @Test(arguments: 1...4) func `the mean tau, its p99 and its maximum cover the runs of all seeds`(seed: Int) throws {
+        let options = "--algorithm asgd --workers 2 --epochs 1 --step-size 0.1 --pairs 3 --straggler lognormal:2"
+        let row = try study("data \(options) --seed \(seed) --seeds 3").rows[0]
+        let histogram = try runs().flatMap { $0["staleness.histogram", as: [[Double]].self] ?? [] }
         let count = histogram.reduce(0) { $0 + $1[1] }
-        #expect(count == 24 * 6 && abs(histogram.reduce(0) { $0 + $1[0] * $1[1] } / count - (row.meanTau ?? -1)) < 1e-9)
+        #expect(
+            count == 3 * 1_024 && abs(histogram.reduce(0) { $0 + $1[0] * $1[1] } / count - (row.meanTau ?? -1)) < 1e-9)
         #expect(histogram.filter { $0[0] > Double(row.p99Tau ?? 0) }.reduce(0) { $0 + $1[1] } <= 0.01 * count)
+        #expect(histogram.map { UInt64($0[0]) }.max() == row.maxTau)
     }
 
     @Test func `a study of an old version resumes with its own defaults`() throws {
         let line = "data --algorithm asgd --workers 1,2 --epochs 1 --pairs 2"
         _ = try study("\(line) --step-size auto")
-        let old = try workspace.text("record").replacing(#/"version" ?: "0\.8\.0"/#, with: #""version": "0.6.0""#)
+        let old = try workspace.text("record").replacing(#/"version" ?: "0\.9\.0"/#, with: #""version": "0.6.0""#)
         try workspace.write("old", old)
         let losses = try runs().map { $0.lastPoint["loss"] as? Double }
         _ = try study("\(line) --defaults-of old")

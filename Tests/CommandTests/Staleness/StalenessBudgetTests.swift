@@ -14,29 +14,33 @@ import Testing
         #expect(try StoredRun.all(in: workspace.text("record")).map { $0["settings.epochs"] } == [1, 1])
     }
 
-    @Test(arguments: ["asgd", "hogwild", "local-sgd", "dsgd"]) func `a line is as long as its heading says`(
+    @Test(arguments: ["asgd", "hogwild", "local-sgd", "dsgd"]) func `a line is as long as the details say`(
         algorithm: String
     ) throws {
         try workspace.write("data", sampleRows(8_192))
         let line = "staleness data --algorithm \(algorithm) --workers 1,2 --step-size 0.1 --budget 1ms --json record"
-        let text = try workspace.relaxed(line).output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        let text = try workspace.relaxed(line + " --details").output.split(whereSeparator: \.isWhitespace).joined(
+            separator: " ")
         let parts = text.matches(of: #/cut to 1/(\d+) of an epoch/#).compactMap { Int($0.1) }
         let runs = try StoredRun.all(in: workspace.text("record"))
-        try #require(parts.count == 2 && text.contains("from N = 2"), "\(text)")
+        try #require(parts.count == 2, "\(text)")
         #expect(zip(runs, parts).allSatisfy { (0...4).contains(($0["samples"] ?? 0) - 8_192 / $1) })
-        #expect(runs[1]["speedUp.inRowsPerSecond", as: Double.self] != nil && !text.contains("price"))
+        #expect(runs[1]["speedUp.inRowsPerSecond", as: Double.self] != nil && !text.contains("price:"))
         _ = try workspace.relaxed("report record --out table.md")
         #expect(try workspace.text("table.md").contains("cut to 1/\(parts[1]) of an epoch | 2"))
     }
 
     @Test func `a length in steps is not called an epoch`() throws {
-        let output = try workspace.relaxed("staleness data --algorithm dsgd --workers 1,2 --steps 5 --pairs 0").output
-        #expect(output.contains(/dsgd, batch size \d+;/), "\(output)")
+        let output = try workspace.relaxed(
+            "staleness data --algorithm dsgd --workers 1,2 --steps 5 --pairs 0 --details"
+        ).output
+        #expect(output.contains("5 steps") && !output.contains("epoch"), "\(output)")
     }
 
     @Test func `a line without time to tune is compared with nothing`() throws {
-        let outcome = try workspace.relaxed("staleness data --algorithm asgd --workers 1,2 --epochs 1 --budget 1ms")
-        #expect(outcome.output.ranges(of: "untuned").count == 2 && !outcome.output.contains("price"))
+        let outcome = try workspace.relaxed(
+            "staleness data --algorithm asgd --workers 1,2 --epochs 1 --budget 1ms --details")
+        #expect(outcome.output.ranges(of: "untuned").count == 2 && !outcome.output.contains("price:"))
     }
 
     @Test func `the user's epochs and pairs are not shortened`() throws {

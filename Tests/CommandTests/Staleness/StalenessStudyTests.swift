@@ -11,9 +11,34 @@ import Testing
     @Test func `the table has a line for each N that is named`() throws {
         let line = "staleness data --algorithm asgd --workers 1,2,3,4,6,8 --pairs 0 \(virtual)"
         let lines = try workspace.relaxed(line).output.components(separatedBy: "\n")
-        let counts = lines.drop { !$0.hasPrefix("asgd, batch size 1") }.dropFirst().prefix { !$0.isEmpty }
-            .compactMap { Int($0.split(separator: " ")[0]) }
-        #expect(counts == [1, 2, 3, 4, 6, 8])
+        let counts = lines.compactMap { $0.firstMatch(of: #/^(?:asgd)? +(\d)  /#).flatMap { Int($0.1) } }
+        #expect(counts == [2, 3, 4, 6, 8] + [1, 2, 3, 4, 6, 8])
+    }
+
+    /// Worker 0 makes one update while each of the other three makes 40.
+    @Test func `a straggler is named, although the percentiles hide it`() throws {
+        let line = "staleness data --algorithm asgd --workers 4 --pairs 0 --straggler constant:0:40 \(virtual)"
+        let text = try workspace.relaxed(line).output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        #expect(
+            text.contains(#/asgd 4 2.89 3 120 /#)
+                && text.contains(/worker 0 stands out with a mean tau of 119;/), "\(text)")
+    }
+
+    @Test func `a log has a histogram, and names a worker as the log does`() throws {
+        try workspace.write("log", "tid,tau\n" + String(repeating: "71,2\n72,2\n", count: 8) + "75,40\n")
+        let text = try workspace.relaxed("staleness --log log").output
+        #expect(text.hasPrefix("Staleness tau") && text.contains(/3 +4.24 +40 +40 +█+ +▁/), "\(text)")
+        #expect(text.contains("Worker 75 stands out with a mean tau of 40.0; a typical worker has 2.00."), "\(text)")
+    }
+
+    @Test func `the details begin with the default output, and tau has one value`() throws {
+        let line = "staleness data --algorithm asgd --workers 1,4 --pairs 3 --straggler lognormal:1 \(virtual)"
+        let short = try workspace.relaxed(line).output
+        let long = try workspace.relaxed("\(line) --details --json record").output
+        #expect(long.hasPrefix(short.prefix(upTo: try #require(short.firstRange(of: "--details")).lowerBound)))
+        #expect(!short.contains("price") && !short.contains("step size  ") && long.contains("price"))
+        let tau = try #require(try StoredRun.all(in: workspace.text("record"))[1]["staleness.mean", as: Double.self])
+        #expect(short.contains(String(format: " 4  %.2f ", tau)) && long.contains(String(format: "mean tau %.3f", tau)))
     }
 
     @Test func `only the largest N has a gradient error, and the pass changes no result`() throws {
@@ -33,7 +58,7 @@ import Testing
         let record = try JSONSerialization.jsonObject(with: Data(workspace.text("record").utf8)) as? [String: Any]
         let findings = try #require(record?["findings"] as? [String])
         let printed = outcome.output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        #expect(findings.count == 4 && findings.allSatisfy { printed.contains($0) }, "\(findings)")
+        #expect(findings.count == 5 && findings.allSatisfy { printed.contains($0) }, "\(findings)")
     }
 
     /// The rows are so easy that every run has its final loss after a few updates.

@@ -15,8 +15,9 @@ import Testing
     }
 
     /// The output in one line.
-    private func study(_ line: String) throws -> String {
-        let outcome = try workspace.relaxed("staleness \(line) \(virtual) --json record")
+    private func study(_ line: String, isDetailed: Bool = true) throws -> String {
+        let outcome = try workspace.relaxed(
+            "staleness \(line) \(virtual) --json record \(isDetailed ? "--details" : "")")
         return outcome.output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }
 
@@ -38,7 +39,7 @@ import Testing
     @Test(arguments: [("1", "Staleness is the cause"), ("3", "training fails without staleness, too")])
     func `a divergence is blamed on staleness only below the limit of plain SGD`(step: String, text: String) throws {
         let line = "line --objective squared --no-intercept --epochs 2 --algorithm asgd --workers 1,8 --step-size"
-        #expect(try study("\(line) \(step)").contains(text))
+        #expect(try study("\(line) \(step)", isDetailed: false).contains(text))
     }
 
     @Test(arguments: [2, 4]) func `the order of a sorted file is not charged to staleness`(workers: Int) throws {
@@ -112,15 +113,13 @@ import Testing
         #expect(drawn.count == 4 && zip(drawn.sorted(), costs.sorted()).allSatisfy { abs($0 - $1) < 1e-9 })
     }
 
-    @Test func `a long sweep names its highest prices, and its record keeps all`() throws {
-        let penalties = (7...19).map { "\(Double($0) / 100)" }.joined(separator: ",")
-        let text = try study(
-            "line --objective squared --no-intercept --algorithm asgd --workers 8 --epochs 1 --pairs 2 --step-size 0.15 --sweep l2=\(penalties)"
-        )
-        let named = text.matches(of: /The price of asgd, l2 (\S+) at N = 8/).map { "\($0.1)" }
-        let rows = try entries("study").sorted { $0["pricePercent"] ?? 0.0 > $1["pricePercent"] ?? 0.0 }
-        #expect(rows.count == 13 && text.contains("--details shows all findings"))
-        #expect((1...2).contains(named.count) && named == rows.prefix(named.count).map { $0.text("varied.l2") })
+    @Test func `a sweep has an answer for each of its values, and the details have all prices`() throws {
+        let line =
+            "data --algorithm asgd --workers 8 --epochs 2 --pairs 2 --step-size 0.05 --sweep l2=0.007,0.008,0.009"
+        let short = try study(line, isDetailed: false)
+        #expect(short.ranges(of: "The target is").count == 3 && !short.contains("price"), "\(short)")
+        #expect(
+            try study(line).matches(of: /With 8 workers, asgd, l2 (\S+) ends/).map(\.1) == ["0.007", "0.008", "0.009"])
     }
 
     /// With `--tune`, one worker must get the step size of its own search, whether or not the table has it.
@@ -140,7 +139,7 @@ import Testing
             "line --objective squared --no-intercept --algorithm asgd --workers 1,4 --step-size 0.01 --target-loss 0.1")
         let updates = try entries("runs").map { $0["updatesToTarget"] ?? 0 }
         #expect(try entries("study").map { $0["updatesToTarget"] ?? 0 } == updates && updates[0] > 0)
-        #expect(text.contains("to target") && updates.allSatisfy { text.contains(" \($0) ") })
+        #expect(text.contains("stopped after") && updates.allSatisfy { text.contains(" \($0) ") })
     }
 
     @Test(arguments: [
@@ -164,7 +163,8 @@ import Testing
 
     @Test func `only the details have the gradient error`() throws {
         let line = "data --algorithm asgd --workers 1,4 --epochs 1"
-        #expect(try !study(line).contains("Gradient error") && study(line + " --details").contains("Gradient error"))
+        #expect(
+            try !study(line, isDetailed: false).contains("Gradient error") && study(line).contains("Gradient error"))
     }
 
     @Test(arguments: ["staleness --pairs 0", "train"])
@@ -177,7 +177,7 @@ import Testing
     @Test(arguments: ["staleness", "train"]) func `delays in another unit are labelled`(verb: String) throws {
         let line =
             "\(verb) data --algorithm asgd,ad-psgd --workers 4 --epochs 1 --batch-size 1 \(virtual) --json record"
-        #expect(try workspace.relaxed(line).output.ranges(of: "its tau counts").count == 1)
+        #expect(try workspace.relaxed(line).output.ranges(of: "tau counts").count == 1)
         _ = try workspace.relaxed("report record --figure staleness --out tau.csv")
         let labelled = try workspace.text("tau.csv").split(separator: "\n").filter { $0.contains("(in ") }
         #expect(!labelled.isEmpty && labelled.allSatisfy { $0.hasPrefix("\"ad-psgd") })

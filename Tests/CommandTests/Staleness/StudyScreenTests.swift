@@ -1,11 +1,10 @@
 import Foundation
 import Measurement
+import Platform
 import Reporting
 import Testing
 
-@testable import Command
-
-/// The answer and the size of a study's output, for given speeds and rows.
+/// The answer and the tables of a study's output, for given speeds and rows.
 @Suite struct StudyScreenTests {
     private let template: RunRecord
 
@@ -15,7 +14,7 @@ import Testing
         let options = "--algorithm asgd --workers 2 --epochs 1 --pairs 2 --clock virtual --compute 1ms"
         _ = try workspace.relaxed("staleness data \(options) --json record")
         var run = try RunRecords.runs(in: workspace.folder.path + "/record")[0]
-        run.exchange = nil
+        run.exchange?.clock = "native"
         run.settings.options = nil
         run.lossTables = []
         template = run
@@ -41,6 +40,11 @@ import Testing
                 run.settings.workers = workers
                 run.race = race(speedUp: workers == 1 ? 1 : 0.4)
                 if workers == 1 { run.pairs = [] }
+                if algorithm == "hogwild" { run.exchange = nil }
+                let recorder = StalenessRecorder()
+                recorder.record(UInt64(workers - 1), count: 80)
+                recorder.record(UInt64(workers - 1) / 2, count: 40)
+                run.staleness = StalenessSummary(method: .exact, every: 1, recorders: [recorder])
                 if algorithm == "hogwild" && workers == counts.last {
                     run.rival = RivalResult(algorithm: "hogwild:layout=frequent", race: rival)
                 }
@@ -49,39 +53,133 @@ import Testing
         }
     }
 
+    /// The default output in one line.
     private func answer(_ records: [RunRecord]) -> String {
-        StalenessFindings(records).sentences.joined(separator: " ")
+        StudyReport(records).text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }
 
-    @Test func `the rival can win, lose, or leave the answer open`() {
+    @Test func `the answer begins with what is decided, and says what would decide the rest`() {
+        let sharing = "Sharing one model is slower than one worker: at best, 2 workers of asgd take 2.50 times as long."
+        let copies = "2 workers of Hogwild with private copies"
+        let undecided = "\(sharing) It is undecided whether \(copies) arrive sooner than one, because their"
+        var cutShort = race(speedUp: 1.2, noise: 1.3)
+        cutShort.lacksTrials = true
         let cases = [
             (
                 race(speedUp: 1.8, rows: 1.2),
-                "2 workers of hogwild:layout=frequent reach the target first, 1.50 times sooner"
+                "\(copies) reach the target first, 1.50 times sooner than one worker. \(sharing)"
             ),
-            (race(speedUp: 1.8, rows: 3.6), "first; 2 workers of hogwild:layout=frequent take 2.00 times as long."),
-            (race(speedUp: 1.2, noise: 1.3), "It is undecided"),
-            (race(speedUp: 0.3, noise: 3), "at N = 2 vary too much"),
-            (race(speedUp: 0.25, noise: 2), "at N = 2 has too few runs"),
             (
-                race(speedUp: 1.8, rows: 1.2, isBound: true),
-                "some lines have no value, and the others lose to one worker"
+                race(speedUp: 1.8, rows: 3.6),
+                "\(sharing) Hogwild with private copies is slower than one worker: 2 workers take 2.00 times as long."
             ),
-            (race(speedUp: 1.8, rows: 4, isBound: true), "Of these lines, one worker of asgd reaches the target first"),
+            (race(speedUp: 1.03, noise: 1.01), "\(sharing) \(copies) take as long as one worker, within 10 percent."),
+            (
+                race(speedUp: 1.2, noise: 1.3),
+                "\(undecided) speed varied too much between its timings. To decide it, repeat the study on an idle machine."
+            ),
+            (cutShort, "\(undecided) speed varied too much between its timings. A larger --budget may decide it."),
+            (race(speedUp: 1.8, rows: 1.2, isBound: true), "\(undecided) longest runs ended before the target."),
+            (race(speedUp: 1.8, rows: 3.6, isBound: true), "2 workers take over 2 times as long."),
         ]
         for (rival, text) in cases {
             let answer = answer(records([1, 2], rival: rival))
             #expect(answer.contains(text), "\(answer)")
-            #expect(answer.contains("needs 160,000 rows to reach the target (test loss 0.4763 on a sample)."))
-            #expect(answer.contains("delays of tau = 1,200 ± 300 double the rows needed"))
+            #expect(answer.contains("The best single worker (asgd) needs 164,000 rows and 16.4 ms for it."))
+            #expect(!["rival", "price", "?", " line"].contains(where: answer.contains), "\(answer)")
         }
+    }
+
+    @Test func `the table of gains compares all with the best single worker`() {
+        var runs = records([1, 2], rival: race(speedUp: 1.8, noise: 1.1, rows: 1.2))
+        for index in [0, 1] {
+            runs[index].race?.singleSpeeds = [5e6, 5e6, 5e6]
+            runs[index].race?.ownSpeeds = Array(repeating: index == 0 ? 5e6 : 2e6, count: 3)
+        }
+        let rows = [
+            "asgd 1 0.50x 1.00x 2.00x later 2 0.20x 1.00x 5.00x later",
+            "hogwild 1 1.00x 1.00x best single worker 2 0.40x 1.00x 2.50x later",
+            "Hogwild with private copies 2 1.80x ± 0.10 1.20x 1.50x ± 0.08 sooner, undecided",
+        ]
+        #expect(answer(runs).contains(rows.joined(separator: " ")), "\(StudyReport(runs).text)")
+        #expect(abs((StudyReport(runs).rows[1].speedOverBaseline ?? 0) - 0.2) < 1e-9)
+    }
+
+    @Test(arguments: [
+        (1.3, 0.2, "1.3 ± 0.2"), (1_234, 271, "1,200 ± 300"), (10.4, 0.62, "10.4 ± 0.6"), (21, 140, "20 ± 140"),
+    ])
+    func `the tolerated tau has the digits that its error supports`(tau: Double, error: Double, text: String) {
+        var runs = records([1, 2], rival: RaceResult())
+        for index in runs.indices {
+            runs[index].race?.toleratedDelay = ToleratedDelay(tau: tau, isLowerBound: false, standardError: error)
+        }
+        #expect(answer(runs).contains("delays of tau = \(text) double the rows needed"))
+        #expect(StudyDetails(StudyReport(runs)).tables.contains(" \(text)\n"))
+    }
+
+    @Test(arguments: [(0.3, nil, true), (0.3, "10%", false), (0.05, nil, false)] as [(Double, String?, Bool)])
+    func `noisy test rows get the advice to hold rows out`(noise: Double, holdOut: String?, isAdvised: Bool) {
+        var runs = records([1, 2], rival: RaceResult())
+        runs[1].race?.own?.seeds = 8
+        runs[1].race?.own?.resampledRows = [exp(-noise), 1, exp(noise)]
+        for index in runs.indices { runs[index].identity?[.holdOut] = holdOut }
+        #expect(answer(runs).contains("--hold-out 20%") == isAdvised)
+    }
+
+    @Test(arguments: [(0.4, nil, true), (1.6, nil, false), (0.4, "16,32", false)] as [(Double, String?, Bool)])
+    func `the linear model of the flights points to the example if sharing loses`(
+        speedUp: Double, hidden: String?, points: Bool
+    ) {
+        var runs = records([1, 2], rival: RaceResult())
+        runs[3].race = race(speedUp: speedUp)
+        #expect(!answer(runs).contains("--hidden"))
+        for index in runs.indices {
+            runs[index].train.name = "/data/flights-late.train.libsvm.gz"
+            runs[index].identity?[.hidden] = hidden
+        }
+        #expect(answer(runs).contains("--hidden 16,32 --epochs 1") == points)
+    }
+
+    @Test(arguments: [
+        (
+            [26.0, 26, 26, 26, 27, 117, 117], "1.50x sooner",
+            "in 26 ns. In 1 other timing, it took 120 ns. That multiplied the speed at N = 2 by 0.33 (asgd)."
+        ),
+        (
+            [26, 26, 117, 117, 117, 118, 117], "2.00x later",
+            "in 120 ns. In 1 other timing, it took 26 ns. That multiplied the speed at N = 2 by 3.0 (asgd)."
+        ),
+        ([26, 26, 26, 26, 26, 26, 30], "1.50x sooner", "between the cores in 26 ns. 2 workers"),
+        (
+            [26, 117, 26, 117, 26, 117, 26], "undecided",
+            "took 26 ns to 120 ns to pass between the cores. The speeds mix"
+        ),
+    ]) func `if the cores are moved, the more frequent distance counts`(probes: [Double], cell: String, note: String) {
+        var runs = Array(records([1, 2], rival: RaceResult()).prefix(2))
+        for index in runs.indices {
+            runs[index].race?.singleSpeeds = Array(repeating: 1e7, count: 6)
+            runs[index].race?.ownSpeeds = probes.dropFirst().map { index == 0 ? 1e7 : $0 < 50 ? 1.5e7 : 5e6 }
+            runs[index].race?.lineSpans = zip(probes, probes.dropFirst()).map {
+                LineSpan(beforeSeconds: 1e-9 * $0, afterSeconds: 1e-9 * $1)
+            }
+        }
+        #expect(answer(runs).contains(cell) && answer(runs).contains(note), "\(answer(runs))")
+    }
+
+    @Test(arguments: [(1.8, "are"), (1.52, "may be")]) func `if sharing pays, that comes before a better rival`(
+        speedUp: Double, verb: String
+    ) {
+        var runs = records([1, 2], rival: race(speedUp: speedUp))
+        runs[3].race = race(speedUp: 1.5)
+        let own = "2 workers of hogwild on one shared model reach the target 1.50 times sooner than one worker."
+        #expect(answer(runs).contains("\(own) 2 workers of Hogwild with private copies \(verb) better still"))
     }
 
     @Test func `an uncertain lead does not hide a clear one`() {
         var runs = records([1, 2], rival: race(speedUp: 3, noise: 3))
         runs[1].race = race(speedUp: 1.5)
         #expect(answer(runs).contains("2 workers of asgd reach the target 1.50 times sooner"))
-        #expect(answer(runs).contains("2 workers of hogwild:layout=frequent may be better."))
+        #expect(answer(runs).contains("2 workers of Hogwild with private copies may be better."))
         runs[3].rival = RivalResult(algorithm: "hogwild:layout=frequent", race: race(speedUp: 1.2, noise: 3))
         #expect(!answer(runs).contains("may be better"))
     }
@@ -98,22 +196,20 @@ import Testing
 
     @Test func `the README shows the columns of the study`() throws {
         let file = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../../README.md").standardized
-        let screen = StalenessDisplay.screen(
-            records([1, 2], rival: race(speedUp: 1)), named: [], notes: 0, writesRecord: true)
+        let screen = StudyReport(records([1, 2], rival: race(speedUp: 1))).text
         let headings = try [String(contentsOf: file, encoding: .utf8), screen].map { text in
-            // These runs have neither test rows nor lost writes.
-            try #require(text.firstMatch(of: #/\nN .*sooner.*/#)).0.split(separator: " ").filter {
-                $0 != "lost" && $0 != "test"
-            }
+            text.matches(of: #/\n +N  .*/#).map { $0.0.split(separator: " ") }
         }
-        #expect(headings[0] == headings[1])
+        #expect(headings[0] == headings[1] && headings[1].count == 2)
     }
 
-    /// The runs have a tau of about 1.
     @Test(arguments: [2, 8]) func `the tolerated tau becomes an N only where tau is N - 1`(workers: Int) {
         var runs = records([1, workers], rival: RaceResult())
-        for index in runs.indices { runs[index].race?.toleratedDelay = ToleratedDelay(tau: 1, isLowerBound: false) }
-        #expect(answer(runs).contains("asgd has that tau at N = 2.") == (workers == 2))
+        for index in runs.indices {
+            runs[index].staleness = template.staleness
+            runs[index].race?.toleratedDelay = ToleratedDelay(tau: 1, isLowerBound: false)
+        }
+        #expect(answer(runs).contains("asgd has that tau near N = 2.") == (workers == 2))
     }
 
     @Test func `uneven delays give no N, although their mean is N - 1`() {
@@ -132,12 +228,11 @@ import Testing
         #expect(answer(runs).contains("tau = 1 double the rows needed."))
     }
 
-    @Test(arguments: [1e7, 2e7]) func `a rival shows its single worker's speed if that is the baseline`(speed: Double) {
+    @Test(arguments: [(1e7, "(asgd) needs 164,000 rows and 16.4 ms"), (2e7, "copies) needs 164,000 rows and 8.20 ms")])
+    func `the single worker of a rival can be the best one`(speed: Double, text: String) {
         var rival = race(speedUp: 1)
         rival.singleSpeeds = [speed, speed, speed]
-        let text = StudyReport(records([1, 2], rival: rival)).text
-        let heading = text.split(separator: "\n").first { $0.hasPrefix("rival") } ?? ""
-        #expect(heading.hasSuffix(speed == 1e7 ? "batch size 1" : "; one worker: 20.0 M rows/s"), "\(text)")
+        #expect(answer(records([1, 2], rival: rival)).contains(text))
     }
 
     @Test func `the error of the rows needed comes from resamples that both lines share`() throws {
@@ -150,12 +245,15 @@ import Testing
         #expect(abs(error - 2 * 0.1 * (5.0 / 4).squareRoot()) < 1e-9)
     }
 
-    @Test(arguments: [([1, 2], 28), ([1, 2, 4, 8, 16, 32, 64, 128], 40)])
-    func `an undecided study with every note fits on a screen`(counts: [Int], most: Int) {
+    @Test(arguments: [2, 8, 64, 128])
+    func `a study with every note has each N and its histogram, in 80 columns`(cores: Int) {
+        let counts = (0...7).map { 1 << $0 }.filter { $0 <= cores }
         var runs = records(counts, rival: race(speedUp: 1.2, noise: 1.3))
         for index in runs.indices {
             let workers = runs[index].settings.workers
             runs[index].loadOfOthers = 0.6
+            runs[index].unfinished = "the study was interrupted"
+            runs[index].staleness.takesTurns = workers == cores
             runs[index].settings.stepSize = "\(0.125 / Double(workers))*linear"
             runs[index].defaults = ChosenDefaults(
                 cores: 2, hasAutomaticAlgorithm: false, version: "",
@@ -163,9 +261,17 @@ import Testing
         }
         runs[1].race?.own = nil
         runs[1].race?.omission = RaceResult.noTime
-        let text = StalenessDisplay.screen(runs, named: [], notes: 2, writesRecord: false)
-        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
-        #expect(2 + lines.count <= most && lines.allSatisfy { $0.count <= 80 }, "\(lines.count) lines:\n\(text)")
-        #expect(["undecided", "other programs", "cut to", "rival"].allSatisfy(text.contains), "\(text)")
+        let text = StudyReport(runs).text
+        let lines = text.split(separator: "\n")
+        #expect(lines.allSatisfy { $0.count <= 80 }, "\(text)")
+        #expect(
+            ["undecided", "other programs", "interrupted", "took turns", "no time"].allSatisfy(answer(runs).contains))
+        func workers(_ line: Substring) -> Int? { line.firstMatch(of: #/^\w* +(\d+)\*? /#).flatMap { Int($0.1) } }
+        // Both the usual tau and half of it have a bar.
+        let drawn = lines.filter { $0.contains(/▄+ *█/) }.compactMap(workers)
+        #expect(drawn == counts.dropFirst().flatMap { [$0, $0] }, "\(text)")
+        let gains = lines.drop { !$0.contains("rows per second") }.prefix { !$0.hasPrefix("Sharing") }.compactMap(
+            workers)
+        #expect(gains == counts + counts + [cores], "\(text)")
     }
 }

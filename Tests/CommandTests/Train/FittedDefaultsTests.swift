@@ -38,7 +38,7 @@ import Training
             "staleness rows --algorithm ad-psgd --workers 4,15 --order shuffled --clock virtual --compute 1ms "
                 + "--epochs 1 --seeds 2")
         #expect(outcome.errors.ranges(of: "the batch size is 10 instead of 64").count == 1, "\(outcome.errors)")
-        #expect(outcome.output.contains("ad-psgd, batch size 10; one worker: 10.0 k rows/s; its tau counts"))
+        #expect(outcome.output.contains("; batch size 10;") && outcome.output.contains("For ad-psgd, tau counts"))
     }
 
     @Test func `theory fits its batch size to the rows of a worker`() throws {

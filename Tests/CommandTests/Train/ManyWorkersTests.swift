@@ -28,8 +28,9 @@ import Testing
     @Test func `a diverged run shows no loss in a sweep`() throws {
         try workspace.write("data", String(repeating: "1 1:3\n2 1:4\n", count: 100))
         let line = "staleness data --objective squared --algorithm asgd --workers 1 --epochs 1 --step-size 100"
-        let outcome = try workspace.relaxed(line)
+        let outcome = try workspace.relaxed(line + " --details")
         #expect(outcome.code == 1 && outcome.output.contains(" diverged\n"))
+        #expect(try workspace.relaxed(line).output.contains("Runs diverged for asgd."))
     }
 
     @Test func `the lock of asgd is a choice of the native clock`() throws {

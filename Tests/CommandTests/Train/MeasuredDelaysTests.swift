@@ -26,7 +26,7 @@ import Testing
         struct List: Decodable { let runs: [RunRecord] }
         let list: List = try decode(workspace.relaxed(line + " --json -").output)
         #expect(list.runs.map { ($0.speedUp?.inUpdatesPerSecond ?? 0).rounded() } == [1, 4])
-        #expect(try workspace.relaxed(line).output.contains("speed-up: rows per second over one"))
+        #expect(try workspace.relaxed(line).output.contains(/4 +3\.\d+x|4 +4\.00x/))
     }
 
     @Test func `a column of delays has a fitted law`() throws {
@@ -100,7 +100,7 @@ import Testing
         let largest = try decode(List.self, workspace.text("r")).runs.map(\.staleness.all.max)
         let most = try #require(largest.max())
         try #require(largest[0] < most)
-        #expect(table.contains(try Regex(" \(most) +-\n")), "\(table)")
+        #expect(table.contains(try Regex("asgd +4 .* \(most) +[.▁-█]")), "\(table)")
         #expect(try workspace.relaxed("train \(line)").code == 0)
         try expectNumbers(workspace.text("r"), ["summary.0.columns.maxStaleness.mean": Double(most)])
     }

@@ -97,7 +97,7 @@ import Testing
             return (layout.answers + layout.details).map { $0[0].name }
         }
         let runs = [2, 4].map { run(workers: $0, [0: 1, UInt64($0): 3], law: nil) }
-        #expect(try names("staleness", runs).prefix(2) == ["staleness-workers", "staleness-histogram"])
+        #expect(try names("staleness", runs).prefix(2) == ["staleness-histogram", "staleness-workers"])
         #expect(try names("train", runs).prefix(2) == ["loss-by-workers", "loss-epochs"])
         #expect(try names("train", [run(workers: 8, [0: 5], law: nil)]) == ["loss-epochs", "accuracy-epochs"])
     }

@@ -9,9 +9,9 @@ import Testing
     /// The cells of N and of the speed-up in each line of the table.
     private func table(_ speedUps: StalenessSpeedUps) -> [String] {
         let series = StudiedSeries.all(of: speedUps.runs)
-        let table = StudyTable(series: series).paperTable(names: series.map(\.name))
+        let table = StudyTable(whole: series).paperTable
         guard let column = table.head.firstIndex(of: "speed-up") else { return [] }
-        return table.rows.map { "\($0[1])|\($0[column])" }
+        return table.rows.map { "\($0[1])|\($0[column].replacing("x", with: ""))" }
     }
 
     /// A run whose loss falls from 2 through `losses`, with an evaluation every `seconds`.

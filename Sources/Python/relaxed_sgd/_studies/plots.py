@@ -101,13 +101,12 @@ def tau(records: Sequence[Record], ax: Any) -> Any:
 
 
 def _pooled(records: Sequence[Record]) -> Counter[int]:
-    """The updates with each tau, over these runs and their repeats."""
+    """The updates with each tau, over these runs."""
     counts: Counter[int] = Counter()
     for record in records:
         own = record.get("staleness") or {}
         if own.get("counts") != "merge-delay":
-            histogram = record.get("delaysOfRepeats") or own.get("histogram")
-            counts.update(dict(histogram or ()))
+            counts.update(dict(own.get("histogram") or ()))
     return counts
 
 

@@ -26,6 +26,7 @@ class Prices(NamedTuple):
     # The settings that distinguish it from other studies among the same runs.
     name: str
     text: str
+    details: str
     rows: list[Row]
     # The row of each of its runs, by the run's index.
     row_of: dict[int, Row]
@@ -41,8 +42,10 @@ def prices(records: Sequence[Record]) -> list[Prices]:
         if rows := {_line(row, row): row for row in study["rows"]}:
             lines = {k: _line(records[k]["settings"], records[k]) for k in places}
             row_of = {k: rows[line] for k, line in lines.items() if line in rows}
-            text = respell(study["text"]).strip("\n")
-            found.append(Prices(name, text, study["rows"], row_of, study["rivals"]))
+            text, details = (respell(study[k]).strip("\n") for k in ("text", "details"))
+            found.append(
+                Prices(name, text, details, study["rows"], row_of, study["rivals"])
+            )
     return found
 
 

@@ -1,0 +1,59 @@
+// Makes the parts of a page that show a staleness study.
+
+import Measurement
+import Platform
+import Writers
+
+extension ReportFigures {
+    /// The series of all runs, under the names that the figures give them.
+    var studiedSeries: [StudiedSeries] {
+        let named = groups.grouped(by: \.algorithm).flatMap { own in
+            StudiedSeries.byWorkers(own.flatMap(\.runs)).map { series in
+                var series = series
+                series.nameInReport = own[0].algorithm
+                return series
+            }
+        }
+        return StudiedSeries.withArrivals(named)
+    }
+
+    /// The answer of `relaxed staleness`, and what its words mean; empty for other records.
+    var stalenessFindings: String {
+        let onWorkers = groups.flatMap(\.runs).areOfStudy ? TauTable(studiedSeries).onUnusualWorkers : []
+        let sentences = onWorkers + records.map { StalenessFindings($0.runs) }.flatMap { $0.answer + $0.explanations }
+        let items = sentences.map { "<li>\(HTML.escaped($0))</li>" }.joined()
+        return sentences.isEmpty ? "" : "<ul class=\"findings\">\(items)</ul>\n" + Self.wordsOfStudy
+    }
+
+    static var wordsOfStudy: String {
+        let sentences = [
+            "The staleness tau is the number of updates that a gradient has missed, and N is the number of workers.",
+            "In asgd, workers take turns to update the model. In hogwild, they write to it without waiting.",
+            "A twin is a copy of a run with fresh gradients, and a control is a short run without one of its costs.",
+            StalenessFindings.meaningOfGradientError, "± is a standard error.",
+        ]
+        return "<p class=\"words\">\(HTML.escaped(sentences.joined(separator: " ")))</p>\n"
+    }
+
+    /// The main table of a study; empty for other records. `subject` follows the title.
+    func studySection(of subject: String = "") -> String {
+        studyTable.map { Self.section("What N workers gain and lose" + subject, $0) } ?? ""
+    }
+
+    /// The tables on the trials and the runs of a study.
+    func studyDetails(of subject: String = "") -> String {
+        StudyDetails(studiedSeries).ofRuns.map { Self.section($0.title + subject, $0.table.paperTable) }.joined()
+    }
+
+    private static func section(_ title: String, _ table: PaperTable) -> String {
+        "<section><h2>\(HTML.escaped(title))</h2><div class=\"wide\">" + HTML.table(table.head, table.rows)
+            + "</div><p>\(HTML.escaped(table.caption))</p></section>\n"
+    }
+
+    /// The table of the runs. A study has its own tables instead, because its values rest on further runs.
+    func runsSection(targetLoss: Double?) -> String {
+        if groups.isEmpty { return "" }
+        let ofRuns = "<section><h2>Runs</h2>\n" + runsTable(targetLoss) + "</section>\n"
+        return groups.flatMap(\.runs).areOfStudy && targetLoss == nil ? studyDetails() : ofRuns
+    }
+}

@@ -1,0 +1,92 @@
+// Decides whether the workers of one algorithm reach the target sooner than the best single worker, and says so.
+
+import Measurement
+import Platform
+
+/// The best that several workers of one algorithm have achieved.
+struct Standing {
+    /// From best to worst.
+    enum Outcome: Comparable { case sooner, undecided, level, later }
+
+    /// The series that decides the outcome.
+    let series: StudiedSeries
+    let sooner: MeasuredRatio
+    let outcome: Outcome
+
+    /// The standing of each algorithm that has a time to the target with several workers, the best first.
+    static func all(of series: [StudiedSeries]) -> [Standing] {
+        ranked(series).grouped(by: \.series.name).map { $0[0] }
+    }
+
+    /// The standing of each single series, the best first. A line that clearly pays comes before a less certain one
+    /// with a higher value, because it answers the question.
+    static func ranked(_ series: [StudiedSeries]) -> [Standing] {
+        series.compactMap(Standing.init).sorted {
+            ($0.outcome, $1.sooner.value, $0.series.title) < ($1.outcome, $0.sooner.value, $1.series.title)
+        }
+    }
+
+    private init?(_ series: StudiedSeries) {
+        guard series.workers > 1, let arrival = series.arrival, let sooner = arrival.sooner else { return nil }
+        self.series = series
+        self.sooner = sooner
+        outcome =
+            if arrival.own.isLowerBound {
+                sooner.value < 1 ? .later : .undecided
+            } else if sooner.isClear {
+                sooner.value > 1 ? .sooner : .later
+            } else {
+                sooner.isNearOne ? .level : .undecided
+            }
+    }
+
+    /// Whether `sooner` is only an upper bound.
+    var isBound: Bool { series.arrival?.own.isLowerBound == true }
+
+    /// A phrase such as `8 workers of asgd`.
+    var workers: String {
+        "\(series.workers) workers of \(series.label)" + (series.writesInPlace ? " on one shared model" : "")
+            + (series.lackedCores ? " (short of cores)" : "")
+    }
+
+    /// The factor by which these workers are faster or slower, such as `1.8 ± 0.1 times`.
+    var times: String {
+        (isBound ? "over " + Quantity.shortest(sooner.atLeastOne.value, digits: 2) : Quantity.short(sooner.atLeastOne))
+            + " times"
+    }
+
+    /// The sentences on this standing alone.
+    var text: String {
+        switch outcome {
+        case .sooner: "\(workers) reach the target \(times) sooner than one worker."
+        case .level: "\(workers) take as long as one worker, within 10 percent."
+        case .later: "\(workers) take \(times) as long as one worker."
+        case .undecided:
+            "It is undecided whether \(workers) arrive sooner than one, because \(doubt.why). \(doubt.remedy)."
+        }
+    }
+
+    /// Why the outcome is undecided, and what would decide it.
+    private var doubt: (why: String, remedy: String) {
+        let larger = "A larger \(Setting("budget")) may decide it"
+        let lacksTrials = series.race?.lacksTrials == true
+        if isBound {
+            let remedy = lacksTrials ? larger : "More \(Setting.epochs) allow longer ones"
+            return ("their longest runs ended before the target", remedy)
+        }
+        let rowsVaryMore = series.arrival?.rowsNeeded.uncertainty ?? 1 > series.speedOverBaseline?.uncertainty ?? 1
+        if rowsVaryMore {
+            let remedy = lacksTrials ? larger : "To decide it, repeat the study with other values of \(Setting.seed)"
+            return ("the rows that they need vary too much between seeds", remedy)
+        }
+        let remedy =
+            if series.runs[0].isSimulated {
+                "More \(Setting("pairs")) would decide it"
+            } else if lacksTrials && !series.lackedCores {
+                larger
+            } else {
+                "To decide it, repeat the study on an idle machine"
+            }
+        return ("their speed varied too much between its timings", remedy)
+    }
+}

@@ -1,0 +1,207 @@
+// Defines the columns of a staleness study. The terminal, the page and the exported tables all take theirs from here,
+// so that a quantity has one value everywhere.
+
+import Measurement
+import Platform
+
+/// One quantity of each algorithm and N.
+struct StudyColumn {
+    let header: String
+    /// What the legend says about the column.
+    var meaning: String?
+    var isText = false
+    /// Nil if the series has no such value. A column without any value is left out.
+    let cell: (StudiedSeries) -> String?
+
+    var layout: TextTable.Column { isText ? .text(header) : .number(header) }
+
+    static var workers: StudyColumn {
+        StudyColumn(header: "N") {
+            "\($0.workers)" + ($0.runs.contains(where: \.workersTookTurns) ? StalenessRemarks.turnsMark : "")
+        }
+    }
+
+    // MARK: Staleness
+
+    static var ofTau: [StudyColumn] {
+        [
+            workers, StudyColumn(header: "mean", cell: \.meanTauText),
+            StudyColumn(header: "p99") { $0.p99Tau.map(Quantity.whole) },
+            StudyColumn(header: "max") { $0.maxTau.map(Quantity.whole) },
+        ]
+    }
+
+    static var ofTauInDetail: [StudyColumn] {
+        let interrupted = "the part of the mean tau that arose while the operating system had paused the worker"
+        let lost =
+            "the share of the writes to a shared model that another worker overwrote. An extra pass counts them, "
+            + "and the share is unknown if its workers overlapped much more or less than in the run"
+        return [
+            StudyColumn(header: "median tau") { $0.tau(atShare: 0.5).map(Quantity.whole) },
+            ofRuns("interrupted", interrupted) { runs in
+                Quantity.mean(ofSome: runs.map(\.staleness.parts?.interruption.meanUpdates)) {
+                    Quantity.fixed($0, decimals: 3)
+                }
+            },
+            ofRuns("lost", lost) {
+                StalenessTable.lostWrites(of: $0.map(\.staleness))?.replacing("?", with: "unknown")
+            },
+        ]
+    }
+
+    // MARK: What the workers gain
+
+    /// The columns that compare with the best single worker.
+    static var ofGains: [StudyColumn] {
+        [
+            StudyColumn(header: "rows per second") { $0.speedOverBaseline.map(Quantity.times) },
+            StudyColumn(header: "rows needed") { one in
+                one.arrival.map {
+                    $0.own.isLowerBound ? "over " + bound($0.rowsNeeded.value) : Quantity.times($0.rowsNeeded)
+                }
+            },
+            StudyColumn(header: "arrives", isText: true, cell: arrival),
+        ]
+    }
+
+    private static func bound(_ ratio: Double) -> String { Quantity.shortest(ratio, digits: 2) + "x" }
+
+    private static func arrival(of series: StudiedSeries) -> String? {
+        guard let arrival = series.arrival, let sooner = arrival.sooner else { return nil }
+        if arrival.own.isLowerBound {
+            return sooner.value > 1 ? "at most \(bound(sooner.value)) sooner" : "over \(bound(1 / sooner.value)) later"
+        }
+        if sooner.value == 1 && sooner.standardError == 0 {
+            return series.workers == 1 && series.name == arrival.baseline ? "best single worker" : "at the same time"
+        }
+        let text = Quantity.times(sooner.atLeastOne) + (sooner.value > 1 ? " sooner" : " later")
+        return text + (sooner.isClear || sooner.isNearOne ? "" : ", undecided")
+    }
+
+    /// The columns of the speed. `series` decides what the legend says.
+    static func ofSpeed(_ series: [StudiedSeries]) -> [StudyColumn] {
+        [
+            StudyColumn(header: "rows/s") { $0.rowsPerSecond.map { Quantity.count($0) } },
+            StudyColumn(header: "speed-up", meaning: "rows/s over \(singleWorker(of: series))") { one in
+                one.speedUp.map { Quantity.times(MeasuredRatio($0)) }
+            },
+        ]
+    }
+
+    private static func singleWorker(of series: [StudiedSeries]) -> String {
+        let single = "worker of the same algorithm"
+        guard series.contains(where: { $0.runs[0].identity?[.straggler] != nil }) else { return "one \(single)" }
+        let singles = series.filter { $0.workers == 1 }.flatMap(\.runs)
+        let hasTimedAlone = series.contains { $0.pairs.first?.oneWorker?.rowsPerSecond != nil || $0.timings != nil }
+        let isUndisturbed = hasTimedAlone || singles.allSatisfy { $0.undisturbedRowsPerSecond != nil }
+        return isUndisturbed ? "one undisturbed \(single)" : "one \(single), which \(Setting.straggler) slows, too"
+    }
+
+    /// These runs have no step size for reaching the target soon, so they need more rows than the trials do.
+    static var stoppedAfter: StudyColumn {
+        StudyColumn(header: "stopped after", meaning: "the updates after which the target ended this run") { one in
+            one.runs[0].hasTarget && !one.isRival ? one.updatesToTarget.map { Quantity.count($0) } ?? "missed" : nil
+        }
+    }
+
+    // MARK: The trials
+
+    static var ofTrials: [StudyColumn] {
+        func column(_ header: String, _ meaning: String?, _ cell: @escaping (RowsToTarget) -> String?) -> StudyColumn {
+            StudyColumn(header: header, meaning: meaning) { ($0.arrival?.own).flatMap(cell) }
+        }
+        return [
+            column("rows", nil) { ($0.isLowerBound ? "over " : "") + $0.text },
+            column("step size", "at the start of such a run; it falls linearly to 0") {
+                Quantity.shortest($0.stepSize, digits: 4)
+            },
+            column("seeds", nil) { $0.seeds.map { "\($0)" } },
+            column("replayed", "whether one thread made these runs, with the measured delays of the N workers") {
+                $0.isReplayed ? "yes" : "no"
+            },
+            StudyColumn(header: "tolerated tau", meaning: "the simulated constant delay that doubles the rows needed") {
+                $0.race?.toleratedDelay.map { ($0.isLowerBound ? "over " : "") + $0.text }
+            },
+        ]
+    }
+
+    // MARK: The runs that measured tau
+
+    private static func ofRuns(_ header: String, _ meaning: String? = nil, _ cell: @escaping ([RunRecord]) -> String?)
+        -> StudyColumn
+    {
+        StudyColumn(header: header, meaning: meaning) { $0.isRival ? nil : cell($0.runs) }
+    }
+
+    static var ofRuns: [StudyColumn] {
+        [
+            ofRuns("batch size") { "\($0[0].settings.batchSize)" }, ofRuns("step size") { $0[0].settings.stepSize },
+            ofRuns("length") { $0[0].lengthText },
+            ofRuns("time") { Quantity.seconds(.mean(of: $0.map(\.seconds))) }, stoppedAfter,
+        ]
+    }
+
+    /// The loss comes from the repeats, if there are any, so that it agrees with the price.
+    static func loss(like first: RunRecord) -> StudyColumn {
+        StudyColumn(header: RunColumn.loss(of: first).header(for: first)) { series in
+            let first = series.runs[0]
+            if series.isRival { return nil }
+            if first.lacksTuning && first.status != .interrupted { return "untuned" }
+            if series.divergedRuns == series.repeats { return "diverged" }
+            if series.divergedRuns > 0 { return "\(series.divergedRuns)/\(series.repeats) diverged" }
+            guard let loss = series.loss, !series.repeatedLosses.isEmpty else {
+                return RunSummary(ofAll: series.runs).text(of: .loss(of: first), \.mean)
+            }
+            return QualityFields.lossText(first.points[0])(loss)
+        }
+    }
+
+    static func ofScores(like first: RunRecord) -> [StudyColumn] {
+        func column(_ header: String, _ value: @escaping (TrainingPoint) -> Double?) -> StudyColumn {
+            ofRuns(header) { runs in
+                let values = runs.compactMap { $0.status == .diverged ? nil : value($0.kept) }
+                return values.count == runs.count ? Quantity.number(.mean(of: values)) : nil
+            }
+        }
+        let training = first.test == nil ? [] : [column("train loss", \.trainLoss)]
+        return training + [column("accuracy", \.accuracy), column("AUC", \.auc), column("R2", \.r2)]
+    }
+
+    static func ofPrice(like first: RunRecord) -> [StudyColumn] {
+        // A table of ratings shows the root of the mean squared error.
+        let loss = first.points[0].rmse == nil ? "loss" : "squared error"
+        let sameSteps = first.varied?[Setting.stepSize.name] == nil ? "" : ", at the same step size"
+        let price = "extra \(loss) over one worker on equally many rows, of the same algorithm\(sameSteps)"
+        let cost = "the part of the price that a twin avoids: a copy of the run with fresh gradients"
+        return [
+            StudyColumn(header: "price", meaning: price) { one in
+                one.workers > 1 && one.divergedRuns > 0 ? "diverges" : one.price.map { LossPercent.cell($0.ratio) }
+            },
+            StudyColumn(header: "staleness cost", meaning: cost) { one in
+                if PriceVerdict(one)?.divergesFromStaleness == true { return "diverges" }
+                return one.cost.map { LossPercent.cell($0.ratio) }
+            },
+        ]
+    }
+}
+
+extension RunRecord {
+    /// The planned length, such as `5 epochs` or `cut to 1/16 of an epoch`.
+    var lengthText: String {
+        if let cut = defaults?.shortening { return cut.text }
+        let given = RunIdentity.settingsOfLength.compactMap { setting in
+            settings.options?[setting.name].flatMap { Int($0) }.map {
+                Quantity.plural($0, "\(setting.name.dropLast())")
+            }
+        }
+        return given.last ?? Quantity.plural(settings.epochs, "epoch")
+    }
+}
+
+extension ChosenDefaults.Shortening {
+    /// A phrase such as `cut to 1/16 of an epoch`.
+    var text: String {
+        let part = epochParts.map { "1/\($0)" } ?? maxSeconds.map(Quantity.seconds)
+        return "cut to " + (part.map { "\($0) of an epoch" } ?? Quantity.plural(epochs, "epoch"))
+    }
+}

@@ -1,0 +1,80 @@
+// Puts together what `--details` adds to the output of a staleness study.
+
+import Measurement
+import Platform
+
+/// The trials, the runs, the prices and the control runs of a study. It repeats no value of the default output with
+/// other digits.
+package struct StudyDetails {
+    private let series: [StudiedSeries]
+    private var records: [RunRecord] { series.filter { !$0.isRival }.flatMap(\.runs) }
+
+    init(_ series: [StudiedSeries]) { self.series = series }
+
+    package init(_ report: StudyReport) { self.init(report.series) }
+
+    /// The tables on the trials and the runs, with their titles. None is empty.
+    var ofRuns: [(title: String, table: StudyTable)] {
+        guard let first = series.first?.runs[0] else { return [] }
+        // Without a race, the main table has the speeds.
+        let speeds = RaceVerdict.all(of: series).isEmpty ? [] : StudyColumn.ofSpeed(series)
+        let all = [
+            ("The shortest runs that reach the target", StudyTable(series, StudyColumn.ofTrials, remarks: onTrials)),
+            ("More on speed and staleness", StudyTable(series, speeds + StudyColumn.ofTauInDetail)),
+            ("The runs that measured tau", StudyTable(series, StudyColumn.ofRuns, remarks: onRuns)),
+            ("The models of these runs", StudyTable(series, StudyColumn.ofScores(like: first))),
+        ]
+        return all.filter { !$1.series.isEmpty }
+    }
+
+    /// All tables and their findings for a terminal, each after an empty line.
+    package var tables: String {
+        if series.isEmpty { return "" }
+        let findings = StalenessFindings(records)
+        let onGradients = series.contains { $0.gradientError != nil } ? [StalenessFindings.meaningOfGradientError] : []
+        let explained = [
+            (
+                "The price of N workers, in the final loss",
+                [StudyTable(pricesOf: series).text, StudyReport.lines(findings.furtherSentences)]
+            ),
+            (
+                "Where the time goes, and how wrong stale gradients are",
+                [findings.controlsTable, StudyReport.lines(findings.explanations + onGradients)]
+            ),
+        ]
+        let sections = ofRuns.map { ($0.title, $0.table.text) } + explained.map { ($0, StudyReport.paragraphs($1)) }
+        return sections.filter { !$1.isEmpty }.map { "\n\($0)\n\n\($1)" }.joined()
+    }
+
+    /// All that was recorded on the staleness of each run, after an empty line.
+    package var runs: String {
+        let legend = [
+            "Each run",
+            "A fitted law is a probability distribution that resembles the histogram; at a distance of 0.1, a tenth of "
+                + "its mass would have to move. Concurrency is the part of tau that arises while a worker computes, "
+                + "and interruption the part while it is paused. A read span is the updates made during one read.",
+        ]
+        return "\n" + StudyReport.paragraphs(legend.map { StudyReport.lines([$0]) })
+            + records.map { run in
+                "\n\(run.variantName), N = \(run.settings.workers), seed \(run.settings.seed)\n"
+                    + TrainingTables.staleness(of: run)
+            }.joined()
+    }
+
+    private var onTrials: [String] {
+        let rivals = series.filter(\.isRival).map {
+            "To run \($0.label), use \(Setting.algorithm) \($0.runs[0].settings.algorithm)"
+        }
+        let hasOwnTarget = series.contains { $0.arrival?.target.isGiven == false }
+        let target =
+            "The target lies 95% of the way from a model that has learnt nothing to the best loss of one worker."
+        return (hasOwnTarget ? [target] : []) + rivals
+    }
+
+    private var onRuns: [String?] {
+        let falls = records.contains { $0.settings.stepSize.hasSuffix("*linear") }
+        let tuned = records.contains(where: \.isTuned) ? "the best one for this length of run; " : ""
+        let lowered = StalenessRemarks.stepSizes(of: records).split(separator: "\n").map { String($0) }
+        return [falls ? "step size: \(tuned)*linear means that it falls linearly to 0" : nil] + lowered
+    }
+}

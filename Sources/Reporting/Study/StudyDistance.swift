@@ -1,0 +1,46 @@
+// Says how far apart the cores were while a study timed its workers. The host of a virtual machine can move them.
+
+import Measurement
+import Platform
+
+/// The sentences on the time of a cache line, for which the speeds of a study hold.
+struct StudyDistance {
+    /// For each algorithm, the series with the most workers that has timed a cache line.
+    private let series: [StudiedSeries]
+
+    init(_ all: [StudiedSeries]) {
+        series = all.filter { $0.workers > 1 && $0.race?.lineSpans != nil }.grouped(by: \.name).compactMap(\.last)
+    }
+
+    /// Empty if no cache line was timed.
+    var sentences: [String] {
+        guard let first = series.max(by: { $0.race?.lineSpans?.count ?? 0 < $1.race?.lineSpans?.count ?? 0 }) else {
+            return []
+        }
+        let times = (first.race?.lineSpans ?? []).flatMap { [$0.beforeSeconds, $0.afterSeconds] }.sorted()
+        guard let least = times.first, let most = times.last else { return [] }
+        guard let usual = first.usualRounds else {
+            let range = [least, most].map(Self.text).distinct.joined(separator: " to ")
+            let mix = most >= 2 * least ? " The speeds mix these distances." : ""
+            return ["A cache line took \(range) to pass between the cores.\(mix)"]
+        }
+        let onUsual =
+            "These speeds hold while a cache line passes between the cores in \(Self.text(usual.lineSeconds))."
+        return [onUsual + (first.distances?.other.map(onOther) ?? "")]
+    }
+
+    private static func text(_ seconds: Double) -> String { Quantity.rounded(1e9 * seconds, digits: 2) + " ns" }
+
+    private func onOther(_ other: DistanceStates.State) -> String {
+        let sharesN = series.allSatisfy { $0.workers == series[0].workers }
+        let factors = series.compactMap { one -> String? in
+            guard let rounds = one.distances?.other?.rounds, let speeds = one.speeds(inRounds: rounds),
+                let moved = MeanRatio(zip(speeds.own, speeds.single).map(/)), let usual = one.speedUp
+            else { return nil }
+            let name = one.label + (sharesN ? "" : ", N = \(one.workers)")
+            return "\(Quantity.rounded(moved.value / usual.value, digits: 2)) (\(name))"
+        }
+        return " In \(Quantity.plural(other.rounds.count, "other timing")), it took \(Self.text(other.lineSeconds)). "
+            + "That multiplied the speed\(sharesN ? " at N = \(series[0].workers)" : "") by \(factors.listed("and"))."
+    }
+}

@@ -1,0 +1,107 @@
+// Shows the distribution of tau for each algorithm and N. This table opens the output of a study, and of a log.
+
+import Measurement
+import Platform
+import Writers
+
+/// A line with a histogram for each series whose tau is not always 0.
+///
+/// Each N has an axis of its own, so that the shape is as visible with 2 workers as with 128.
+struct TauTable {
+    static let title = "Staleness tau: the number of updates that a gradient has missed"
+
+    /// The fewest characters that names leave to the histograms.
+    private static let leastColumns = 30
+    /// Series share an axis only if the axes that they need differ by at most this factor.
+    private static let mostSqueezing = 4.0
+
+    private let all: [StudiedSeries]
+    /// The series with a histogram, divided into those that share an axis.
+    private let groups: [[StudiedSeries]]
+    private let showsNames: Bool
+
+    init(_ series: [StudiedSeries], showsNames: Bool = true) {
+        all = series.filter { !$0.isRival }
+        self.showsNames = showsNames
+        let byUnit = all.filter { $0.maxTau ?? 0 > 0 }.grouped(by: \.runs[0].delayUnit)
+        let byWorkers = byUnit.flatMap { $0.grouped(by: \.workers).sorted { $0[0].workers < $1[0].workers } }
+        groups = byWorkers.flatMap(Self.sharingAxes)
+    }
+
+    private static func sharingAxes(_ series: [StudiedSeries]) -> [[StudiedSeries]] {
+        var groups: [[StudiedSeries]] = []
+        for one in series {
+            let ends = ((groups.last ?? []) + [one]).map { Double(max(lastTau(of: $0), UInt64($0.workers))) }
+            let fits = ends.count > 1 && (ends.max() ?? 0) <= mostSqueezing * (ends.min() ?? 0)
+            if fits { groups[groups.count - 1].append(one) } else { groups.append([one]) }
+        }
+        return groups
+    }
+
+    /// The largest tau that gets its own bar. The limit keeps a long tail of interrupted updates from squeezing the
+    /// other bars.
+    private static func lastTau(of series: StudiedSeries) -> UInt64 {
+        let percentiles = StalenessTable.percentiles([0.9, 0.995], of: [series.delays])
+        let bulk = min(1 << 60, max(percentiles[0], UInt64(series.workers)))
+        return max(1, min(percentiles[1], 2 * bulk))
+    }
+
+    /// The series that have a line, in the order of these lines.
+    var series: [StudiedSeries] { groups.flatMap(\.self) }
+
+    /// The table, its legend, and the sentences on it.
+    func text(width: Int = Terminal.shortWidth) -> String {
+        let sentences = ([groups.isEmpty ? nil : legend] + remarks).compactMap(\.self)
+        return table(width: width) + sentences.map { $0.printable.wrapped(to: width) + "\n" }.joined()
+    }
+
+    private func table(width: Int) -> String {
+        if groups.isEmpty { return "" }
+        let columns = StudyColumn.ofTau
+        let cells = series.map { one in (showsNames ? one.name : "", columns.map { $0.cell(one) ?? "-" }) }
+        let rows = NamedRows(columns.map(\.layout), cells, room: width - Self.leastColumns)
+        let gap = "  "
+        var lines = [rows.header + gap + "distribution"]
+        var index = 0
+        for group in groups {
+            let axis = HistogramAxis(
+                last: group.map(Self.lastTau).max() ?? 1, columns: max(12, width - rows.width - gap.count))
+            for one in group {
+                lines.append(rows.text(ofRow: index) + gap + axis.bars(of: one.delays))
+                index += 1
+            }
+            lines.append("tau".padded(to: rows.width, .right) + gap + axis.labels)
+        }
+        return lines.map { $0.trimmedAtEnd + "\n" }.joined()
+    }
+
+    private var legend: String {
+        let hasErrors = series.contains { $0.meanTauText?.contains("±") == true }
+        let varies = showsNames && series.contains { $0.runs.count == 1 && !$0.runs[0].deterministic }
+        return "N is the number of workers\(hasErrors ? ", and ± a standard error" : ""). A dot marks a rare tau."
+            + (varies ? " Each line is one run, and the next may differ; \(Setting.seeds) makes several." : "")
+    }
+
+    /// The sentences on workers that stand out, on other units, and on the series without a line.
+    private var remarks: [String] {
+        let units = series.grouped(by: \.runs[0].delayUnit).compactMap { own in
+            own[0].runs[0].delayUnit.map { "For \(own.map(\.name).distinct.listed("and")), tau counts \($0)." }
+        }
+        return onUnusualWorkers + units + [onFreshGradients].compactMap(\.self)
+    }
+
+    var onUnusualWorkers: [String] {
+        all.filter { $0.maxTau != nil }.flatMap { one in
+            UnusualWorkers(of: one.runs.map(\.staleness)).sentences.map {
+                showsNames ? "In \(one.title), \($0)" : $0.asTitle
+            }
+        }
+    }
+
+    /// One worker without delays needs no mention, unless there is nothing else to say.
+    private var onFreshGradients: String? {
+        let fresh = all.filter { $0.maxTau == 0 && ($0.workers > 1 || groups.isEmpty) }
+        if fresh.isEmpty { return nil }
+        return "Tau is always 0" + (showsNames ? " for \(fresh.titles(among: all).listed("and"))." : ".")
+    }
+}
