@@ -9,6 +9,8 @@ import Platform
 final class Race {
     private struct Entry {
         var speeds: [Double]
+        /// One for each speed, unless some are unknown.
+        var spans: [LineSpan]
         var rows: RowsToTarget?
         var tolerated: ToleratedDelay?
         /// Where the latest searches have ended. The next ones begin there.
@@ -63,6 +65,7 @@ final class Race {
         result.single = single.rows
         result.ownSpeeds = entries[line].speeds
         result.singleSpeeds = single.speeds
+        result.lineSpans = entries[line].spans.isEmpty ? nil : entries[line].spans
         result.isTuned = !lines[line].hasGivenStep
         result.toleratedDelay = lines[line].longestDelay > 0 ? single.tolerated : nil
         result.omission = result.own == nil ? entries[line].omission ?? reason : nil
@@ -80,24 +83,37 @@ final class Race {
     // MARK: Speeds
 
     /// Times the lines in turns, so that a change of the machine's speed affects all. On a modelled clock, one run is
-    /// enough.
+    /// enough. If the cores are moved, up to as many rounds again replace those that then do not count.
     func time(rounds: Int, withSlowLines: Bool) throws {
-        let ledger = search.ledger
         let chosen = entrants.filter { withSlowLines || !isSlowToTime($0) }
-        for round in 0..<rounds {
-            for index in chosen where entries[index].speeds.count == round && (round == 0 || !lines[index].isModelled) {
-                if lines[index].isModelled, let known = search.trials.progress(of: index).rowsPerSecond {
-                    entries[index].speeds = [known]
-                    continue
-                }
-                try unlessOut(index) {
-                    try ledger.allow(ledger.secondsOfRun(index, rows: timedRows(of: index)))
-                    let timed = timedRows(of: index)
-                    let seconds = timed < search.rows[index] ? ledger.secondsOfTraining(index, rows: timed) : nil
-                    let end = try search.trials.time(index, rows: timed, seconds: seconds)
-                    if end.seconds > 0 { entries[index].speeds.append(end.rows / end.seconds) }
-                }
+        for round in 0..<2 * rounds {
+            let lacksRounds =
+                round < rounds || chosen.contains { entries[$0].spans.count == round && usualRounds(of: $0) < rounds }
+            let due = chosen.filter { entries[$0].speeds.count == round && (round == 0 || !lines[$0].isModelled) }
+            guard lacksRounds, !due.isEmpty else { continue }
+            var outcome = Result<Void, any Error>.success(())
+            let span = search.trials.watchingDistance { outcome = Result { try due.forEach(timeOnce) } }
+            for index in due where entries[index].speeds.count > round && entries[index].spans.count == round {
+                if let span { entries[index].spans.append(span) }
             }
+            try outcome.get()
+        }
+    }
+
+    private func usualRounds(of index: Int) -> Int { DistanceStates(entries[index].spans)?.usual.rounds.count ?? 0 }
+
+    private func timeOnce(_ index: Int) throws {
+        let ledger = search.ledger
+        if lines[index].isModelled, let known = search.trials.progress(of: index).rowsPerSecond {
+            entries[index].speeds = [known]
+            return
+        }
+        try unlessOut(index) {
+            try ledger.allow(ledger.secondsOfRun(index, rows: timedRows(of: index)))
+            let timed = timedRows(of: index)
+            let seconds = timed < search.rows[index] ? ledger.secondsOfTraining(index, rows: timed) : nil
+            let end = try search.trials.time(index, rows: timed, seconds: seconds)
+            if end.seconds > 0 { entries[index].speeds.append(end.rows / end.seconds) }
         }
     }
 

@@ -98,6 +98,8 @@ protocol StudyTrials: AnyObject {
     func time(_ line: Int, rows: Double, seconds: Double?) throws -> (
         rows: Double, seconds: Double, delays: [[UInt64]]?
     )
+    /// Runs `round`, and returns the time of a cache line before and after it; nil without several real cores.
+    func watchingDistance(during round: () -> Void) -> LineSpan?
     /// Makes the missing long runs of all lines.
     func makeRuns(tunings: [Int: StepSizeTuning]) throws
     /// Completes the pairs of each line to `count`. Their baselines take `stepSize`, if the study has tuned it.

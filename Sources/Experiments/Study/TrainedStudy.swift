@@ -74,6 +74,25 @@ final class TrainedStudy: StudyTrials {
         return (result.rows, result.seconds, result.delays)
     }
 
+    /// It watches the line with the most workers that have cores of their own.
+    private lazy var watch: CacheLineWatch? = {
+        let real = entries.map(\.runs[0]).filter { run in
+            !run.options.clock.kind.isVirtual && run.options.clock.processes == nil
+                && run.placement.oversubscription <= 1
+        }
+        return real.max { $0.workers < $1.workers }.flatMap { try? CacheLineWatch(across: $0.placement) }
+    }()
+
+    func watchingDistance(during round: () -> Void) -> LineSpan? {
+        var hasRun = false
+        let span = try? watch?.around {
+            round()
+            hasRun = true
+        }.span
+        if !hasRun { round() }
+        return span
+    }
+
     /// The runs must differ only in their seeds and first step sizes.
     private func train(_ runs: [TrainingOptions], _ own: Contestant, evaluating figures: EvaluationFigures) throws
         -> [TrialResult]

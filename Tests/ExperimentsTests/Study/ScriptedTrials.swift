@@ -47,6 +47,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     var pauses = (calls: 0..<0, seconds: 0.0)
     /// Once the lengths are chosen, trials and all other work take this many times as long.
     var slowdown = (ofTrials: 1.0, ofOthers: 1.0)
+    /// The nanoseconds of a cache line before the first round of timings, and after each. Default: none is timed.
+    var lineNanoseconds: [Double] = []
     /// The kind of each call so far.
     private(set) var calls: [String] = []
     private(set) var seconds = 0.0
@@ -147,6 +149,12 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         let pace = script[line].secondsPerRow
         try spend("timing", runs: 1, of: line, rows: min(rows, (seconds ?? .infinity) / pace))
         return (1, pace, nil)
+    }
+
+    func watchingDistance(during round: () -> Void) -> LineSpan? {
+        round()
+        guard lineNanoseconds.count > 1 else { return nil }
+        return LineSpan(beforeSeconds: 1e-9 * lineNanoseconds.removeFirst(), afterSeconds: 1e-9 * lineNanoseconds[0])
     }
 
     func makeRuns(tunings: [Int: StepSizeTuning]) {

@@ -77,6 +77,14 @@ import Testing
         #expect(Set(places.map(\.rows)) == [32_768, 65_536])
     }
 
+    /// The cores are moved during one round, so that round and all before it do not count.
+    @Test(arguments: [(0, 6), (1, 7), (3, 9), (6, 12)])
+    func `rounds at another distance are replaced`(nearProbes: Int, rounds: Int) throws {
+        trials.lineNanoseconds = Array(repeating: 26, count: nearProbes) + Array(repeating: 117, count: 20)
+        try trials.study()
+        #expect(trials.record.races.allSatisfy { $0?.ownSpeeds?.count == rounds && $0?.lineSpans?.count == rounds })
+    }
+
     @Test func `a line that never arrives gets a bound`() throws {
         trials.disturb = { loss, _, line in loss + 0.1 * Double(line) }
         try trials.study()
