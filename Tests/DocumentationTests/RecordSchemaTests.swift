@@ -73,6 +73,7 @@ import Training
         let survey: SurveyFacts
         let rows: [Row]
         let runs: [RunRecord]
+        let networkRuns: [RunRecord]?
         let latency: CoreLatencies?
         let cacheLineSeconds: Double?
         let warnings, answer: [String]?

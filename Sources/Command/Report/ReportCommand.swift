@@ -24,7 +24,7 @@ struct ReportCommand: VerbCommand {
 
     @Argument(
         help: .init(
-            "JSON files from survey, train, staleness, bench, simulate or machine --measure-latency; - is standard input.",
+            "JSON files from survey, train, staleness, bench, simulate or machine --measure-latency, or the page of a survey; - is standard input.",
             valueName: "record"))
     var records: [String]
 

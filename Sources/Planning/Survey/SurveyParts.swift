@@ -14,7 +14,7 @@ import Training
 struct SurveyParts {
     struct Part {
         let name: String
-        /// The part's share of the time budget. Time that a part does not need goes to the later ones.
+        /// The part's weight in the time budget. Time that a part does not need goes to the later ones.
         let share: Double
         /// The maximum number of rounds. Further rounds run only while there is time.
         var rounds = 1
@@ -36,6 +36,8 @@ struct SurveyParts {
         "bf16", "fp8", "quantize:bits=8", "quantize:bits=4", "eden:bits=2", "sign", "top-k:fraction=0.01",
     ]
 
+    private static let leastSecondsOfNetwork = 20.0
+
     private let request: SurveyRequest
     private let workers: Int
 
@@ -46,8 +48,11 @@ struct SurveyParts {
 
     /// Training comes first, so that unusable data are refused at once.
     var all: [Part] {
-        [
-            Part(name: "training", share: 0.55, rounds: isShort ? 1 : 5, job: training),
+        // A survey of the user's own data or model is about these alone.
+        let isOfExample = request.data.path == nil && request.data.hidden == nil
+        let ofNetwork =
+            isOfExample ? [Part(name: "network", share: 0.4) { seconds, _ in network(within: seconds) }] : []
+        return [Part(name: "training", share: 0.55, rounds: isShort ? 1 : 5, job: training)] + ofNetwork + [
             // The later parts can shorten their rounds, but a matrix of latencies is of use only as a whole.
             Part(name: "latency", share: 0.05) { seconds, _ in latency(within: 2 * seconds) },
             Part(name: "collectives", share: 0.25) { seconds, _ in collectives(within: seconds) },
@@ -98,6 +103,26 @@ struct SurveyParts {
             let result = try StalenessRequest.run([study], stop: stop) { for text in $0 { noted(Note(text)) } }
             for text in result.notes { noted(Note(text)) }
             return try JSONOutput.text(of: result.file)
+        }
+    }
+
+    /// The README's study. With less than `leastSecondsOfNetwork`, it would leave its lines untuned.
+    private func network(within seconds: Double) -> Job {
+        let budget = rounded(seconds, atLeast: 1e-3)
+        let counts = WorkerCount.doubling(upTo: workers)
+        var study = StalenessRequest(DataPlan(path: nil))
+        study.data.hidden = [16, 32]
+        study.workers = counts
+        study.budgetSeconds = budget.seconds
+        study.isQuick = seconds < Self.leastSecondsOfNetwork
+        study.epochs = study.isQuick ? nil : 1
+        study.now = request.now
+        let words =
+            ["staleness", "--hidden", "16,32"] + (study.isQuick ? ["--quick"] : ["--epochs", "1"])
+            + ["--workers", counts.map { "\($0)" }.joined(separator: ","), "--budget", budget.text + "s"]
+        return Job(words: words) { [study] stop, _ in
+            let record: JSONObject = ["networkRuns": try study.run(stop: stop).file.runs]
+            return try JSONOutput.text(of: record)
         }
     }
 

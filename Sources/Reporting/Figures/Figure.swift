@@ -147,7 +147,7 @@ public struct Figure: Sendable {
     }
 
     /// The name that selects the figure on the command line, such as `loss-seconds`.
-    public let name: String
+    public internal(set) var name: String
     public internal(set) var title: String
     /// One sentence on how to read the figure.
     public let caption: String

@@ -51,6 +51,7 @@ public struct ReportFigures: Sendable {
     /// All figures that have something to draw.
     public var all: [Figure] {
         staleness + ProgressMeasure.allCases.flatMap(progress) + sweeps + training + ratios + benches + latencies
+            + networkFigures
     }
 
     /// How much sooner N workers arrive, their price, the cost of staleness, the mean tau against N, and its distribution.

@@ -3,6 +3,7 @@
 import FoundationEssentials
 package import Measurement
 public import Platform
+import Writers
 
 /// A record that `relaxed train`, `staleness`, `bench` or `simulate` wrote with `--json`.
 @_documentation(visibility: internal)
@@ -83,6 +84,7 @@ public struct StoredRecord: Decodable, Sendable {
         let overlap: Bool?
         /// From `survey`.
         let survey: SurveyFacts?
+        let networkRuns: [RunRecord]?
         let warnings: [String]?
         /// The first lines of a benchmark's output.
         let answer: [String]?
@@ -92,6 +94,8 @@ public struct StoredRecord: Decodable, Sendable {
     public private(set) var path = ""
     let content: Content
     private(set) var runs: [RunRecord]
+    /// The JSON of a survey, which its page embeds; empty for other records.
+    private(set) var source: [UInt8] = []
     /// The times of a record of `bench`, and the rows of `bench compare`; nil for other records.
     let benchTimes: BenchTimes?
     let ratios: [StoredRatio]?
@@ -103,6 +107,14 @@ public struct StoredRecord: Decodable, Sendable {
     package func mappingIdentities(_ change: (RunIdentity) -> RunIdentity) -> StoredRecord {
         var record = self
         for index in runs.indices { record.runs[index].identity = runs[index].identity.map(change) }
+        return record
+    }
+
+    /// The record of a survey's study of the neural network, whose losses cannot be compared with those of `runs`.
+    var ofNetwork: StoredRecord? {
+        guard let networkRuns = content.networkRuns, !networkRuns.isEmpty else { return nil }
+        var record = self
+        record.runs = networkRuns
         return record
     }
 
@@ -147,11 +159,14 @@ public struct StoredRecord: Decodable, Sendable {
         var expected: String?
     }
 
-    /// Reads the record at `path`; `-` is standard input. Throws if it is not a record, or has another schema.
+    /// Reads the record at `path`, or that in a survey's page; `-` is standard input. Throws if it is not a record, or has another schema.
     public init(readingFrom path: String) throws(InputError) {
         let (name, bytes) = try TextLines.contents(of: path, expected: Self.expected, atMost: Self.mostBytes)
         try TextLines.requireMemory(TextLines.memoryPerByteOfJSON * bytes.count, toRead: name)
-        try self.init(bytes, name: name)
+        guard let json = EmbeddedRecord.isPage(bytes) ? EmbeddedRecord.record(in: bytes) : bytes else {
+            throw InputError(at: name, found: "a page without a record", expected: "a JSON record, or a survey's page")
+        }
+        try self.init(json, name: name)
     }
 
     private static let expected =
@@ -175,6 +190,7 @@ public struct StoredRecord: Decodable, Sendable {
             throw InputError(at: name, found: fault.found, expected: fault.expected ?? Self.expected)
         }
         self.path = name
+        if content.survey != nil { source = bytes }
     }
 
     /// A unique name for each record: its file name, or its path if another file has the same name.

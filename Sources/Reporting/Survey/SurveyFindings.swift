@@ -3,47 +3,83 @@
 import Measurement
 import Platform
 
-/// One finding of a survey: a sentence, and the figure that shows it.
+/// One finding of a survey: a few sentences, and the figures that show it.
 struct Finding {
     let text: String
-    let figure: Figure?
+    let figures: [Figure]
+
+    init(text: String, figures: [Figure?]) {
+        self.text = text
+        self.figures = figures.compactMap(\.self).filter { !$0.isEmpty }
+    }
 }
 
 extension ReportFigures {
-    /// The findings for which the record has measurements.
+    /// The findings for which the record has measurements. They take their values from the series of the tables.
     var findings: [Finding] {
-        [meanStaleness, bestWorkers, spreadOfStaleness, causes, fastestAllReduce, payingCodecs, coreLatency].compactMap(
-            \.self)
+        let series = studiedSeries.filter { !$0.isRival }
+        let ofTraining = [meanStaleness(series), onNetwork, bestWorkers(series), spreadOfStaleness(series), causes]
+        return (ofTraining + [fastestAllReduce, payingCodecs, coreLatency]).compactMap(\.self)
+    }
+
+    /// The report on a survey's study of the neural network; nil without such a study.
+    var network: ReportFigures? { survey == nil ? nil : records[0].ofNetwork.flatMap { try? ReportFigures([$0]) } }
+
+    /// The figures of that study, under names of their own.
+    var networkFigures: [Figure] {
+        (network.map { [$0.stalenessHistogram, $0.sooner] } ?? []).filter { !$0.isEmpty }.map { figure in
+            var figure = figure
+            figure.name = "network-" + figure.name
+            figure.title += ", for the neural network"
+            return figure
+        }
+    }
+
+    private var onNetwork: Finding? {
+        guard let series = network?.studiedSeries else { return nil }
+        let races = RaceVerdict.all(of: series)
+        let answer = races.flatMap { $0.answer + $0.onTolerances }
+        let sentences = [Self.onMeanTau(series)].compactMap(\.self) + answer + RaceVerdict.omissions(in: series)
+        let text = "For a small neural network on the same flights: " + sentences.joined(separator: " ")
+        return Finding(text: text, figures: networkFigures)
     }
 
     private var causes: Finding? {
         let findings = StalenessFindings(groups.flatMap(\.runs))
         let sentences = findings.answer + findings.explanations
-        return sentences.isEmpty ? nil : Finding(text: sentences.joined(separator: " "), figure: nil)
+        return sentences.isEmpty ? nil : Finding(text: sentences.joined(separator: " "), figures: [])
     }
 
-    /// The runs of an algorithm with the most workers.
-    private func largest(_ algorithm: String) -> RunGroup? {
-        groups.compactMap { $0.filter { $0.settings.algorithm == algorithm && $0.staleness.countsTau } }
-            .filter { $0.workers > 1 }.max { $0.workers < $1.workers }
+    /// The series of an algorithm with the most workers.
+    private static func largest(_ algorithm: String, among series: [StudiedSeries]) -> StudiedSeries? {
+        series.filter { $0.runs[0].settings.algorithm == algorithm && $0.workers > 1 && $0.meanTau != nil }
+            .max { $0.workers < $1.workers }
     }
 
-    private var meanStaleness: Finding? {
-        guard let hogwild = largest(SurveyFacts.hogwild), let tau = hogwild.summary.meanStaleness else { return nil }
-        func text(_ tau: Estimate) -> String { Quantity.number(tau.mean, digits: 3) }
-        var sentence =
-            "With \(hogwild.workers) workers, a gradient of hogwild on one shared model misses \(text(tau)) updates on average (tau)."
-        if let asgd = largest(SurveyFacts.asgd), asgd.workers == hogwild.workers, let tau = asgd.summary.meanStaleness {
-            sentence += " Under asgd, which has a lock, it misses \(text(tau))."
+    private static func onMeanTau(_ series: [StudiedSeries]) -> String? {
+        guard let hogwild = largest(SurveyFacts.hogwild, among: series), let tau = hogwild.meanTauText else {
+            return nil
         }
-        return Finding(text: sentence, figure: only { !$0.isOfTrain }.stalenessByWorkers)
+        let asgd = largest(SurveyFacts.asgd, among: series).flatMap {
+            $0.workers == hogwild.workers ? $0.meanTauText : nil
+        }
+        return
+            "With \(hogwild.workers) workers, a gradient of hogwild on one shared model misses \(tau) updates on average (tau)."
+            + (asgd.map { " Under asgd, which has a lock, it misses \($0)." } ?? "")
     }
 
-    private var bestWorkers: Finding? {
-        let own = groups.filter { $0.runs[0].isOfTrain && !$0.runs[0].workersTookTurns }
+    private func meanStaleness(_ series: [StudiedSeries]) -> Finding? {
+        let shared = only { !$0.isOfTrain }
+        return Self.onMeanTau(series).map {
+            Finding(text: $0, figures: [shared.stalenessHistogram, shared.stalenessByWorkers])
+        }
+    }
+
+    private func bestWorkers(_ series: [StudiedSeries]) -> Finding? {
+        let own = series.filter { $0.runs[0].isOfTrain && !$0.runs[0].workersTookTurns }
         let singles = own.filter { $0.workers == 1 }.flatMap(\.runs)
-        let parallel = own.filter { $0.workers > 1 }.map { group in
-            StudiedSeries(group.runs.map { $0.completingSpeedUp(over: singles) })
+        let parallel = own.filter { $0.workers > 1 }.map { one in
+            StudiedSeries(one.runs.map { $0.completingSpeedUp(over: singles) })
         }
         guard let first = parallel.first else { return nil }
         let gains = parallel.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUp) } }
@@ -56,35 +92,33 @@ extension ReportFigures {
             run.settings.algorithm + (run.network != nil && run.defaults == nil ? "" : ", the default of relaxed train")
         var sentence = "Use 1 worker for \(name), on these data: more do not reach its loss."
         if let (series, gain) = best {
-            let speed = "train \(Quantity.estimate(gain.value, gain.standardError)) times as many rows per second"
+            let speed = "train \(Quantity.short(MeasuredRatio(gain))) times as many rows per second"
             sentence =
                 gain.value > 1.05 && gain.interval?.lowerBound ?? gain.value > 1
                 ? "Use \(series.workers) workers for \(name): they \(speed) as one, and reach its loss."
                 : "Use 1 worker for \(name), on these data: at best, \(series.workers) workers \(speed)."
         }
-        return Finding(text: sentence + (fastestRun ?? ""), figure: speedUp)
+        return Finding(text: sentence + (fastestRun(series) ?? ""), figures: [speedUp])
     }
 
-    private var fastestRun: String? {
-        let speeds = groups.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUpOverFastest) } }
-            .compactMap { group in SampleMean(group.runs.map { $0.samplesPerSecond / 1e6 }).map { (group, $0) } }
-        guard let (group, speed) = speeds.max(by: { $0.1.value < $1.1.value }) else { return nil }
-        return " Of all runs that reach the loss of one worker, \(group.runs[0].variantName) with "
-            + "\(Quantity.plural(group.workers, "worker")) trains the most rows per second: "
-            + "\(Quantity.estimate(speed.value, speed.standardError)) million."
+    private func fastestRun(_ series: [StudiedSeries]) -> String? {
+        let speeds = series.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUpOverFastest) } }
+            .compactMap { one in one.rowsPerSecond.map { (one, $0) } }
+        guard let (fastest, speed) = speeds.max(by: { $0.1 < $1.1 }) else { return nil }
+        return " Of all runs that reach the loss of one worker, \(fastest.name) with "
+            + "\(Quantity.plural(fastest.workers, "worker")) trains the most rows per second: \(Quantity.count(speed))."
     }
 
-    private var spreadOfStaleness: Finding? {
-        guard let hogwild = largest(SurveyFacts.hogwild) else { return nil }
-        let taus = StalenessTable.percentiles([0.5, 0.99, 1], of: hogwild.runs.map(\.staleness.all.histogram))
-            .map { Quantity.grouped($0) }
-        let lost = Quantity.mean(ofSome: hogwild.runs.map(\.staleness.lostUpdateRate), Quantity.percent)
-            .map { " Other workers overwrite \($0) of its changes." }
+    private func spreadOfStaleness(_ series: [StudiedSeries]) -> Finding? {
+        guard let hogwild = Self.largest(SurveyFacts.hogwild, among: series) else { return nil }
+        let taus = [0.5, 0.99, 1].map { Quantity.whole(hogwild.tau(atShare: $0) ?? 0) }
+        let lost = StalenessTable.lostWrites(of: hogwild.runs.map(\.staleness))
+            .flatMap { $0 == "?" ? nil : " Other workers overwrite \($0) of its writes." }
         let shown = only { !$0.isOfTrain && $0.settings.workers == hogwild.workers }
         return Finding(
             text:
                 "The tau of hogwild has a median of \(taus[0]), a 99th percentile of \(taus[1]) and a maximum of \(taus[2])."
-                + (lost ?? ""), figure: shown.stalenessTail)
+                + (lost ?? ""), figures: [shown.stalenessTail])
     }
 
     var benchRows: [StoredRecord.BenchRow] { records.flatMap { $0.content.rows ?? [] } }
@@ -105,7 +139,7 @@ extension ReportFigures {
         figure?.title = "Time of an AllReduce against size"
         return Finding(
             text: "The fastest AllReduce of \(rows[0].workers ?? 0) workers is \(parts.listed("and")).",
-            figure: figure)
+            figures: [figure])
     }
 
     private var payingCodecs: Finding? {
@@ -114,7 +148,7 @@ extension ReportFigures {
         let parts = rows.map { "\(Quantity.number($0.gigabits, digits: 3)) for \($0.codec)" }
         return Finding(
             text: "A codec saves time on links slower than this, in Gbit/s: \(parts.joined(separator: ", ")).",
-            figure: breakEven)
+            figures: [breakEven])
     }
 
     private var coreLatency: Finding? {
@@ -125,7 +159,7 @@ extension ReportFigures {
         // With only two CPUs the matrix has a single value, so it gets no figure.
         return Finding(
             text: "A cache line passes from core to core in \(parts.listed("and")).",
-            figure: latency.cpus.count > 2 ? latencies.first : nil)
+            figures: latency.cpus.count > 2 ? [latencies.first] : [])
     }
 }
 

@@ -36,7 +36,9 @@ extension ReportFigures {
     package func surveyPage(command: String) throws -> (html: String, hint: String?) {
         do { return (try page(theme: nil, targetLoss: nil, title: nil), nil) } catch is InputError {
             let hint = "gnuplot is not installed, so the page has no figures. Where it is, this adds them: \(command)"
-            let body = surveyAnswers + "<p>\(HTML.escaped(hint))</p>\n" + surveyTables(targetLoss: nil) + origin
+            let body =
+                surveyAnswers + "<p>\(HTML.escaped(hint))</p>\n" + mainTables + surveyTables(targetLoss: nil)
+                + origin + surveyEnding
             return (Self.document(title: surveyTitle, theme: nil, body), hint)
         }
     }
@@ -46,27 +48,44 @@ extension ReportFigures {
     private var surveyAnswers: String {
         let lines = findings.map { "<li>\(HTML.escaped($0.text))</li>\n" }.joined()
         return "<p>" + surveyHead.map(HTML.escaped).joined(separator: "<br>") + "</p>\n" + warningList
-            + "<ol class=\"findings\">\n\(lines)</ol>\n"
+            + "<ol class=\"findings\">\n\(lines)</ol>\n" + (groups.isEmpty ? "" : Self.wordsOfStudy)
+    }
+
+    private static let ofNetwork = ", for the neural network"
+
+    private var mainTables: String { studySection() + (network?.studySection(of: Self.ofNetwork) ?? "") }
+
+    /// The request to send the page, and the record that makes it complete.
+    private var surveyEnding: String {
+        let sentences = [
+            "<b>Please send this page to the RelaxedSGD project:</b> open an issue in its repository, and attach this file.",
+            "It holds the whole record, so <code>relaxed report</code> can read it alone.",
+            "That record includes your command line, the names of your files and a description of this machine, but no rows of your data.",
+        ]
+        return "<p>\(sentences.joined(separator: " "))</p>\n" + EmbeddedRecord.element(records[0].source)
     }
 
     /// The body of the page: the findings with their figures, then everything else in collapsed sections.
     func surveyBody(targetLoss: Double?) throws -> String {
+        let findings = findings
         var body = surveyAnswers
         for (index, finding) in findings.enumerated() {
-            guard let figure = finding.figure, !figure.isEmpty else { continue }
-            body +=
-                "<section><h2>\(index + 1). \(HTML.escaped(figure.title))</h2>\(try Self.element(figure))</section>\n"
+            for figure in finding.figures {
+                let title = "\(index + 1). \(HTML.escaped(figure.title))"
+                body += "<section><h2>\(title)</h2>\(try Self.element(figure))</section>\n"
+            }
         }
-        let shown = Set(findings.compactMap(\.figure?.name))
+        let shown = Set(findings.flatMap(\.figures).map(\.name))
         let most = groups.map(\.workers).max()
         let largest = only { $0.settings.workers == most }
         // Leave out the codecs' size sweeps, because a survey measures codecs at only one size.
         let sweeps = benches.filter { !["bench-encode", "bench-decode"].contains($0.name) }
-        let others = [largest.stalenessHistogram, largest.figure(.loss, against: .seconds)] + sweeps
+        let others = [largest.figure(.loss, against: .seconds)] + sweeps
         let folded = try others.filter { !shown.contains($0.name) && !$0.isEmpty && !$0.isSinglePoint }
             .map { try Self.section([$0]) }.joined()
-        return body + "<details class=\"rest\"><summary>More figures, all tables, and the commands</summary><div>\n"
-            + folded + surveyTables(targetLoss: targetLoss) + origin + "</div></details>\n"
+        return body + mainTables
+            + "<details class=\"rest\"><summary>More figures, all tables, and the commands</summary><div>\n"
+            + folded + surveyTables(targetLoss: targetLoss) + origin + "</div></details>\n" + surveyEnding
     }
 
     private func surveyTables(targetLoss: Double?) -> String {
@@ -75,8 +94,7 @@ extension ReportFigures {
         let times = collectives.compactMap(\.algorithm).distinct.map { name in
             [name]
                 + sizes.map { bytes in
-                    collectives.first { $0.algorithm == name && $0.bytes == bytes }?.seconds
-                        .map { Quantity.seconds($0.p50Seconds) } ?? "-"
+                    collectives.first { $0.algorithm == name && $0.bytes == bytes }?.time.map(Quantity.seconds) ?? "-"
                 }
         }
         let codecs = benchRows.filter { $0.algorithm == nil }.map { row in
@@ -94,7 +112,7 @@ extension ReportFigures {
         func section(_ title: String, _ head: [String], _ rows: [[String]]) -> String {
             rows.isEmpty ? "" : "<section><h2>\(title)</h2>\n\(HTML.table(head, rows))</section>\n"
         }
-        return (groups.isEmpty ? "" : "<section><h2>Runs</h2>\n" + runsTable(targetLoss) + "</section>\n")
+        return runsSection(targetLoss: targetLoss) + (network?.studyDetails(of: Self.ofNetwork) ?? "")
             + section("Median time of AllReduce", ["algorithm"] + sizes.map { collectives[0].size($0) }, times)
             + section(
                 "Codecs, for each worker while all work",

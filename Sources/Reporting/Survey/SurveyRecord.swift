@@ -53,7 +53,7 @@ package struct SurveyFacts: Codable, Sendable {
 /// `report` and `bench compare` can read it.
 package struct SurveyRecord: Encodable {
     private struct PartRecord: Decodable {
-        let runs, rows: [UntypedValue]?
+        let runs, networkRuns, rows: [UntypedValue]?
         let latency: UntypedValue?
         let cacheLineSeconds: Double?
         let warnings: [String]?
@@ -66,7 +66,9 @@ package struct SurveyRecord: Encodable {
     package init(_ facts: SurveyFacts) { self.facts = facts }
 
     /// Whether nothing was measured.
-    package var isEmpty: Bool { parts.allSatisfy { ($0.runs ?? $0.rows ?? []).isEmpty && $0.latency == nil } }
+    package var isEmpty: Bool {
+        parts.allSatisfy { ($0.runs ?? $0.networkRuns ?? $0.rows ?? []).isEmpty && $0.latency == nil }
+    }
 
     /// Adds the record that a part has written.
     package mutating func add(_ json: [UInt8], of part: SurveyFacts.Part) throws {
@@ -77,7 +79,9 @@ package struct SurveyRecord: Encodable {
     }
 
     package func encode(to encoder: any Encoder) throws {
+        let networkRuns = parts.flatMap { $0.networkRuns ?? [] }
         let object: JSONObject = [
+            "networkRuns": networkRuns.isEmpty ? nil : networkRuns,
             "survey": facts, "warnings": [facts.loadWarning].compactMap(\.self) + warnings,
             "runs": parts.flatMap { $0.runs ?? [] }, "rows": parts.flatMap { $0.rows ?? [] },
             "latency": parts.compactMap(\.latency).first,

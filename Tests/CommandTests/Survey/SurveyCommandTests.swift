@@ -34,6 +34,29 @@ import Testing
         #expect(try workspace.relaxed("bench compare mine.json mine.json").code == 0)
     }
 
+    @Test func `the page holds its record, whatever the files are called`() throws {
+        let name = "a</script><script>alert(1)<!--.csv"
+        try FileManager.default.createDirectory(
+            atPath: workspace.folder.path + "/a<", withIntermediateDirectories: true)
+        try workspace.write(name, tableRows(200))
+        try #require(try workspace.relaxed(survey.replacing("data.csv", with: name)).code == 0)
+        let page = try workspace.text("survey.html")
+        #expect(page.ranges(of: "<script").count == 1 && page.ranges(of: "</script").count == 1)
+        #expect(page.contains("includes your command line, the names of your files"))
+        let again = try workspace.relaxed("report survey.html --out -").output
+        #expect(again == page.replacing("survey.json", with: "survey.html"))
+        try workspace.write("cut.html", String(page.dropLast(200)))
+        try expectRefusal("report cut.html --out -", in: workspace, ["a page without a record"])
+    }
+
+    @Test func `a survey of the flights studies the neural network, too`() throws {
+        let outcome = try workspace.relaxed("survey --workers 2 --budget 1ms")
+        #expect(outcome.output.contains(". For a small neural network"), "\(outcome.output)\(outcome.errors)")
+        let runs = try #require(try record("survey.json")["networkRuns"] as? [[String: Any]]).map(StoredRun.init)
+        #expect(runs.count == 4 && runs.allSatisfy { $0.text("identity.hidden") == "16,32" })
+        #expect(try workspace.text("survey.html").contains("What N workers gain and lose, for the neural network"))
+    }
+
     @Test func `the command of a part keeps an empty value`() throws {
         #expect(try workspace.shell("relaxed \(survey) --missing '' --sparse").code == 0)
         let text = try workspace.text("survey.json")

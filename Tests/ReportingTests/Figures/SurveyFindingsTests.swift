@@ -77,7 +77,7 @@ import Testing
         }
         #expect(
             findings.map(\.text) == [
-                "With 192 workers, a gradient of hogwild on one shared model misses 125 updates on average (tau). Under asgd, which has a lock, it misses 166.",
+                "With 192 workers, a gradient of hogwild on one shared model misses 125 ± 42 updates on average (tau). Under asgd, which has a lock, it misses 166 ± 55.",
                 "Use 64 workers for hogwild:layout=auto, the default of relaxed train: they train 12 ± 1 times as many rows per second as one, and reach its loss.",
                 "The tau of hogwild has a median of 96, a 99th percentile of 672 and a maximum of 1,056.",
                 prices.joined(separator: " "),
@@ -85,14 +85,23 @@ import Testing
                 "A codec saves time on links slower than this, in Gbit/s: 20.0 for sign, 12.0 for bf16.",
                 "A cache line passes from core to core in 25.0 ns within an L3 and 200 ns between sockets.",
             ])
-        #expect(findings.map { $0.figure?.isEmpty } == [false, false, false, nil, false, false, false])
-        let curve = try #require(findings[1].figure?.curves.first { $0.label == "hogwild:layout=auto" })
+        #expect(findings.map(\.figures.count) == [2, 1, 1, 0, 1, 1, 1])
+        #expect(findings[0].figures[0].name == "staleness-histogram")
+        let curve = try #require(findings[1].figures[0].curves.first { $0.label == "hogwild:layout=auto" })
         #expect(curve.points.map(\.x) == [1, 8, 64, 128, 192] && abs(curve.points[1].y - 4) < 1e-12)
         // The logarithms of the seeds are log(1.1) above and below their mean, which is then the standard error.
         for (point, gain) in zip(curve.points.dropFirst(), [4, 12, 12.3]) {
             #expect(abs((point.low ?? 0) - (1 - log(1.1)) * gain) < 1e-9)
             #expect(abs((point.high ?? 0) - (1 + log(1.1)) * gain) < 1e-9)
         }
+    }
+
+    @Test func `the tables of the page have the values of the findings`() throws {
+        let page = try report().surveyPage(command: "").html
+        let cells = [
+            "mean tau": "125 ± 42", "speed-up": "12x ± 1", "median tau": "96", "p99 tau": "672", "max tau": "1,056",
+        ]
+        for (column, value) in cells { #expect(page.contains("data-column=\"\(column)\">\(value)<"), "\(column)") }
     }
 
     @Test func `one worker is advised if more gain nothing`() throws {
