@@ -180,29 +180,36 @@ struct MinibatchLoops {
         return isFinite
     }
 
-    /// Moves the gathered model row by row. With each row, it prefetches a share of the cache lines for `write`.
+    /// Moves the gathered model row by row, and prefetches the cache lines that `write` changes.
     ///
-    /// The lines then arrive from other cores during the arithmetic. If the prefetches came all at once, the core would
-    /// wait for them. If they came earlier, other workers would take the lines back.
+    /// With wide rows, each row prefetches a share. The lines then arrive from other cores during the arithmetic. If the
+    /// prefetches came earlier, other workers would take the lines back. Narrow rows have too little arithmetic for this.
     private func applyRows(stepSize: Float) {
-        let (features, table, dense, width) = unsafe (features.pointer, table, dense, width)
+        guard width >= lineFloats else {
+            for row in 0..<rowCount { loops.apply(row, stepSize) }
+            return claim(features: 0..<featureCount, dense: 0..<denseCount)
+        }
         let featuresPerRow = (featureCount &+ rowCount &- 1) / rowCount
         let densePerRow = (denseCount &+ rowCount &- 1) / rowCount
-        @inline(__always) func claim(_ parameters: ParameterPointer, count: Int) {
+        for row in 0..<rowCount {
+            func share(_ each: Int, of all: Int) -> Range<Int> { min(all, row &* each)..<min(all, row &* each &+ each) }
+            claim(features: share(featuresPerRow, of: featureCount), dense: share(densePerRow, of: denseCount))
+            loops.apply(row, stepSize)
+        }
+    }
+
+    /// Prefetches some gathered features and dense parameters of the shared model, for writing.
+    @inline(__always) private func claim(features places: Range<Int>, dense part: Range<Int>) {
+        @inline(__always) func prefetch(_ parameters: ParameterPointer, count: Int) {
             var j = 0
             while j < count {
                 unsafe prefetchForWriting(parameters + j)
                 j &+= lineFloats
             }
         }
-        for row in 0..<rowCount {
-            let first = min(featureCount, row &* featuresPerRow)
-            for k in first..<min(featureCount, first &+ featuresPerRow) {
-                unsafe claim(table + Int(features[k]) &* width, count: width)
-            }
-            unsafe claim(dense + row &* densePerRow, count: min(densePerRow, denseCount &- row &* densePerRow))
-            loops.apply(row, stepSize)
-        }
+        let (features, table, width) = unsafe (features.pointer, table, width)
+        unsafe prefetch(dense + part.lowerBound, count: part.count)
+        for k in places { unsafe prefetch(table + Int(features[k]) &* width, count: width) }
     }
 
     func write() {
