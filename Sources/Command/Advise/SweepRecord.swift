@@ -1,7 +1,8 @@
-// Formats the best relaxation for each network and number of workers as JSON, CSV, a map and a table. The main thread
+// Formats the best relaxation for each network and number of workers as JSON, CSV and text. The main thread
 // uses this code.
 
 import Planning
+import Platform
 import Reporting
 import SwitchModel
 import Theory
@@ -37,76 +38,58 @@ struct SweepRecord: AdviceText {
 
     var lines: [Place] { places }
 
-    /// The results, grouped by worker count.
-    private var byWorkers: [[Place]] {
-        places.reduce(into: []) { lines, place in
-            if lines.last?[0].place.workers == place.place.workers {
-                lines[lines.count - 1].append(place)
-            } else {
-                lines.append([place])
+    /// A line for each number of workers and range of networks that have the same winner. Numbers of workers that get
+    /// the same advice share their lines.
+    func text(isDetailed: Bool) -> String {
+        var groups: [(workers: [Int], regions: [Region])] = []
+        for line in places.grouped(by: \.place.workers) {
+            let regions = regions(of: line, isDetailed: isDetailed)
+            if groups.last?.regions != regions { groups.append(([], regions)) }
+            groups[groups.count - 1].workers.append(line[0].place.workers)
+        }
+        var table = TextTable([.number("workers"), .text("network"), .text("method"), .text("kind")])
+        for (workers, regions) in groups {
+            let counts = [workers[0], workers[workers.count - 1]].distinct.map { "\($0)" }.joined(separator: " to ")
+            for (index, region) in regions.enumerated() {
+                table.append([index == 0 ? counts : "", region.networks, region.method, region.kind])
             }
         }
-    }
-
-    private static func letter(_ relaxation: Relaxation?) -> String {
-        switch relaxation {
-        case .some(.none): "="
-        case .compression: "c"
-        case .decentralization: "d"
-        case .asynchrony: "a"
-        case .rareAverages: "r"
-        case nil: "-"
-        }
-    }
-
-    func text(isDetailed: Bool) -> String {
-        isDetailed ? map(width: Terminal.width) + "\n" + borders.rendered() : map(width: Terminal.shortWidth)
-    }
-
-    /// A table with a row for each number of workers and a column for each network. A letter names the best relaxation.
-    private func map(width: Int?) -> String {
-        let networks = asked.network == nil ? byWorkers[0].map { Quantity.bitRate($0.bitsPerSecond) } : ["best"]
-        var map = TextTable([.number("workers")] + networks.map { .text($0) })
-        for line in byWorkers {
-            map.append(["\(line[0].place.workers)"] + line.map { Self.letter($0.winner?.relaxation) })
-        }
-        let legend = Relaxation.allCases.map { "\(Self.letter($0)) \($0.rawValue)" }.joined(separator: ", ")
         let rule =
             asked.isWithData
             ? "is the fastest to reach a loss of \(Quantity.number(asked.targetLoss ?? 0, digits: 5))"
             : "is closest to synchronous SGD, among those that are at most 25% slower than the fastest"
-        let caveat = asked.isWithData ? "" : AdviceHeader.onlySeconds + "\n"
-        let head = asked.line("") + caveat
-        let foot = "\(legend)\nEach cell names the method that \(rule).\n"
-        return width == nil
-            ? head + "\n" + map.rendered(width: nil) + foot
-            : head.wrapped() + "\n" + map.rendered(width: width) + foot.wrapped()
+        let head = asked.line("") + (asked.isWithData ? "" : AdviceHeader.onlySeconds + "\n")
+        let foot = "Each line names the method that \(rule)." + (isDetailed ? "" : " --details adds its settings.")
+        return head.wrapped() + "\n" + table.rendered(width: nil) + foot.wrapped() + "\n"
     }
 
-    /// The best candidate in each range of bandwidths.
-    private var borders: TextTable {
-        TextTable(
-            byWorkers,
-            [
-                .number("workers") { "\($0[0].place.workers)" },
-                .text("best candidate, from the slowest network to the fastest") { Self.regions($0) },
-            ])
+    /// Adjacent networks with the same winner.
+    private struct Region: Equatable {
+        let networks: String
+        let method: String
+        let kind: String
     }
 
-    /// The best candidates for one worker count, from the slowest network to the fastest. Neighbouring networks with
-    /// the same best candidate are combined.
-    private static func regions(_ line: [Place]) -> String {
-        var text = ""
-        for (i, place) in line.enumerated() {
-            func title(_ place: Place) -> String {
-                guard let winner = place.winner else { return "no candidate reaches that loss" }
-                return winner.algorithm.description + (winner.exchange.isEmpty ? "" : " \(winner.exchange)")
-            }
-            let name = title(place)
-            let isLast = i == line.count - 1
-            if !isLast, title(line[i + 1]) == name { continue }
-            text += isLast ? name : "\(name) up to \(Quantity.bitRate(place.bitsPerSecond)); "
+    /// The regions of one number of workers, from the slowest network to the fastest.
+    private func regions(of line: [Place], isDetailed: Bool) -> [Region] {
+        func method(_ place: Place) -> String {
+            guard let winner = place.winner else { return "no candidate reaches that loss" }
+            let parts = isDetailed ? [winner.algorithm.description, winner.exchange] : [winner.algorithm.facts.name]
+            return parts.filter { !$0.isEmpty }.joined(separator: " ")
         }
-        return text
+        var runs: [[Place]] = []
+        for place in line {
+            let previous = runs.last?.last
+            if previous.map(method) != method(place) || previous?.winner?.relaxation != place.winner?.relaxation {
+                runs.append([])
+            }
+            runs[runs.count - 1].append(place)
+        }
+        return runs.map { run in
+            let ends = [run[0], run[run.count - 1]].map { Quantity.bitRate($0.bitsPerSecond) }.distinct
+            return Region(
+                networks: asked.network == nil ? ends.joined(separator: " to ") : "as given", method: method(run[0]),
+                kind: run[0].winner?.relaxation.rawValue ?? "-")
+        }
     }
 }

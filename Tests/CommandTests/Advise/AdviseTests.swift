@@ -120,6 +120,17 @@ import Testing
                 && lines[0] == "algorithm,bitsPerSecond,exactSeconds,exchange,relaxation,seconds,workers")
     }
 
+    @Test func `a range of networks names its methods`() throws {
+        let line = "advise --parameters 25M --compute 40ms --codec-time 1ms --workers 2-8 --bandwidth 100Mbps-100Gbps"
+        expectLines(
+            try workspace.relaxed(line).output,
+            [
+                "workers|network|method|kind", "2|100 Mbps to 4.64 Gbps|diloco|rare averages",
+                "100 Gbps|gradient-aggregation|synchronous", "4 to 8|100 Mbps to 4.64 Gbps|diloco|rare averages",
+                "10.0 Gbps to 46.4 Gbps|local-sgd|rare averages", "100 Gbps|ad-psgd|asynchrony",
+            ])
+    }
+
     @Test func `a loss that none comes to has no winner on any network`() throws {
         try workspace.write("data", sampleRows(64))
         let outcome = try workspace.relaxed(
