@@ -13,8 +13,8 @@ extension Figure {
         return figure
     }
 
-    /// Removes each point label that would cover an earlier label, another point or a line. The plot has logarithmic
-    /// axes, and its size is in pixels.
+    /// Removes each point label that would leave the plot, or cover an earlier label, another point or a line. The plot
+    /// has logarithmic axes, and its size is in pixels.
     static func dropCrowdedNames(of curves: inout [Curve], plot: (width: Double, height: Double) = (440, 300)) {
         // The size of one character, as fractions of the plot's width and height.
         let letter = 7.5 / plot.width
@@ -31,6 +31,9 @@ extension Figure {
             return stride(from: 0, to: 1, by: 0.02).map { (x: a.x + $0 * (b.x - a.x), y: a.y + $0 * (b.y - a.y)) }
         }
         let edge = Curve.rightEdge(of: curves)
+        // The axis reaches at least as far as the curves, and a little beyond the outermost points.
+        let ends = curves.flatMap(\.points).map { place($0).x }
+        let room = (ends.min() ?? 0) - letter...(ends.max() ?? 0) + letter
         for curve in curves.indices {
             for (index, name) in curves[curve].pointNames.enumerated() where !name.isEmpty {
                 let point = curves[curve].points[index]
@@ -40,7 +43,10 @@ extension Figure {
                 let (start, middle) = point.x < edge ? (x + letter, y + line / 2) : (x - letter - length, y - line / 2)
                 let box = (x: start..<start + length, y: middle)
                 let isCrossed = onLines.contains { box.x.contains($0.x) && abs($0.y - box.y) < 0.4 * line }
-                if isCrossed || taken.contains(where: { $0.x.overlaps(box.x) && abs($0.y - box.y) < 0.8 * line }) {
+                let isOutside = !room.contains(start) || !room.contains(start + length)
+                if isOutside || isCrossed
+                    || taken.contains(where: { $0.x.overlaps(box.x) && abs($0.y - box.y) < 0.8 * line })
+                {
                     curves[curve].pointNames[index] = ""
                 } else {
                     taken.append(box)

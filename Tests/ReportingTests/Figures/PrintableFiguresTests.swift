@@ -29,6 +29,16 @@ import Writers
         #expect(curves[0].pointNames == ["bits=1", ""])
     }
 
+    @Test func `a name that would leave the plot on either side is left out`() {
+        var curves = [Figure.Curve("codec", [Figure.Point(4, 1), Figure.Point(16, 1e-3)], color: 0)]
+        let long = String(repeating: "rounding=stochastic,", count: 3)
+        for names in [[long, "bits=16"], ["bits=4", long]] {
+            curves[0].pointNames = names
+            Figure.dropCrowdedNames(of: &curves)
+            #expect(curves[0].pointNames == names.map { $0 == long ? "" : $0 })
+        }
+    }
+
     @Test func `names of points give way to other points and to each other`() {
         var curves = [[(1.0, 1.0), (8, 1e-6)], [(1.2, 1.1), (16, 1e-3)]].map { points in
             var curve = Figure.Curve("codec", points.map { Figure.Point($0, $1) }, color: 0)
