@@ -40,8 +40,8 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
 
     private static let screenLines = 40
 
-    /// For each range of sizes, a line that names the fastest contestant, a tie, or undecided leaders. Empty for a single
-    /// contestant, and if contestants are missing.
+    /// For each range of sizes, a line that names the fastest contestant, a tie, or undecided leaders. For codecs, a
+    /// line for each bandwidth. Empty if there is nothing to choose from, and if contestants are missing.
     public package(set) var answer: [String] = []
     public package(set) var rows: [Row] = []
     /// Why the times may be wrong or incomplete, such as a busy machine.

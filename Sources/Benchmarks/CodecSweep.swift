@@ -123,37 +123,65 @@ package struct CodecSweep: Sendable {
     private func measureSpeed(
         _ codec: any Codec, _ arena: CodecArena, message: UnsafeMutablePointer<UInt8>, rank: Int, in lockstep: Lockstep
     ) throws -> Times {
-        func window(_ call: Int) -> UnsafePointer<Float> {
-            unsafe UnsafePointer(arena.input.pointer) + CodecArena.windowStep * (call % CodecArena.windows)
-        }
         let count = count
+        let seed = seed
+        let input = unsafe UnsafePointer(arena.input.pointer)
         let target = unsafe arena.target.pointer
-        var length = 0
-        var total: Float = 0
-        let operations: [(Int) throws -> Void] = [
-            { call in
-                length = try unsafe codec.encode(window(call), step: UInt64(call), seed: seed, into: message)
+        func window(_ call: Int) -> UnsafePointer<Float> {
+            unsafe input + CodecArena.windowStep * (call % CodecArena.windows)
+        }
+        var lastLength = 0
+        // Each operation has its own loop, and uses only constants in it. On a short vector, a call through a closure
+        // would add a fifth to the time.
+        let operations: [(Range<Int>) throws -> Void] = [
+            { calls in
+                var bytes = unsafe MutableRawSpan(_unsafeStart: message, byteCount: codec.maximumEncodedBytes)
+                var length = 0
+                for call in calls {
+                    length = try unsafe codec.encode(
+                        Span(_unsafeStart: window(call), count: count), draw: CodecDraw(seed: seed, step: UInt64(call)),
+                        into: &bytes)
+                }
+                lastLength = length
             },
-            { _ in try unsafe codec.decode(message, length, into: target) },
-            { _ in try unsafe codec.decode(message, length, adding: 1, to: target) },
-            { call in unsafe UnsafeMutableRawPointer(target).copyMemory(from: window(call), byteCount: 4 * count) },
-            { call in unsafe copyPastCaches(into: target, from: window(call), count: count) },
-            { call in unsafe total += sum(window(call), count: count) },
+            { calls in
+                let bytes = unsafe RawSpan(_unsafeStart: message, byteCount: lastLength)
+                var vector = unsafe MutableSpan(_unsafeStart: target, count: count)
+                for _ in calls { try codec.decode(bytes, into: &vector) }
+            },
+            { calls in
+                let bytes = unsafe RawSpan(_unsafeStart: message, byteCount: lastLength)
+                var vector = unsafe MutableSpan(_unsafeStart: target, count: count)
+                for _ in calls { try codec.decode(bytes, adding: 1, to: &vector) }
+            },
+            { calls in
+                for call in calls {
+                    unsafe UnsafeMutableRawPointer(target).copyMemory(from: window(call), byteCount: 4 * count)
+                }
+            },
+            { calls in
+                for call in calls { unsafe copyPastCaches(into: target, from: window(call), count: count) }
+            },
+            { calls in
+                // Store each sum, because the compiler would remove reads whose result is unused.
+                for call in calls { unsafe target[0] = sum(window(call), count: count) }
+            },
         ]
-        let seconds = try time(operations, rank: rank, in: lockstep)
-        // Store `total`, because the compiler would remove the timed reads if their result were unused.
-        unsafe target[0] = total
-        return seconds
+        // Encoding and decoding decide the answer, so they get most of the time.
+        let shares = [0.35, 0.25, 0.1, 0.1, 0.1, 0.1]
+        return try zip(operations, shares).map { try time($0, share: $1, rank: rank, in: lockstep) }
     }
 
-    /// Measures the time per call of each operation. The operations take turns, and each call gets its index as an
-    /// argument.
-    private func time(_ operations: [(Int) throws -> Void], rank: Int, in lockstep: Lockstep) throws -> Times {
-        func time(_ k: Int, calls: Range<Int>) throws -> UInt64 {
-            let operation = operations[k]
-            let nanoseconds = try lockstep.time(rank: rank) {
-                for call in calls { try operation(call) }
-            }
+    /// Measures the time per call of one operation, which makes the calls whose indices it gets. By default, the
+    /// samples take `share` of the sweep's time.
+    ///
+    /// Nothing else runs between the warm-up and the last sample. Otherwise an operation would find the caches as
+    /// another one has left them: the non-temporal copy, for example, evicts the vector into which a decoder writes.
+    private func time(_ operation: (Range<Int>) throws -> Void, share: Double, rank: Int, in lockstep: Lockstep) throws
+        -> [Double]
+    {
+        func time(calls: Range<Int>) throws -> UInt64 {
+            let nanoseconds = try lockstep.time(rank: rank) { try operation(calls) }
             // All workers must decide alike, so the request goes through a step of its own, outside the timed one.
             try lockstep.time(rank: rank) { if stop.isRequested { throw CancellationError() } }
             return max(1, nanoseconds)
@@ -162,24 +190,20 @@ package struct CodecSweep: Sendable {
         // reading the clock is negligible. With several workers the batch is longer, because they need microseconds to
         // leave the barrier.
         let least: UInt64 = lockstep.count == 1 ? 20_000 : 200_000
-        var batches = [Int](repeating: 1, count: operations.count)
-        for k in operations.indices {
-            _ = try time(k, calls: 0..<effort.warmups)
-            var nanoseconds: UInt64
-            repeat {
-                nanoseconds = try time(k, calls: 0..<batches[k])
-                batches[k] = Int(UInt64(batches[k]) * least / nanoseconds) + 1
-            } while nanoseconds < least / 2
-        }
-        var seconds = [[Double]](repeating: [], count: operations.count)
+        _ = try time(calls: 0..<effort.warmups)
+        var batch = 1
+        var nanoseconds: UInt64
+        repeat {
+            nanoseconds = try time(calls: 0..<batch)
+            batch = Int(UInt64(batch) * least / nanoseconds) + 1
+        } while nanoseconds < least / 2
+        var seconds: [Double] = []
         var elapsed = 0.0
         for round in 0..<(effort.rounds ?? 5_000) {
-            if effort.rounds == nil && round >= effort.leastRounds && elapsed > effort.seconds { break }
-            for (k, batch) in batches.enumerated() {
-                let sample = Double(try time(k, calls: round * batch..<(round + 1) * batch)) / 1e9
-                seconds[k].append(sample / Double(batch))
-                elapsed += sample
-            }
+            if effort.rounds == nil && round >= effort.leastRounds && elapsed > share * effort.seconds { break }
+            let sample = Double(try time(calls: round * batch..<(round + 1) * batch)) / 1e9
+            seconds.append(sample / Double(batch))
+            elapsed += sample
         }
         return seconds
     }

@@ -1,6 +1,7 @@
 // Passes the messages that `relaxed bench mailboxes` times. Two ranks exchange them, each on its own thread, like the
 // workers of a training run.
 
+package import Measurement
 import Messaging
 package import Platform
 package import Training
@@ -38,67 +39,65 @@ package enum MailboxContest: String, CaseIterable, Sendable {
     }
 
     /// Times `batches` batches of messages, after `warmUps` untimed ones. A stop request or `deadline` ends them early.
+    ///
+    /// All batches use one mailbox. A batch through a new one would mostly time the page faults of its buffers.
     package func measure(
         bytes: Int, capacity: Int, batches: Int, warmUps: Int, team: WorkerTeam, stop: StopRequest,
         deadline: UInt64 = .max
     ) throws -> MailboxRound {
-        let count = min(isRoundTrip ? 3_000 : 50_000, max(4, Self.batchBytes / bytes))
+        let plan = MailboxBatches(
+            messages: min(isRoundTrip ? 3_000 : 50_000, max(4, Self.batchBytes / bytes)), untimed: warmUps,
+            timed: batches, stop: stop, deadline: deadline)
         let capacity = min(capacity, max(1, Self.batchBytes / bytes))
-        var seconds: [Double] = []
-        var wrong = 0
-        for batch in 0..<warmUps + batches where seconds.isEmpty || monotonicNanoseconds() < deadline {
-            if stop.isRequested { throw CancellationError() }
-            let (time, bad) = try exchange(bytes: bytes, count: count, capacity: capacity, team: team)
-            wrong += bad
-            if batch >= warmUps { seconds.append(time / Double(count)) }
+        let found =
+            switch self {
+            case .communicator, .roundTrip, .window: try communicate(bytes: bytes, plan, team: team)
+            case .ring: try plan.run(.ringStream(bytes / 4, capacity), on: team)
+            case .ringRoundTrip: try plan.run(.ringRoundTrip(bytes / 4), on: team)
+            case .oneSlotRoundTrip: try plan.run(.oneSlotRoundTrip(), on: team)
+            case .latestValue: try plan.run(.latestValue(bytes / 4), on: team)
+            }
+        if stop.isRequested { throw CancellationError() }
+        let seconds = zip(found[0], found[1]).dropFirst(warmUps).map {
+            max($0.seconds, $1.seconds) / Double(plan.messages)
         }
         return MailboxRound(
-            messages: count, seconds: seconds, wrong: wrong, copyBytesPerSecond: try copyRate(bytes: bytes, team: team))
+            messages: plan.messages, seconds: seconds,
+            wrong: found.joined().reduce(0) { $0 + $1.wrong },
+            copyBytesPerSecond: try copyRate(bytes: bytes, team: team))
     }
 
     /// The most bytes of a batch and of the ring, unless the messages are huge.
     package static let batchBytes = 64 << 20
 
-    /// Passes `count` vectors of `bytes` bytes. Returns how long it took, and how many vectors arrived damaged.
-    private func exchange(bytes: Int, count: Int, capacity: Int, team: WorkerTeam) throws -> (
-        seconds: Double, wrong: Int
-    ) {
-        switch self {
-        case .communicator, .roundTrip, .window: try communicate(bytes: bytes, count: count, team: team)
-        case .ring: try MailboxTraffic.ringStream(bytes / 4, count, capacity).run(on: team)
-        case .ringRoundTrip: try MailboxTraffic.ringRoundTrip(bytes / 4, count).run(on: team)
-        case .oneSlotRoundTrip: try MailboxTraffic.oneSlotRoundTrip(count).run(on: team)
-        case .latestValue: try MailboxTraffic.latestValue(bytes / 4, count).run(on: team)
+    private func communicate(bytes: Int, _ batches: MailboxBatches, team: WorkerTeam) throws -> [[MailboxBatches.Batch]]
+    {
+        let fabric = try Fabric(count: 2, placement: team.placement)
+        if self == .window { try fabric.openWindow(.parameters, on: 0, count: bytes / 4) }
+        return try fabric.run(on: team) { communicator in
+            let vector = try Vector(count: bytes / 4)
+            vector.fill(with: 0)
+            return try batches.run(rank: communicator.rank, barrier: communicator.barrier) { numbers in
+                self == .window
+                    ? try update(vector, numbers, over: communicator)
+                    : try exchangeMessages(vector, numbers, over: communicator)
+            }
         }
     }
 
-    private func communicate(bytes: Int, count: Int, team: WorkerTeam) throws -> (seconds: Double, wrong: Int) {
-        let fabric = try Fabric(count: 2, placement: team.placement)
-        if self == .window { try fabric.openWindow(.parameters, on: 0, count: bytes / 4) }
-        let results = try fabric.run(on: team) { communicator -> (seconds: Double, wrong: Int) in
-            let vector = try Vector(count: bytes / 4)
-            vector.fill(with: 0)
-            try communicator.barrier()
-            let start = communicator.now
-            let wrong =
-                self == .window
-                ? try update(vector, count, over: communicator)
-                : try exchangeMessages(vector, count, over: communicator)
-            try communicator.barrier()
-            return (communicator.now - start, wrong)
-        }
-        return (results.map(\.seconds).max()!, results.map(\.wrong).reduce(0, +))
-    }
+    @inline(__always) private func content(_ number: Int) -> Float { Float(MailboxTraffic.content(number)) }
 
     /// Rank 0 sends. In a round trip, rank 1 answers each message. Like the collectives, a rank sends its next message
     /// before it releases and checks the last one.
-    private func exchangeMessages(_ vector: Vector, _ count: Int, over communicator: Communicator) throws -> Int {
+    private func exchangeMessages(_ vector: Vector, _ numbers: Range<Int>, over communicator: Communicator) throws
+        -> Int
+    {
         let peer = 1 - communicator.rank
         let floats = unsafe vector.floats
         let byteCount = 4 * floats.count
         var wrong = 0
         @inline(__always) func send(_ number: Int) throws {
-            let value = Float(number)
+            let value = content(number)
             try unsafe communicator.send(byteCount: byteCount, to: peer) { slot in
                 unsafe slot.assumingMemoryBound(to: Float.self).update(repeating: value)
             }
@@ -111,33 +110,34 @@ package enum MailboxContest: String, CaseIterable, Sendable {
                 try send(next)
                 try communicator.release(from: peer)
             }
-            if unsafe floats[0] != Float(number) || floats[floats.count - 1] != Float(number) { wrong += 1 }
+            if unsafe floats[0] != content(number) || floats[floats.count - 1] != content(number) { wrong += 1 }
         }
         switch (communicator.rank, self == .roundTrip) {
-        case (0, false): for i in 1...count { try send(i) }
-        case (_, false): for i in 1...count { try receive(i, thenSend: nil) }
+        case (0, false): for i in numbers { try send(i) }
+        case (_, false): for i in numbers { try receive(i, thenSend: nil) }
         case (0, true):
-            try send(1)
-            for i in 1...count { try receive(i, thenSend: i < count ? i + 1 : nil) }
-        case (_, true): for i in 1...count { try receive(i, thenSend: i) }
+            try send(numbers.lowerBound)
+            for i in numbers { try receive(i, thenSend: i + 1 < numbers.upperBound ? i + 1 : nil) }
+        case (_, true): for i in numbers { try receive(i, thenSend: i) }
         }
         return wrong
     }
 
     /// Rank 0 makes the updates. Rank 1 pulls until it has seen the last one.
-    private func update(_ vector: Vector, _ count: Int, over communicator: Communicator) throws -> Int {
+    private func update(_ vector: Vector, _ numbers: Range<Int>, over communicator: Communicator) throws -> Int {
         let window = communicator.window(.parameters, on: 0)
         var wrong = 0
         if communicator.rank == 0 {
-            for i in 1...count {
-                vector.fill(with: Float(i))
+            for i in numbers {
+                vector.fill(with: content(i))
                 try window.push(vector) { x, payload in x.copy(from: payload) }
             }
         } else {
             var version: UInt64 = 0
-            while version < count {
+            while version < numbers.upperBound - 1 {
                 version = try window.pull(into: vector)
-                if vector[0] != Float(version) || vector[vector.count - 1] != Float(version) { wrong += 1 }
+                let expected = content(Int(version))
+                if vector[0] != expected || vector[vector.count - 1] != expected { wrong += 1 }
             }
         }
         return wrong
@@ -152,6 +152,8 @@ package struct MailboxRound {
     package var seconds: [Double]
     package let wrong: Int
     package let copyBytesPerSecond: Double
+    /// The times of a cache line around the round; nil if they were not measured.
+    package var span: LineSpan?
 
     package init(messages: Int, seconds: [Double], wrong: Int, copyBytesPerSecond: Double) {
         self.messages = messages

@@ -1,79 +1,73 @@
 // Passes messages through the standalone mailboxes, for `relaxed bench mailboxes`. Two worker threads run this code.
 
 import Messaging
-import Platform
 
-/// One batch of messages through a new mailbox. The sender and the receiver each have a thread.
-struct MailboxTraffic {
-    /// Called on rank 0.
-    let send: () throws -> Void
+/// Batches of numbered messages through one mailbox. The sender and the receiver each have a thread.
+struct MailboxTraffic: @unchecked Sendable {
+    // Sendable: each closure runs on one thread only, and the two threads communicate only through the mailboxes.
+
+    /// Called on rank 0 with the numbers of a batch. Returns the number of
+    /// wrong answers.
+    let send: (Range<Int>) throws -> Int
     /// Called on rank 1. Returns the number of messages that differ from those that were sent.
-    let receive: () throws -> Int
+    let receive: (Range<Int>) throws -> Int
 
-    /// Runs both sides on the two threads of `team`. Returns the time, and the number of wrong messages.
-    func run(on team: WorkerTeam) throws -> (seconds: Double, wrong: Int) {
-        // Each closure runs on one thread only, and the two threads communicate only through the mailboxes.
-        nonisolated(unsafe) let traffic = self
-        let wrong = Locked<Result<Int, any Error>>(.success(0))
-        let seconds = team.run { rank in
-            let found = Result {
-                if rank > 0 { return try unsafe traffic.receive() }
-                try unsafe traffic.send()
-                return 0
-            }
-            // The sender's result matters only if it failed.
-            if rank > 0 || (try? found.get()) == nil { wrong.withLock { $0 = found } }
-        }
-        return (seconds, try wrong.withLock { try $0.get() })
-    }
+    /// The content of the message with this number. A float holds it exactly.
+    @inline(__always) static func content(_ number: Int) -> Int32 { Int32(truncatingIfNeeded: number & 0xFF_FFFF) }
 
-    static func ringStream(_ elements: Int, _ count: Int, _ capacity: Int) throws -> MailboxTraffic {
+    static func ringStream(_ elements: Int, _ capacity: Int) throws -> MailboxTraffic {
         let ring = try RingMailbox<Int32>(capacity: capacity, slotCount: elements)
         return MailboxTraffic(
-            send: {
-                for i in 0..<Int32(count) { try put(i, into: ring) }
+            send: { numbers in
+                for i in numbers { try put(content(i), into: ring) }
+                return 0
             },
-            receive: {
+            receive: { numbers in
                 var wrong = 0
-                for i in 0..<Int32(count) where try take(from: ring) != i { wrong += 1 }
+                for i in numbers where try take(from: ring) != content(i) { wrong += 1 }
                 return wrong
             })
     }
 
-    static func ringRoundTrip(_ elements: Int, _ count: Int) throws -> MailboxTraffic {
+    static func ringRoundTrip(_ elements: Int) throws -> MailboxTraffic {
         let there = try RingMailbox<Int32>(capacity: 2, slotCount: elements)
         let back = try RingMailbox<Int32>(capacity: 2, slotCount: elements)
         return MailboxTraffic(
-            send: {
-                for i in 0..<Int32(count) {
-                    try put(i, into: there)
-                    _ = try take(from: back)
-                }
-            },
-            receive: {
+            send: { numbers in
                 var wrong = 0
-                for i in 0..<Int32(count) {
+                for i in numbers {
+                    try put(content(i), into: there)
+                    // Unless the answer is checked, the compiler drops its reads.
+                    if try take(from: back) != content(i) { wrong += 1 }
+                }
+                return wrong
+            },
+            receive: { numbers in
+                var wrong = 0
+                for i in numbers {
                     let found = try take(from: there)
-                    if found != i { wrong += 1 }
+                    if found != content(i) { wrong += 1 }
                     try put(found, into: back)
                 }
                 return wrong
             })
     }
 
-    static func oneSlotRoundTrip(_ count: Int) throws -> MailboxTraffic {
-        let there = try OneSlotMailbox<Int64>()
-        let back = try OneSlotMailbox<Int64>()
+    static func oneSlotRoundTrip() throws -> MailboxTraffic {
+        let there = try OneSlotMailbox<Int>()
+        let back = try OneSlotMailbox<Int>()
         return MailboxTraffic(
-            send: {
-                for i in 0..<Int64(count) {
-                    try there.send(i)
-                    _ = try back.receive()
-                }
-            },
-            receive: {
+            send: { numbers in
                 var wrong = 0
-                for i in 0..<Int64(count) {
+                for i in numbers {
+                    try there.send(i)
+                    if try back.receive() != i { wrong += 1 }
+                }
+                return wrong
+            },
+            receive: { numbers in
+                var wrong = 0
+                for i in numbers {
                     let found = try there.receive()
                     if found != i { wrong += 1 }
                     try back.send(found)
@@ -82,18 +76,23 @@ struct MailboxTraffic {
             })
     }
 
-    static func latestValue(_ elements: Int, _ count: Int) throws -> MailboxTraffic {
+    static func latestValue(_ elements: Int) throws -> MailboxTraffic {
         let mailbox = try LatestValueMailbox<Int32>(count: elements)
         return MailboxTraffic(
-            send: {
-                for i in 1...Int32(count) { unsafe mailbox.write { unsafe $0.update(repeating: i) } }
+            send: { numbers in
+                for i in numbers {
+                    unsafe mailbox.write { unsafe $0.update(repeating: Int32(truncatingIfNeeded: i)) }
+                }
+                return 0
             },
-            receive: {
+            receive: { numbers in
                 var wrong = 0
-                var seen: Int32 = 0
-                while seen < count {
+                // The numbers can wrap around, so only their differences are compared.
+                var seen = Int32(truncatingIfNeeded: numbers.lowerBound - 1)
+                let last = Int32(truncatingIfNeeded: numbers.upperBound - 1)
+                while last &- seen > 0 {
                     unsafe mailbox.read { vector, isNew in
-                        if unsafe vector[0] != vector[elements - 1] || vector[0] < seen { wrong += 1 }
+                        if unsafe vector[0] != vector[elements - 1] || vector[0] &- seen < 0 { wrong += 1 }
                         unsafe seen = vector[0]
                     }
                 }

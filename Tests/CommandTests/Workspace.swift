@@ -42,7 +42,7 @@ final class Workspace: Sendable {
     /// The command runs in this process, which is much faster than a new one, unless it reads standard input.
     func relaxed(_ line: String, input: String? = nil) throws -> Outcome {
         if input != nil { return try relaxedInNewProcess(line, input: input) }
-        return try relaxed(line, on: BenchMachine())
+        return try relaxed(line, on: .unmoved)
     }
 
     /// Like `relaxed`, but a benchmark takes its times and its load from `machine`.
@@ -53,7 +53,7 @@ final class Workspace: Sendable {
     /// Like `relaxed`, but the command is interrupted.
     func relaxed(_ line: String, until point: StopPoint) throws -> Outcome {
         let words = line.split(separator: " ").map(String.init)
-        return try RecordingConsole.run(words, in: scratch.path, on: BenchMachine(), stopPoint: point)
+        return try RecordingConsole.run(words, in: scratch.path, on: .unmoved, stopPoint: point)
     }
 
     /// Like `relaxed`, for tests of what may differ between processes.

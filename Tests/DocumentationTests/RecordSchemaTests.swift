@@ -53,7 +53,7 @@ import Training
     }
     /// Benchmark keys that are not always present. One needs at least two CPUs, and warnings need a disturbed run.
     private struct Probed: Decodable {
-        let cacheLineSeconds: Double?
+        let cacheLineSeconds, otherCacheLineSeconds: Double?
         let warnings, answer: [String]?
         let notes: [Note]?
         let shareOfCalls: [String: Double]?
@@ -105,6 +105,8 @@ import Training
 
     private static let standing = #""standing": "", "relativeTime": 1, "relativeTimeLow": 1, "relativeTimeHigh": 1"#
 
+    private static let moved = #""otherDistanceSeconds": 1, "isAtUsualDistance": false"#
+
     private static let stopped = #""isComplete": false"#
 
     /// Parts of records with the keys that depend on measured times, or on rare options and data.
@@ -121,10 +123,10 @@ import Training
         """,
         "bench-collectives": """
         {"straggler": "", "fits": [{"distance": ""}], "placement": {"notices": [""]}, "cost": {"links": [""]},
-         "rows": [{"lateP50Seconds": 1, "lateMaximumSeconds": 1, "distance": "", "cpus": "", \(stopped)}]}
+         "rows": [{"lateP50Seconds": 1, "lateMaximumSeconds": 1, "distance": "", "cpus": "", \(moved), \(stopped)}]}
         """,
-        "bench-mailboxes": #"{"rows": [{"distance": "", "cpus": "", \#(standing), \#(stopped)}]}"#,
-        "bench-compare": #"{"rows": [{"distance": "", "bitsPerSecond": 1}]}"#,
+        "bench-mailboxes": #"{"rows": [{"distance": "", "cpus": "", \#(standing), \#(moved), \#(stopped)}]}"#,
+        "bench-compare": #"{"rows": [{"distance": "", "bitsPerSecond": 1}], "warnings": [""]}"#,
         "topology": #"{"imaginaryParts": [1]}"#, "predict": #"{"meanSquaredError": 1, "classes": [""]}"#,
         "data": #"{"labelRange": {"min": 1, "max": 1, "mean": 1}}"#, "data-dense": #"{"labelRange": {"min": 1}}"#,
     ]

@@ -1,5 +1,6 @@
 // Measures the parts of a benchmark of collectives, round by round. The main thread uses this code.
 
+import Measurement
 package import Platform
 package import SwitchModel
 import Training
@@ -18,6 +19,8 @@ package struct CollectivePart {
     package var errorLimit = ErrorLimit()
     /// If set, the switch model prices the exchange, and the sweep does not run.
     package var pricing: ExchangePricing?
+    /// Nil unless the distance between the workers is watched.
+    package var distanceLog: DistanceLog?
 
     package init(sweep: CollectiveSweep, placement: Placement?, predictedSeconds: [Double]? = nil) {
         self.sweep = sweep
@@ -37,7 +40,7 @@ package struct CollectivePart {
 extension BenchHarness {
     /// Measures each part's rows, by size. After a stop request, sizes may be missing. Only process 0 gets rows.
     package mutating func rows(
-        of parts: [CollectivePart], on placement: Placement?, timesCacheLine: Bool = false, isChecked: Bool = true,
+        of parts: [CollectivePart], on placement: Placement?, isChecked: Bool = true,
         timeline keep: (Timeline) -> Void
     ) throws -> [[CollectiveRow]] {
         let stop = stop
@@ -50,16 +53,19 @@ extension BenchHarness {
             // A program's own collective must not win without a check.
             let isChecked = round == 0 && (isChecked || sweep.collective.isOwn)
             if let pricing = part.pricing { return try pricing.round(round, of: sweep, isChecked: isChecked) }
-            let (times, timeline) = try sweep.run(placement: part.placement, isChecked: isChecked)
-            if let timeline, round == 0 { keep(timeline) }
-            return times.map { measured in
+            let (found, span) = try part.distanceLog.timing {
+                try sweep.run(placement: part.placement, isChecked: isChecked)
+            }
+            if let timeline = found.timeline, round == 0 { keep(timeline) }
+            return found.round.map { measured in
                 var size = measured
+                size.span = span
                 size.done = machine.seconds(size.done, of: sweep.collective.label, bytes: size.bytes, round: round)
                 return size
             }
         }
         func label(_ part: CollectivePart) -> String { "\(part.sweep.collective.label), N = \(part.sweep.workers)" }
-        var found = try measure(parts, on: placement, timesCacheLine: timesCacheLine, label: label) { part, round in
+        var found = try measure(parts, on: placement, label: label) { part, round in
             try run(part, sizes: part.sweep.sizes, round: round)
         }.map { Array($0.joined()) }
 

@@ -1,6 +1,7 @@
 // Stores the measurements of one collective at one size.
 
 package import Collectives
+import Measurement
 import Messaging
 package import Platform
 import SwitchModel
@@ -25,6 +26,8 @@ package struct CollectiveRound: Sendable {
     var wrong: Int?
     var relativeSquaredError: Double?
     var compressionRatio: Double?
+    /// The times of a cache line around the round; nil if they were not measured.
+    var span: LineSpan?
 }
 
 /// The measurements of one collective at one size, combined over all rounds.
@@ -43,8 +46,12 @@ package struct CollectiveRow: Sendable {
     package let seconds: Samples
     /// The mean bytes that all ranks together sent in an iteration; nil if the collective sends no messages of ours.
     package let sentBytes: Double?
-    /// The median of `seconds` in each round.
-    package let roundSeconds: [Double]
+    /// The median of `seconds` in each round at the usual distance; nil if only one round ran.
+    package let roundSeconds: [Double]?
+    /// The median of `done` while the cores had another distance; nil if they never had.
+    package let otherDistanceSeconds: Double?
+    /// See `DistanceLog.Sorted`.
+    package let isComparable: Bool
     /// The ranks with the smallest and the largest median time; nil if the exchange was only priced.
     package let fastest: (rank: Int, seconds: Double)?
     package let slowest: (rank: Int, seconds: Double)?
@@ -77,8 +84,12 @@ package struct CollectiveRow: Sendable {
     let samples: [Double]
     let measuredShare: Double
 
-    /// Combines `rounds`, which must not be empty. The result of the verification is taken from the first round.
-    package init(_ rounds: [CollectiveRound], of part: CollectivePart, predictedSeconds: Double?) {
+    /// Combines the rounds at the usual distance. `all` must not be empty. Its first round has the verification.
+    package init(_ all: [CollectiveRound], of part: CollectivePart, predictedSeconds: Double?) {
+        let sorted = part.distanceLog.sorted(all, by: \.span)
+        let rounds = sorted.kept
+        otherDistanceSeconds = sorted.other.isEmpty ? nil : Samples(sorted.other.flatMap(\.done)).p50Seconds
+        isComparable = sorted.isComparable
         let sweep = part.sweep
         algorithm = sweep.collective
         workers = sweep.workers
@@ -93,18 +104,18 @@ package struct CollectiveRow: Sendable {
         seconds = Samples(rounds.flatMap { $0.seconds ?? $0.done })
         let sent = rounds.reduce(0) { $0 + $1.sentBytes * Double($1.done.count) }
         sentBytes = sent > 0 ? sent / Double(iterations) : nil
-        roundSeconds = rounds.map { Samples($0.seconds ?? $0.done).p50Seconds }
+        roundSeconds = all.count > 1 ? rounds.map { Samples($0.seconds ?? $0.done).p50Seconds } : nil
         let ranks = rounds[0].rankSeconds.indices.map { rank in
             (rank: rank, seconds: Samples(rounds.map { $0.rankSeconds[rank] }).p50Seconds)
         }
         fastest = ranks.min { $0.seconds < $1.seconds }
         slowest = ranks.max { $0.seconds < $1.seconds }
         lateSeconds = rounds.flatMap(\.lateSeconds)
-        wrong = rounds[0].wrong
-        relativeSquaredError = rounds[0].relativeSquaredError
+        wrong = all[0].wrong
+        relativeSquaredError = all[0].relativeSquaredError
         exchange = sweep.exchange
         sendsInputAsStored = sweep.sendsInputAsStored
-        let lost = rounds[0].relativeSquaredError.map { sweep.isLossless || $0 <= ErrorLimit.rounding ? 0 : $0 }
+        let lost = all[0].relativeSquaredError.map { sweep.isLossless || $0 <= ErrorLimit.rounding ? 0 : $0 }
         codecError = sweep.collective.codec == nil ? 0 : lost
         isWithinErrorLimit = lost.map { part.errorLimit.allows($0, isUnbiased: !sweep.hasFeedback) }
         compressionRatio = rounds[0].compressionRatio

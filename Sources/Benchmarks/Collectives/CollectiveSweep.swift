@@ -260,8 +260,7 @@ package struct CollectiveSweep: Sendable {
                 if times.ends.isEmpty { return nil }
                 times.compressionRatio = timed.coded?.compressionRatio
                 if !clock.isModel {
-                    times.copySeconds = try unsafe measureCopy(
-                        communicator, from: vector.floats, to: spare.floats, times.ends.count)
+                    times.copySeconds = try unsafe measureCopy(communicator, from: vector.floats, to: spare.floats)
                 }
                 if isChecked {
                     times.check = try communicator.rank == 0 ? limitClock.measuringErrors(timed.check) : timed.check()
@@ -364,19 +363,16 @@ package struct CollectiveSweep: Sendable {
 
     /// Times a memcpy of the vector while all workers copy at once. The memcpy rate is the upper limit for the speed of
     /// a collective.
-    private func measureCopy(
-        _ communicator: Communicator, from source: FloatVector, to target: FloatVector, _ count: Int
-    ) throws -> [Double] {
-        var seconds: [Double] = []
-        // Limit the bytes, too, because a stop request is not noticed here.
-        for iteration in 0...min(count, 200, max(2, (64 << 20) / max(1, source.count))) {
-            unsafe source.update(repeating: Float(iteration))
+    private func measureCopy(_ communicator: Communicator, from source: FloatVector, to target: FloatVector) throws
+        -> [Double]
+    {
+        // Unwritten pages would all map to one page of zeros.
+        unsafe source.update(repeating: 1)
+        let seconds = try (0..<8).map { _ in
             try communicator.barrier()
-            let start = communicator.now
-            unsafe UnsafeMutableRawBufferPointer(target).copyMemory(from: UnsafeRawBufferPointer(source))
-            // The first copy warms up.
-            if iteration > 0 { seconds.append(communicator.now - start) }
+            return unsafe copySeconds(from: UnsafeRawBufferPointer(source), to: UnsafeMutableRawBufferPointer(target))
         }
-        return seconds
+        // The first batches fill the caches.
+        return seconds.suffix(5)
     }
 }

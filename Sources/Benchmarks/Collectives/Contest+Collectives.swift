@@ -37,6 +37,7 @@ extension CollectiveRow {
         var entry = Contest.Entry(
             name: algorithm.label, bytes: bytes, roundSeconds: samples.map { exchanges * $0 }, seconds: secondsToTenth)
         entry.measuredShare = measuredShare
+        entry.isComparable = isComparable
         entry.isWrong = wrong ?? 0 > 0
         return entry
     }

@@ -1,6 +1,6 @@
 // Runs the rounds of every benchmark, and watches the machine meanwhile. The main thread uses this code.
 
-@_spi(Bench) import Measurement
+import Measurement
 package import Messaging
 package import Platform
 import Reporting
@@ -11,6 +11,9 @@ package import Training
 package struct BenchHarness {
     /// The number of rounds if the user asks for no other.
     package static let usualRounds = 5
+    /// The version of the timed loops; records without one have version 1. Raise it whenever a change to these loops
+    /// changes what the same code measures, so that `bench compare` can say so.
+    package static let timingMethod = 2
     /// Undecided contestants get up to this many rounds in all.
     private static let mostRounds = 20
     /// Further rounds take at most this share of the time of the planned ones, or a second if that is longer.
@@ -30,8 +33,8 @@ package struct BenchHarness {
     package var outlivesLackOfMemory = false
     /// Whether no case is missing.
     package var isComplete: Bool { !stop.isRequested && outOfMemory.isEmpty }
-    /// The time to pass a cache line between the workers, as the median over the rounds; nil if it was not measured.
-    package var cacheLineSeconds: Double? { lineSeconds.isEmpty ? nil : Samples(lineSeconds).p50Seconds }
+    /// A log for each pair of CPUs whose distance is watched.
+    package private(set) var distanceLogs: [DistanceLog] = []
     /// Called before each case, with its name and the share of the work that is done.
     package var progress: (_ label: String, _ fraction: Double) -> Void = { _, _ in }
     /// Whether the time limit has passed.
@@ -42,7 +45,6 @@ package struct BenchHarness {
     private let deadline: UInt64
     /// The fewest rounds that any case has had before the deadline.
     private var fewestRounds: Int
-    private var lineSeconds: [Double] = []
     private var probes: [[Double]] = []
     private var nextProbe: UInt64 = 0
     private var readsRealClock = false
@@ -65,12 +67,19 @@ package struct BenchHarness {
         fewestRounds = rounds
     }
 
+    /// The log of the distance between the first and the last worker; nil if they have no fixed distance.
+    package mutating func distanceLog(of placement: Placement) throws -> DistanceLog? {
+        guard let watch = try machine.lineWatch(placement) else { return nil }
+        if !distanceLogs.contains(where: { $0.cpus == watch.cpus }) { distanceLogs.append(DistanceLog(watch)) }
+        return distanceLogs.first { $0.cpus == watch.cpus }
+    }
+
     /// Returns the results of `body` for each case, one for each round. After a stop request, cases may have fewer, or
     /// none. `body` may throw `CancellationError` to drop its result.
     ///
     /// `placement` has the cores whose real time is measured; nil if there are none.
     package mutating func measure<Case, Result>(
-        _ cases: [Case], on placement: Placement?, timesCacheLine: Bool = false, label: (Case) -> String,
+        _ cases: [Case], on placement: Placement?, label: (Case) -> String,
         _ body: (Case, _ round: Int) throws -> Result
     ) throws -> [[Result]] {
         var found = cases.map { _ in [Result]() }
@@ -83,9 +92,6 @@ package struct BenchHarness {
             if round > 0 && begin + expected > deadline {
                 fewestRounds = min(fewestRounds, round)
                 break
-            }
-            if timesCacheLine, let placement, let seconds = try CacheLineProbe.seconds(across: placement) {
-                lineSeconds.append(seconds)
             }
             for (index, one) in cases.enumerated() where !stop.isRequested && !dropped.contains(index) {
                 progress(label(one), Double(round * cases.count + index) / Double(rounds * cases.count))

@@ -1,5 +1,6 @@
 // Supplies the times and the load by which a benchmark decides. The main thread uses this code.
 
+package import Measurement
 import Messaging
 package import Platform
 
@@ -25,6 +26,8 @@ package struct BenchMachine: Sendable {
     package var lostShares: @Sendable (Placement) throws -> [Double]? = { placement in
         placement.oversubscription > 1 ? nil : try WorkerTeam(placement: placement).lostShares(seconds: probeSeconds)
     }
+    /// Makes the watch that times a cache line across a placement; nil if the workers have no fixed distance.
+    package var lineWatch: @Sendable (Placement) throws -> CacheLineWatch? = { try CacheLineWatch(across: $0) }
     /// The warning that reading the clock is slow.
     package var clockWarning = ClockCost.warning
     /// Replaces the measured times after the timed loop has ended.

@@ -21,6 +21,8 @@ package struct Contest {
         package var isInAnswer = true
         /// Whether a check has found wrong results. The contestant then competes at no size.
         package var isWrong = false
+        /// False if its cores had another distance than those of its rivals. Its comparisons then stay undecided.
+        package var isComparable = true
 
         /// `seconds` is the time that the table shows, so that the answer agrees with it. Default: the rounds' median.
         package init(name: String, bytes: Int, roundSeconds: [Double], seconds: Double? = nil) {
@@ -97,8 +99,9 @@ package struct Contest {
         var places: Set<Place> = []
         for rival in ranked.dropFirst() {
             let ratio = rival.entry.ratio(over: ranked[0].entry)
+            let isComparable = rival.entry.isComparable && ranked[0].entry.isComparable
             let place: Place =
-                switch ratio.verdict() {
+                switch isComparable ? ratio.verdict() : .undecided {
                 case .slower: .slower
                 case .equal: .equal
                 case .faster, .undecided: .undecided

@@ -38,6 +38,7 @@ struct BenchCompareCommand: VerbCommand {
             "latencyRatio": comparison.latencyRatio, "differences": comparison.differences,
             "verdict": comparison.conclusion, "reason": comparison.reason,
             "shiftNoiseRatio": comparison.shiftNoiseRatio, "changes": comparison.changes,
+            "warnings": comparison.warnings,
         ]
         try output.writeJSON(record)
         try output.writeCSV(comparison.rows)
@@ -74,7 +75,9 @@ struct BenchCompareCommand: VerbCommand {
         }
         if !isWhole { notes.append("these are the largest changes; \(Options.output.details) shows all rows") }
         let table = Self.table(isWhole ? rows : Self.largestChanges(rows), isDetailed: isDetailed)
-        return comparison.answer.wrapped() + "\n" + table.rendered(width: nil) + notes.joined(separator: "\n").wrapped()
+        let head = [comparison.answer] + comparison.warnings.map { "warning: " + $0.printable }
+        return head.map { $0.wrapped() + "\n" }.joined() + table.rendered(width: nil)
+            + notes.joined(separator: "\n").wrapped()
             + "\n"
     }
 

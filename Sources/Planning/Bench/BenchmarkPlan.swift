@@ -83,8 +83,12 @@ package struct BenchmarkPlan {
         result.rows = rows.map(\.summary)
         result.notes = notes + result.notes
         result.warnings = harness.warnings + result.warnings + Self.wrongResults(in: result.rows)
-        // Each row says so, because a CSV file has only the rows.
-        result.bodyRows = rows.map { $0.json.merging(["isComplete": harness.isComplete ? nil : false]) }
+        // Each row has these keys, because a CSV file and a survey keep only the rows.
+        let common: JSONObject = [
+            "isComplete": harness.isComplete ? nil : false,
+            "timingMethod": request.clock == .virtual ? nil : BenchHarness.timingMethod,
+        ]
+        result.bodyRows = rows.map { $0.json.merging(common) }
         result.body = result.body.merging([
             "rows": result.bodyRows, "answer": result.answer.isEmpty ? nil : result.answer,
             "notes": result.notes.isEmpty ? nil : result.notes.map { Note($0) },

@@ -18,7 +18,7 @@ extension CollectivePlan: PlannedBenchmark {
         let timesCores = request.clock == .native && !request.comparesPlacements
         let pingPong = timesCores && workers > 1 ? try pingPongSeconds(stop: harness.stop) : nil
         var result = BenchmarkResult()
-        let sweeps = try sweeps(in: &harness, timesCacheLine: timesCores) { result.timeline = $0 }
+        let sweeps = try sweeps(in: &harness) { result.timeline = $0 }
         let rows = sweeps.flatMap(\.self)
         let cost = networks[0]
         let isModel = request.clock.isModel
@@ -41,6 +41,7 @@ extension CollectivePlan: PlannedBenchmark {
             result.tables += "broadcast sends the whole vector down a binomial tree\n"
         }
         if request.comparesPlacements { result.tables += DistanceOutline.legend(placements) }
+        if timesCores { result.tables += placements[0].distanceLine(in: harness) }
         if let pingPong { result.tables += "ping-pong: a round trip of 8 bytes takes \(Quantity.seconds(pingPong))\n" }
         for fit in fits {
             let line = fit.line(namingWorkers: workerCounts.count > 1)
@@ -59,23 +60,33 @@ extension CollectivePlan: PlannedBenchmark {
         result.body = [
             "clock": request.clock.rawValue, "workers": workers,
             "placement": request.comparesPlacements ? nil : placements[0],
-            "pingPongSeconds": pingPong, "cacheLineSeconds": harness.cacheLineSeconds,
+            "pingPongSeconds": pingPong,
             "fits": request.fitsNetwork ? fits : nil, "cost": isModel ? network : nil,
             "computeSeconds": isModel ? request.computeSeconds ?? 0 : nil, "straggler": request.straggler,
             "input": request.hasInput ? gradient.numbers.name : nil, "choices": choices?.all,
         ]
+        result.addDistances(of: harness.distanceLogs, rows: rows)
         result.seed = hasRandomDelays || collectives.contains { $0.codec != nil } ? request.seed ?? 1 : nil
         result.isReproducible = request.clock == .virtual && !timesCodecs
         return (contest.judging(rows), result)
     }
 
     /// Measures the rows of each part. Only process 0 gets rows.
-    private func sweeps(in harness: inout BenchHarness, timesCacheLine: Bool, timeline: (Timeline) -> Void) throws
+    private func sweeps(in harness: inout BenchHarness, timeline: (Timeline) -> Void) throws
         -> [[CollectiveRow]]
     {
+        var parts = parts
+        if request.clock == .native || request.clock == .wall {
+            // With one placement, the widest pair of all worker counts stands for the machine.
+            let common = request.comparesPlacements ? nil : try harness.distanceLog(of: placements[0])
+            for index in parts.indices where parts[index].sweep.workers > 1 {
+                let own = request.comparesPlacements ? parts[index].placement : nil
+                parts[index].distanceLog = try own.flatMap { try harness.distanceLog(of: $0) } ?? common
+            }
+        }
         do {
             let sweeps = try harness.rows(
-                of: parts, on: watchedPlacement(), timesCacheLine: timesCacheLine, isChecked: request.checksResults,
+                of: parts, on: watchedPlacement(), isChecked: request.checksResults,
                 timeline: timeline)
             if let group = request.processes?.group { try harness.gatherLoad(from: group) }
             return sweeps.filter { !$0.isEmpty }

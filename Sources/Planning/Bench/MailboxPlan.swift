@@ -1,6 +1,7 @@
 // Plans and measures the benchmark of mailboxes. Two worker threads exchange the messages.
 
 import Benchmarks
+import Measurement
 import Platform
 import Reporting
 import Training
@@ -60,10 +61,12 @@ struct MailboxPlan: PlannedBenchmark {
         result.answer = contest.lines
         if harness.isComplete { result.extras = contest.extras }
         result.tables = "median time of a message, round trip or update between two workers:\n"
-        result.tables +=
-            single == nil
-            ? DistanceOutline(entries: rows.compactMap(\.entry)).text + DistanceOutline.legend(placements)
-            : MailboxOutline(rows).text
+        if let single {
+            result.tables += MailboxOutline(rows).text + single.distanceLine(in: harness)
+        } else {
+            result.tables +=
+                DistanceOutline(entries: rows.compactMap(\.entry)).text + DistanceOutline.legend(placements)
+        }
         if request.isDetailed {
             var fields = MailboxRow.fields(mailboxes)
             if single == nil { fields.insert(MailboxRow.distanceField, at: 1) }
@@ -71,10 +74,8 @@ struct MailboxPlan: PlannedBenchmark {
         } else {
             result.tables += "--details shows all sizes, percentiles and message rates\n"
         }
-        result.body = [
-            "placement": single, "capacity": capacity, "latestValueWrites": writes,
-            "cacheLineSeconds": harness.cacheLineSeconds,
-        ]
+        result.body = ["placement": single, "capacity": capacity, "latestValueWrites": writes]
+        result.addDistances(of: harness.distanceLogs, rows: rows)
         return (contest.judging(rows), result)
     }
 
@@ -84,28 +85,35 @@ struct MailboxPlan: PlannedBenchmark {
         let stop = harness.stop
         let machine = harness.machine
         let rounds = harness.rounds
-        let all = placements.flatMap { placement in
-            mailboxes.flatMap { mailbox in
-                (mailbox == .oneSlotRoundTrip ? [8] : sizes).map { (placement: placement, mailbox: mailbox, bytes: $0) }
+        let all = try placements.flatMap { placement in
+            let log = try harness.distanceLog(of: placement)
+            return mailboxes.flatMap { mailbox in
+                (mailbox == .oneSlotRoundTrip ? [8] : sizes).map {
+                    (placement: placement, log: log, mailbox: mailbox, bytes: $0)
+                }
             }
         }
         let secondsEach = (request.maxSeconds ?? .infinity) / Double(2 * rounds * all.count)
         func round(_ round: Int, of index: Int) throws -> MailboxRound {
             let one = all[index]
-            var times = try one.mailbox.measure(
-                bytes: one.bytes, capacity: capacity, batches: request.iterations ?? max(4, 20 / rounds),
-                warmUps: request.warmUps ?? max(1, 5 / rounds), team: WorkerTeam(placement: one.placement), stop: stop,
-                deadline: monotonicNanoseconds(in: secondsEach))
+            var (times, span) = try one.log.timing {
+                try one.mailbox.measure(
+                    bytes: one.bytes, capacity: capacity, batches: request.iterations ?? max(4, 20 / rounds),
+                    warmUps: request.warmUps ?? max(1, 5 / rounds), team: WorkerTeam(placement: one.placement),
+                    stop: stop, deadline: monotonicNanoseconds(in: secondsEach))
+            }
+            times.span = span
             times.seconds = machine.seconds(times.seconds, of: one.mailbox.name, bytes: one.bytes, round: round)
             return times
         }
         var found = try harness.measure(
-            Array(all.indices), on: placements.last, timesCacheLine: single != nil, label: { all[$0].mailbox.name },
+            Array(all.indices), on: placements.last, label: { all[$0].mailbox.name },
             { index, number in try round(number, of: index) })
         func rows() -> [MailboxRow?] {
             zip(all, found).map { one, times in
                 if times.isEmpty { return nil }
-                var row = MailboxRow(one.mailbox, bytes: one.bytes, times, isChecked: request.checksResults)
+                var row = MailboxRow(
+                    one.mailbox, bytes: one.bytes, times, in: one.log, isChecked: request.checksResults)
                 row.compared = single == nil ? one.placement : nil
                 return row
             }

@@ -70,13 +70,14 @@ struct TensorComparison: PlannedBenchmark {
         let showsRatio = totals.allSatisfy { $0.configuration.description.count <= 30 }
         let fields = showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.tensorFields(showsRatio: showsRatio)
         let contest = contest(byCodec)
-        result.answer = contest.lines
+        result.answer = choices?.answer ?? []
         let table = TextTable(totals, fields).rendered(width: nil)
         result.extras = plan.extras(of: table, totals, choices)
         result.tables =
             heading(totals[0], of: measured, showsWorst: showsWorst, showsRatio: showsRatio)
             + table + CodecTotal.copyLine(totals)
         result.tables += choices?.text(of: measured.count == 1 ? "the tensor" : "the tensors") ?? ""
+        if plan.request.isDetailed && harness.isComplete { result.tables += BenchmarkResult.text(of: contest.lines) }
         if plan.request.isDetailed { result.tables += "\n" + TextTable(rows, CodecRow.ofTensors).rendered() }
         result.body = result.body.merging([
             "placement": placement, "workers": plan.workers, "totals": contest.judging(totals),
@@ -167,7 +168,11 @@ struct TensorComparison: PlannedBenchmark {
             } catch let refusal as CodecConfiguration.Refusal { faults.append((tensor.name, refusal.error)) }
         }
         if faults.count == tensors.count { throw faults[0].error }
-        func undecided() -> [Int] { contest(rows).undecided }
+        func undecided() -> [Int] {
+            let choices = CodecChoices(rows.map(CodecTotal.init), largestError: plan.request.maxError)
+            let open = rows.indices.filter { choices.isUndecided(plan.configurations[$0]) }
+            return Set(open + (plan.request.isDetailed ? contest(rows).undecided : [])).sorted()
+        }
         try harness.measureFurther(undecided) { codecs, _ in
             for (place, index) in measured.enumerated() {
                 _ = try bench.load(tensors[index], from: file.file(of: tensors[index]))

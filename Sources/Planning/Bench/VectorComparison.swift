@@ -66,13 +66,16 @@ struct VectorComparison: PlannedBenchmark {
         let choices = harness.isComplete ? CodecChoices(totals, largestError: plan.request.maxError) : nil
         let shown = isDetailed ? rows : ofLargest
         var result = BenchmarkResult()
-        result.answer = contest(shown.map(\.outcome)).lines
+        result.answer = choices?.answer ?? []
         if let bytes = ofLargest.first?.bytes {
             let table = tables(shown, isDetailed: isDetailed)
             result.extras = plan.extras(of: table, totals, choices)
             result.tables =
                 heading(bytes: bytes, isDetailed: isDetailed) + table
                 + CodecTotal.copyLine(totals) + (choices?.text(of: "a vector of \(Quantity.bytes(largest))") ?? "")
+            if isDetailed && harness.isComplete {
+                result.tables += BenchmarkResult.text(of: contest(rows.map(\.outcome)).lines)
+            }
         }
         result.warnings = inputWarnings
         result.body = [
@@ -129,11 +132,14 @@ struct VectorComparison: PlannedBenchmark {
         var outcomes = try bench.run(sweeps, of: input, in: &harness) { configuration, body in
             if let fault = try configuration.refusal(at: input.name, body) { throw fault }
         }
-        // Without --details, the answer is only about the largest size.
+        // The answer is about the largest size. Only --details also names the fastest codec of each size.
         func undecided() -> [Int] {
-            contest(outcomes.compactMap(\.self)).undecided.filter {
-                plan.request.isDetailed || outcomes[$0]?.count == largest / 4
-            }
+            let all = outcomes.compactMap(\.self)
+            let last = all.indices.suffix(plan.configurations.count)
+            let totals = last.map { CodecTotal([CodecRow(outcome: all[$0], tensor: nil)]) }
+            let choices = CodecChoices(totals, largestError: plan.request.maxError)
+            let open = last.filter { choices.isUndecided(all[$0].configuration) }
+            return Set(open + (plan.request.isDetailed ? contest(all).undecided : [])).sorted()
         }
         try harness.measureFurther(undecided) { cases, _ in
             for index in cases {

@@ -62,6 +62,8 @@ package struct BenchComparison: Sendable {
     package let latencyRatio: Double?
     /// The settings that differ between the runs, such as `placement: compact, then scatter`.
     package let differences: [String]
+    /// Why the comparison may mislead: different methods of timing, and the warnings of both records.
+    package let warnings: [String]
     /// What has changed apart from times: errors, the bytes of messages, and rows that have vanished.
     package let changes: [String]
 
@@ -170,6 +172,13 @@ package struct BenchComparison: Sendable {
         copyTimeRatio = noise.copyTimeRatio
         latencyRatio = noise.latencyRatio
         differences = old.differences(to: new)
+        let methods = pairs.first { $0.old.method != $0.new.method }.map {
+            "the records were timed by different methods (\($0.old.method), then \($0.new.method)), so a change may "
+                + "come from the benchmark, and not from the code that it times"
+        }
+        warnings =
+            [methods].compactMap(\.self) + (oldRecord.content.warnings ?? []).map { "in the old record, " + $0 }
+            + (newRecord.content.warnings ?? []).map { "in the new record, " + $0 }
         let vanished = old.timings.map(\.subject).distinct.filter { waiting[$0]?.isEmpty == false }
         changes = pairs.flatMap(Self.changes) + vanished.map { "\($0.nameAndSize) has vanished" }
     }

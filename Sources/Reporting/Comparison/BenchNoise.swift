@@ -24,8 +24,8 @@ struct BenchNoise {
     /// The minimum number of rows for estimating the scatter. With fewer rows, real changes would be mistaken for
     /// scatter.
     private static let leastRowsForScatter = 8
-    /// The memcpy time is ignored below this size. The collectives benchmark times a single memcpy, and a short one
-    /// mostly measures the clock.
+    /// The memcpy time is ignored below this size. Older records of collectives time a single memcpy, and a short
+    /// one mostly measures the clock.
     private static let leastCopyBytes = 16 << 10
 
     /// How the machine itself changed, as new time / old time; nil if unknown, or if the runs used different CPUs.
@@ -60,8 +60,10 @@ struct BenchNoise {
         }
         self.relatives = relatives
         let isSameMachine = old.usesSameCPUs(as: new)
+        // Another method of timing changes memcpy's time, too, so that says nothing about the machine.
         let copies = pairs.map {
-            isSameMachine ? Self.ratio($0.old.copyBytesPerSecond, $0.new.copyBytesPerSecond) : nil
+            isSameMachine && $0.old.method == $0.new.method
+                ? Self.ratio($0.old.copyBytesPerSecond, $0.new.copyBytesPerSecond) : nil
         }
         let typical = copies.compactMap(\.self).median
         copyTimeRatio = typical

@@ -12,6 +12,8 @@ struct BenchTimes: Decodable, Sendable {
         let roundSeconds: [Double]
         /// The rate of memcpy, measured next to the operation.
         let copyBytesPerSecond: Double?
+        /// The version of the loop that timed it.
+        let method: Int
         /// The bytes of the messages, and the codec's relative squared error with its standard error.
         var messageBytes: Double?
         var error: (value: Double, standardError: Double)?
@@ -48,7 +50,7 @@ struct BenchTimes: Decodable, Sendable {
     private struct Row: Decodable {
         struct Times: Decodable { let p50Seconds, minimumSeconds: Double? }
         let algorithm, codec, mailbox, tensor, distance: String?
-        let workers: Int?
+        let workers, timingMethod: Int?
         let bitsPerSecond: Double?
         let bytes: Int
         let seconds, encodeSeconds, decodeSeconds: Times?
@@ -70,7 +72,7 @@ struct BenchTimes: Decodable, Sendable {
             var timing = Timing(
                 subject: subject, seconds: seconds, minimumSeconds: Self.usable(times?.minimumSeconds),
                 roundSeconds: (rounds ?? []).filter(Self.isUsable),
-                copyBytesPerSecond: Self.usable(copyBytesPerSecond))
+                copyBytesPerSecond: Self.usable(copyBytesPerSecond), method: timingMethod ?? 1)
             // A codec's two timings have the same messages.
             guard operation != "decode" else { return timing }
             timing.messageBytes = encodedBytes ?? sentBytes

@@ -46,6 +46,7 @@ extension ReportFigures {
         let files = StoredRecord.shortNames(of: timedRecords)
         let lines =
             ["\(files[1]) against \(files[0]), \(comparison.answer.replacing("\n", with: ". "))."]
+            + comparison.warnings.map { "Warning: \($0)." }
             + comparison.differences.map { "The runs differ in their \($0)." }
         return "<p class=\"verdict\">" + lines.map(HTML.escaped).joined(separator: "<br>") + "</p>\n"
     }

@@ -20,7 +20,7 @@ package struct CoreLatencies: Codable, Sendable {
             }
         }
 
-        init(_ a: Placement.Worker, _ b: Placement.Worker) {
+        package init(_ a: Placement.Worker, _ b: Placement.Worker) {
             // Core numbers can restart on each die, so two CPUs share a core only if their cache and node match, too.
             self =
                 if a.package != b.package { .otherSocket } else if a.cache != b.cache {

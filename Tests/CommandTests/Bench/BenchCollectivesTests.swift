@@ -170,6 +170,17 @@ struct BenchCollectivesTests {
         #expect(short.sizes.last == 1 << 20 && short.notes.last?.contains("the sizes end at 1.00 MiB") == true)
     }
 
+    @Test func `several collectives have the prediction and the bandwidth of the largest size`() throws {
+        let line = "bench collectives --clock virtual --workers 2 --bandwidth 1Gbps -b 4 -e 4M -f 1024 "
+        // Two workers on a ring send half of the vector twice: 2 (50 us + 16.8 ms).
+        expectLines(
+            try Workspace().relaxed(line + "--algorithm ring-allreduce,parameter-server").output,
+            [
+                "collective|4 B|4.00 KiB|4.00 MiB|predicted|busbw (GB/s)",
+                "ring-allreduce|100 us|133 us|33.7 ms|33.7 ms|0.125",
+            ])
+    }
+
     @Test func `many worker counts fit on a screen`() throws {
         let outcome = try Workspace().relaxed("bench collectives --clock virtual --workers 2,3,4,5 -b 4 -e 256 -c 0")
         let lines = outcome.output.split(separator: "\n")

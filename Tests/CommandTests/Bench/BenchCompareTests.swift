@@ -21,7 +21,7 @@ struct BenchCompareTests {
         let onlyOld, onlyNew: Int
         let threshold, medianTimeRatio, medianNoiseRatio: Double
         let copyTimeRatio, latencyRatio: Double?
-        let differences, changes: [String]
+        let differences, changes, warnings: [String]
     }
 
     private let workspace = try! Workspace()
@@ -47,6 +47,28 @@ struct BenchCompareTests {
         #expect(outcome.code == (found.verdict == "slower" ? 1 : 0), "\(outcome.errors)")
         #expect(found.verdict == "slower" || !found.rows.contains { $0.verdict == "slower" })
         return found
+    }
+
+    @Test func `the warnings of both records follow the verdict`() throws {
+        try write("old", rows([1]), #""warnings": ["the time limit ended the benchmark"],"#)
+        try write("new", rows([1]), #""warnings": ["the machine is busy"],"#)
+        let expected = [
+            "in the old record, the time limit ended the benchmark", "in the new record, the machine is busy",
+        ]
+        #expect(try compare().warnings == expected)
+        let output = try workspace.relaxed("bench compare old new").output
+        #expect(output.contains(expected.map { "warning: \($0)\n" }.joined() + "row "), "\(output)")
+    }
+
+    @Test func `another method of timing is named, and its memcpy is no change of the machine`() throws {
+        try write("old", [row(1, #""copyBytesPerSecond": 1,"#)])
+        try write("new", [row(1, #""copyBytesPerSecond": 2, "timingMethod": 2,"#)])
+        let found = try compare()
+        #expect(found.warnings.count == 1 && found.warnings[0].contains("different methods (1, then 2)"))
+        #expect(found.copyTimeRatio == nil)
+        _ = try workspace.relaxed("bench mailboxes --mailbox ring -b 64 -e 64 -n 1 --json new", on: .idle())
+        try workspace.write("old", workspace.text("new"))
+        #expect(try compare().warnings == [] && workspace.text("new").contains("timingMethod"))
     }
 
     private func relativeError() throws -> Double {

@@ -40,11 +40,20 @@ struct CodecChoiceTests {
         #expect(choices(2) == ["ternary", "sign", "ternary", "sign", nil, nil])
         #expect(choices(0.1) == ["qsgd", "qsgd", nil, nil, nil, nil])
         // Sign saves 31 / 32 of the plain time, in which it must code a million bytes.
-        expectLines(
-            CodecChoices(totals, largestError: nil).text(of: "it"),
-            [
-                "network|codec|for|time|plain|needs", "1.00 Gbps|sign|ec-sgd|550 us|8 ms|0.13",
-                "10.0 Gbps|sign|ec-sgd|325 us|800 us|1.3", "100 Gbps|none|-|80.0 us|80.0 us|13",
+        let text = CodecChoices(totals, largestError: nil).text(of: "it").replacing("\n  ", with: " ")
+        #expect(text.contains("0.13 GB/s at 1.00 Gbps, 1.3 GB/s at 10.0 Gbps and 13 GB/s at 100 Gbps"), "\(text)")
+    }
+
+    @Test func `the output opens with the codec for each bandwidth, and not with the cheapest to compute`() throws {
+        // Encoding and decoding take 0.1 us each for bf16, and 2 us each for 4 bits.
+        let machine = BenchMachine.idle { $0.name == "bf16" ? 1e-7 : 2e-6 }
+        let line = "bench codecs --codec bf16;quantize:bits=4 -b 16K -e 16K -n 1 --draws 2 --rounds 5"
+        let lines = try Workspace().relaxed(line, on: machine).output.split(separator: "\n")
+        #expect(
+            lines.prefix(3) == [
+                "at 1.00 Gbps: quantize:bits=4 for csgd, 21.0 us, 6.2 times as fast as no codec",
+                "at 10.0 Gbps: quantize:bits=4 for csgd, 5.70 us, 2.3 times as fast as no codec",
+                "at 100 Gbps: bf16 for ec-sgd, 856 ns, 1.5 times as fast as no codec",
             ])
     }
 

@@ -109,7 +109,7 @@ struct LawOfBenchmarksTests {
         let result = try run(request, fastest: "hasty")
         #expect(result.answer.count == 1 && !result.answer[0].contains("hasty"), "\(result)")
         #expect(result.warnings.last == "hasty cannot win, because a check found wrong results: 2,048")
-        #expect(!result.tables.contains("Highest: hasty"))
+        #expect(!result.tables.contains("hasty at"))
     }
 
     /// Sends nothing but a constant, and forgets to add it.

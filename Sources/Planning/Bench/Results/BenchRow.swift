@@ -20,19 +20,21 @@ extension BenchRow {
 protocol PlacedBenchRow: BenchRow {
     /// The cores on which the ranks ran; nil unless distances are compared.
     var compared: Placement? { get }
+    /// The median time while the cores had another distance than usual; nil if they never had.
+    var otherDistanceSeconds: Double? { get }
+    /// See `DistanceLog.Sorted`.
+    var isComparable: Bool { get }
 }
 
 extension PlacedBenchRow {
     var distance: String? { compared?.rule.description }
-    static var distanceField: TableField<Self> { .text("distance", width: 14) { $0.distance ?? "-" } }
-}
-
-extension Array where Element: BenchRow {
-    /// At most `most` evenly spaced indices, including the first and the last. `most` must be at least 2.
-    func evenlySpacedIndices(atMost most: Int) -> [Int] {
-        let step = Double(count - 1) / Double(most - 1)
-        return count <= most ? [Int](indices) : (0..<most).map { Int((Double($0) * step).rounded()) }
+    var distanceKeys: JSONObject {
+        [
+            "distance": distance, "cpus": compared?.cpuList, "otherDistanceSeconds": otherDistanceSeconds,
+            "isAtUsualDistance": isComparable ? nil : false,
+        ]
     }
+    static var distanceField: TableField<Self> { .text("distance", width: 14) { $0.distance ?? "-" } }
 }
 
 /// A result with its standing in a contest.

@@ -23,6 +23,8 @@ struct CodecChoices {
         let fasterExcluded: (codec: String, seconds: Double)?
         /// How the choice stands against the alternatives.
         let place: Contest.Place
+        /// The codecs whose standing noise leaves open.
+        let undecided: [String]
         /// The bytes of floats per second, for encoding and decoding together, from which the codec saves time. Without
         /// a choice, it is that of the suitable codec with the smallest messages. Nil if no speed suffices.
         let neededBytesPerSecond: Double?
@@ -91,33 +93,58 @@ struct CodecChoices {
                 let faster = found?.fasterExcluded?.map { (codec: $0.configuration.description, seconds: seconds($0)) }
                 let fewestBytes = best?.encodedBytes ?? suitable.map(\.encodedBytes).min() ?? .infinity
                 let saved = plain - 8 * fewestBytes / rate
+                let (place, undecided) = standing(of: suitable, bitsPerSecond: rate, plainSeconds: plain)
                 return Choice(
                     bitsPerSecond: rate, algorithm: algorithm.name, largestError: limit, plainSeconds: plain,
                     best: best.map { ($0.configuration.description, seconds($0)) }, error: best.map(error) ?? 0,
-                    fasterExcluded: faster,
-                    place: placeOfLeader(suitable, bitsPerSecond: rate, plainSeconds: plain),
+                    fasterExcluded: faster, place: place, undecided: undecided,
                     neededBytesPerSecond: saved > 0 ? Double(4 * input.count) / saved : nil)
             }
         }
     }
 
-    private static func placeOfLeader(_ totals: [CodecTotal], bitsPerSecond: Double, plainSeconds: Double)
-        -> Contest.Place
+    /// How the fastest way stands against the others, and the codecs about which noise leaves a doubt.
+    private static func standing(of totals: [CodecTotal], bitsPerSecond: Double, plainSeconds: Double)
+        -> (place: Contest.Place, undecided: [String])
     {
         let codecs = totals.map {
             Contest.Entry(ofCodec: $0.outcomes, transferSeconds: 8 * $0.encodedBytes / bitsPerSecond)
         }
-        guard let first = totals.first else { return .fastest }
+        guard let first = totals.first else { return (.fastest, []) }
         let rounds = totals.flatMap(\.outcomes).map(\.roundSeconds.count).max() ?? 0
         var plain = Contest.Entry(
             name: "no codec", bytes: 4 * first.count,
             roundSeconds: Array(repeating: plainSeconds, count: max(1, rounds)))
         plain.measuredShare = 0
         let places = Contest(codecs + [plain]).standings.map { $0?.place }
-        return [.fastest, .undecided].first(where: places.contains) ?? .equal
+        return (
+            [.fastest, .undecided].first(where: places.contains) ?? .equal,
+            zip(totals, places).filter { $1 == .undecided }.map(\.0.configuration.description)
+        )
     }
 
-    /// The recommendation as text. `subject` names the input.
+    /// A line for each bandwidth, with the codec to use there.
+    var answer: [String] {
+        recommended.map { choice in
+            var line = "at \(Quantity.bitRate(choice.bitsPerSecond)): "
+            line += choice.best.map { "\($0.codec) for \(choice.algorithm)" } ?? "no codec"
+            line += ", \(Quantity.seconds(choice.seconds))"
+            if choice.best != nil {
+                let gain = choice.plainSeconds / choice.seconds
+                line += ", \(Contest.range(gain, gain)) times as fast as no codec"
+            }
+            if choice.place == .equal { line += "; smallest error in a tie" }
+            if choice.place == .undecided { line += "; undecided" }
+            return line
+        }
+    }
+
+    /// Whether further rounds of this codec could change the answer.
+    func isUndecided(_ codec: CodecConfiguration) -> Bool {
+        recommended.contains { $0.undecided.contains(codec.description) }
+    }
+
+    /// The lines that explain the answer, and the next steps. `subject` names the input.
     func text(of subject: String) -> String {
         let limits = all.prefix(Self.algorithms.count)
         let limit =
@@ -125,21 +152,20 @@ struct CodecChoices {
             ? Quantity.plain(all[0].largestError)
             : limits.map { "\(Quantity.plain($0.largestError)) for \($0.algorithm)" }.listed("and")
         var lines = [
-            "the fastest way to send \(subject), with an error of at most \(limit) "
-                + "\(hasTensors ? "in each " : "")(--max-error); needs: GB/s from which a codec pays"
+            "the first lines give the fastest way to encode, send and decode \(subject), with an error of at most "
+                + "\(limit) \(hasTensors ? "in each " : "")(--max-error)"
         ]
+        let speeds = recommended.compactMap { choice in
+            choice.neededBytesPerSecond.map {
+                "\(Quantity.number($0 / 1e9, digits: 2)) GB/s at \(Quantity.bitRate(choice.bitsPerSecond))"
+            }
+        }
+        if !speeds.isEmpty { lines.append("to pay, encoding and decoding together must reach \(speeds.listed("and"))") }
         if let givenLimit {
             let found = smallest.map { "\($0.configuration), \(Quantity.fixed($0.bitsPerValue, decimals: 2)) bits" }
             lines.insert("smallest codec within \(Quantity.plain(givenLimit)): \(found ?? "none")", at: 0)
         }
-        let doubts = [(Contest.Place.equal, "tie"), (.undecided, "undecided")].compactMap { place, word -> String? in
-            let rates = all.filter { $0.place == place }.map { Quantity.bitRate($0.bitsPerSecond) }.distinct
-            return rates.isEmpty ? nil : "\(word) at \(rates.listed("and"))"
-        }
-        let remarks = (doubts.isEmpty ? [] : [doubts.joined(separator: "; ")]) + vetoes
-        return BenchmarkResult.text(of: lines) + table.rendered(width: Terminal.shortWidth)
-            + BenchmarkResult.text(of: remarks)
-            + remarkOnExcluded + trainingOptions
+        return BenchmarkResult.text(of: lines + vetoes) + remarkOnExcluded + trainingOptions
     }
 
     /// For each bandwidth, the choice of the better algorithm. Of equal ones, it is the first.
@@ -163,18 +189,6 @@ struct CodecChoices {
                 .wrapped() + "\n"
         }
         return ""
-    }
-
-    private var table: TextTable {
-        TextTable(
-            recommended,
-            [
-                .number("network") { Quantity.bitRate($0.bitsPerSecond) }, .text("codec") { $0.best?.codec ?? "none" },
-                .text("for") { $0.best == nil ? "-" : $0.algorithm },
-                .number("time") { Quantity.seconds($0.seconds) },
-                .number("plain") { Quantity.seconds($0.plainSeconds) },
-                .number("needs") { $0.neededBytesPerSecond.map { Quantity.number($0 / 1e9, digits: 2) } ?? "-" },
-            ])
     }
 
     private func total(of choice: Choice) -> CodecTotal? {

@@ -5,7 +5,7 @@ import Compression
 import Platform
 import Reporting
 
-/// Median times by size, the average bus bandwidth, and the spread between ranks.
+/// Median times by size, the bus bandwidth, and the spread between ranks.
 struct CollectiveOutline {
     /// The rows of each collective at each worker count, by size. Barriers have no size and are kept separately.
     private let sweeps: [[CollectiveRow]]
@@ -69,6 +69,14 @@ struct CollectiveOutline {
         ]
     }
 
+    private static var predicted: TableField<CollectiveRow> {
+        .number("predicted") { $0.predictedSeconds.map { Quantity.seconds($0) } ?? "-" }
+    }
+
+    private static var busBandwidth: TableField<CollectiveRow> {
+        .number("busbw", unit: "GB/s") { CollectiveRow.gigabytes($0.busBytesPerSecond) }
+    }
+
     private var barrierTable: TextTable {
         TextTable(
             barriers,
@@ -79,7 +87,7 @@ struct CollectiveOutline {
     private var sizeTable: TextTable {
         let limit: TableField<CollectiveRow> =
             sweeps[0][0].predictedSeconds != nil
-            ? .number("predicted") { $0.predictedSeconds.map { Quantity.seconds($0) } ?? "-" }
+            ? Self.predicted
             : .number("memcpy", unit: "GB/s") { CollectiveRow.gigabytes($0.copyBytesPerSecond) }
         return TextTable(
             sweeps[0],
@@ -87,17 +95,26 @@ struct CollectiveOutline {
                 .number("size") { Quantity.bytes($0.bytes) },
                 .number("time") { Quantity.seconds($0.done.p50Seconds) },
                 .number("algbw", unit: "GB/s") { CollectiveRow.gigabytes($0.bytesPerSecond) },
-                .number("busbw", unit: "GB/s") { CollectiveRow.gigabytes($0.busBytesPerSecond) }, limit,
+                Self.busBandwidth, limit,
             ] + Self.tail)
     }
 
     /// The indices of the sizes for which a table of 80 columns has room.
-    private var shownSizes: [Int] { sweeps[0].evenlySpacedIndices(atMost: hasCodecs ? 3 : 4) }
+    private var shownSizes: [Int] {
+        let choices = (hasCodecs ? [3, 2] : [4, 3, 2]).map(sweeps[0].evenlySpacedIndices)
+        return choices.first { sizes in
+            let text = TextTable(sweeps, fields(at: sizes)).rendered(width: nil)
+            return text.split(separator: "\n").allSatisfy { $0.count <= Terminal.shortWidth }
+        } ?? choices[choices.count - 1]
+    }
+
+    private var hasPredictions: Bool { !hasCodecs && sweeps.contains { $0[0].predictedSeconds != nil } }
 
     /// The sweeps to show. If there are too many, a sweep is shown only if it is the fastest for its worker count at
     /// one of the shown sizes.
     private var shownSweeps: [[CollectiveRow]] {
         if sweeps.count <= Self.mostLines { return sweeps }
+        let shownSizes = shownSizes
         return sweeps.filter { sweep in
             let rivals = sweeps.filter {
                 $0[0].workers == sweep[0].workers && $0[0].bitsPerSecond == sweep[0].bitsPerSecond
@@ -109,18 +126,18 @@ struct CollectiveOutline {
     }
 
     /// One line for each sweep, with its times at a few sizes.
-    private var comparison: TextTable {
+    private var comparison: TextTable { TextTable(shownSweeps, fields(at: shownSizes)) }
+
+    private func fields(at sizes: [Int]) -> [TableField<[CollectiveRow]>] {
         var fields: [TableField<[CollectiveRow]>] = [.text("collective") { $0[0].algorithm.label }]
         if namesWorkers { fields.append(.number("N") { "\($0[0].workers)" }) }
         if namesBandwidths { fields.append(CollectiveRow.bandwidthField.of { $0[0] }) }
-        fields += shownSizes.map { i -> TableField<[CollectiveRow]> in
+        fields += sizes.map { i -> TableField<[CollectiveRow]> in
             .number(Quantity.bytes(sweeps[0][i].bytes)) { Quantity.seconds($0[i].done.p50Seconds) }
         }
-        fields +=
-            hasCodecs
-            ? CollectiveRow.codecFields.map { $0.of { (sweep: [CollectiveRow]) in sweep[sweep.count - 1] } }
-            : [.number("busbw", unit: "GB/s") { CollectiveRow.gigabytes(Self.average($0)) }]
-        return TextTable(shownSweeps, fields)
+        let ofLargest =
+            hasCodecs ? CollectiveRow.codecFields : (hasPredictions ? [Self.predicted] : []) + [Self.busBandwidth]
+        return fields + ofLargest.map { $0.of { (sweep: [CollectiveRow]) in sweep[sweep.count - 1] } }
     }
 
     /// The mean bus bandwidth over all sizes, as in nccl-tests.
@@ -135,17 +152,18 @@ struct CollectiveOutline {
 
     private var notes: [String] {
         let right = sweeps.filter { sweeps.count == 1 || $0.allSatisfy { $0.wrong ?? 0 == 0 } }
-        guard let best = right.max(by: { Self.average($0) < Self.average($1) }) else { return spread(barriers) }
-        let rate = CollectiveRow.gigabytes(Self.average(best))
+        guard let largest = right.first?.last?.bytes else { return spread(barriers) }
         let legend =
             if sweeps.count == 1 {
-                "times are until the slowest rank is done; average bus bandwidth: \(rate) GB/s"
+                "times are until the slowest rank is done; average bus bandwidth: "
+                    + "\(CollectiveRow.gigabytes(Self.average(right[0]))) GB/s"
             } else if hasCodecs {
                 "times are medians until the slowest rank is done, and include the codec. At the largest size, messages are `ratio` times "
                     + "smaller, and `error` is |result - mean|^2 / |mean|^2"
             } else {
-                "times are medians until the slowest rank is done; busbw is the average bus bandwidth over all sizes. "
-                    + "Highest: \(name(best[0])), \(rate) GB/s"
+                "times are medians until the slowest rank is done; "
+                    + (hasPredictions ? "the predicted time and the bus bandwidth are" : "the bus bandwidth is")
+                    + " for \(Quantity.bytes(largest))"
             }
         var notes = [legend]
         if shownSweeps.count < sweeps.count { notes.append("these are the fastest for each N; --details shows all") }

@@ -25,20 +25,20 @@ extension CollectiveRow: PlacedBenchRow {
     }
 
     var json: JSONObject {
-        [
+        distanceKeys.merging([
             "algorithm": algorithm, "workers": workers, "bytes": bytes, "count": bytes / 4, "iterations": iterations,
             "seconds": seconds, "algorithmBytesPerSecond": bytesPerSecond,
             "busBytesPerSecond": busBytesPerSecond, "wrong": wrong, "copyBytesPerSecond": copyBytesPerSecond,
             "predictedSeconds": predictedSeconds, "p50OverPredicted": p50OverPredicted,
             "lateP50Seconds": lateP50Seconds, "lateMaximumSeconds": lateSeconds.max(),
-            "roundSeconds": roundSeconds.count > 1 ? roundSeconds : nil, "groups": groups,
+            "roundSeconds": roundSeconds, "groups": groups,
             "fastestRank": fastest?.rank, "fastestRankSeconds": fastest?.seconds, "slowestRank": slowest?.rank,
             "slowestRankSeconds": slowest?.seconds, "codec": algorithm.codec?.description, "ratio": compressionRatio,
-            "resultRelativeSquaredError": relativeSquaredError, "distance": distance, "cpus": compared?.cpuList,
+            "resultRelativeSquaredError": relativeSquaredError,
             "rho": mixing?.rho, "secondsToTenth": secondsToTenth, "sentBytes": sentBytes, "doneSeconds": done,
             "bitsPerSecond": bitsPerSecond, "isWithinErrorLimit": isWithinErrorLimit,
             "arguments": trainingOptions?.joined(separator: " "),
-        ]
+        ])
     }
 
     /// The options of `relaxed train` for this exchange, each with its value; nil unless it is one of our AllReduces.

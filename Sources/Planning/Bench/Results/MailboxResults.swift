@@ -1,6 +1,7 @@
 // Formats the results of `relaxed bench mailboxes` as a table and as JSON. The main thread uses this code.
 
 import Benchmarks
+import Measurement
 import Platform
 import Reporting
 
@@ -12,19 +13,27 @@ struct MailboxRow: PlacedBenchRow {
     let messages: Int
     /// The time of a message or a round trip, averaged over a batch; one sample per batch.
     let seconds: Samples
-    /// The median of each round.
+    /// The median of each round at the usual distance.
     let roundSeconds: [Double]
+    private let hasSeveralRounds: Bool
+    let otherDistanceSeconds: Double?
+    let isComparable: Bool
     let wrong: Int?
     let copyBytesPerSecond: Double
     var compared: Placement?
 
-    init(_ mailbox: MailboxContest, bytes: Int, _ rounds: [MailboxRound], isChecked: Bool) {
+    init(_ mailbox: MailboxContest, bytes: Int, _ all: [MailboxRound], in log: DistanceLog? = nil, isChecked: Bool) {
+        let sorted = log.sorted(all, by: \.span)
+        let rounds = sorted.kept
         self.mailbox = mailbox
         self.bytes = bytes
         messages = rounds[0].messages
         seconds = Samples(rounds.flatMap(\.seconds))
         roundSeconds = rounds.map { Samples($0.seconds).p50Seconds }
-        wrong = isChecked ? rounds.reduce(0) { $0 + $1.wrong } : nil
+        hasSeveralRounds = all.count > 1
+        otherDistanceSeconds = sorted.other.isEmpty ? nil : Samples(sorted.other.flatMap(\.seconds)).p50Seconds
+        isComparable = sorted.isComparable
+        wrong = isChecked ? all.reduce(0) { $0 + $1.wrong } : nil
         copyBytesPerSecond = rounds.map(\.copyBytesPerSecond).sorted()[rounds.count / 2]
     }
 
@@ -32,12 +41,11 @@ struct MailboxRow: PlacedBenchRow {
     private var bytesPerSecond: Double { Double(bytes) / seconds.meanSeconds }
 
     var json: JSONObject {
-        [
+        distanceKeys.merging([
             "mailbox": mailbox.name, "bytes": bytes, "messages": messages, "seconds": seconds, "wrong": wrong,
             "copyBytesPerSecond": copyBytesPerSecond, "messagesPerSecond": messagesPerSecond,
-            "bytesPerSecond": bytesPerSecond, "roundSeconds": roundSeconds.count > 1 ? roundSeconds : nil,
-            "distance": distance, "cpus": compared?.cpuList,
-        ]
+            "bytesPerSecond": bytesPerSecond, "roundSeconds": hasSeveralRounds ? roundSeconds : nil,
+        ])
     }
 
     /// This row as an entry of the table of distances; nil unless distances are compared.
@@ -54,6 +62,7 @@ struct MailboxRow: PlacedBenchRow {
         guard mailbox.isRoundTrip, compared == nil else { return nil }
         var entry = Contest.Entry(
             name: mailbox.name, bytes: bytes, roundSeconds: roundSeconds, seconds: seconds.p50Seconds)
+        entry.isComparable = isComparable
         entry.isWrong = wrong ?? 0 > 0
         return entry
     }

@@ -1,0 +1,59 @@
+// Times the batches of one round of `relaxed bench mailboxes`. Two worker threads run this code.
+
+import Platform
+import Synchronization
+import Training
+
+/// Batches of numbered messages. Both threads stay awake between them, so that no batch includes a wake-up.
+final class MailboxBatches: Sendable {
+    /// How long a batch took on one rank, and how many vectors arrived damaged there.
+    typealias Batch = (seconds: Double, wrong: Int)
+
+    /// The messages of a batch.
+    let messages: Int
+    private let untimed: Int
+    private let timed: Int
+    private let stop: StopRequest
+    private let deadline: UInt64
+    // Relaxed ordering suffices: a barrier separates rank 0's store from the loads, and another separates those from
+    // the next store.
+    private let continues = Atomic(true)
+
+    /// A stop request ends the batches early. So does the deadline, but only after a timed batch.
+    init(messages: Int, untimed: Int, timed: Int, stop: StopRequest, deadline: UInt64) {
+        self.messages = messages
+        self.untimed = untimed
+        self.timed = timed
+        self.stop = stop
+        self.deadline = deadline
+    }
+
+    /// Runs all batches on one rank. `pass` sends or receives the messages with the given numbers, which count from 1
+    /// through all batches. It returns how many were wrong.
+    func run(rank: Int, barrier: () throws -> Void, _ pass: (Range<Int>) throws -> Int) throws -> [Batch] {
+        var found: [Batch] = []
+        while true {
+            if rank == 0 { continues.store(includes(found.count), ordering: .relaxed) }
+            try barrier()
+            guard continues.load(ordering: .relaxed) else { return found }
+            let first = 1 + found.count * messages
+            let start = monotonicNanoseconds()
+            let wrong = try pass(first..<first + messages)
+            try barrier()
+            found.append((Double(monotonicNanoseconds() - start) / 1e9, wrong))
+        }
+    }
+
+    /// Runs all batches through a standalone mailbox, and returns them by rank.
+    func run(_ traffic: MailboxTraffic, on team: WorkerTeam) throws -> [[Batch]] {
+        let barrier = Barrier(count: 2)
+        return try team.results { rank in
+            try run(rank: rank, barrier: { barrier.wait(rank: rank) }, rank == 0 ? traffic.send : traffic.receive)
+        }
+    }
+
+    private func includes(_ batch: Int) -> Bool {
+        let hasTime = batch <= untimed || monotonicNanoseconds() < deadline
+        return batch - untimed < timed && hasTime && !stop.isRequested
+    }
+}
