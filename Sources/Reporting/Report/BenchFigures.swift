@@ -253,7 +253,7 @@ extension StoredRecord.BenchRow {
 
     /// The bus bandwidth at the median time. It is recomputed here, because older records computed it from the mean
     /// time, as all records do for a mailbox.
-    fileprivate var medianBusBytesPerSecond: Double? {
+    var medianBusBytesPerSecond: Double? {
         if mailbox != nil { return time.map { bytes / $0 } ?? bytesPerSecond }
         guard let bus = busBytesPerSecond, let plain = algorithmBytesPerSecond, plain > 0,
             let time, time > 0

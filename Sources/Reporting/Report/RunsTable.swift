@@ -54,11 +54,37 @@ extension ReportFigures {
         return HTML.table(head, rows) + "<p>\(HTML.escaped(note))</p>\n"
     }
 
-    /// The table of runs for a paper. Nil if there are no runs.
+    /// The table of runs for a paper, with the columns of `relaxed train`. `targetLoss` adds the time to that loss. Nil
+    /// if there are no runs.
     func runsPaperTable(_ targetLoss: Double?) -> PaperTable? {
         if groups.isEmpty { return nil }
-        let (head, rows, note) = runsCells(targetLoss)
-        return PaperTable(head: head, rows: rows, caption: note + " From \(sources).", keyColumns: 2)
+        let lines = groups.map {
+            ExperimentTable.Row($0.algorithm, swept: [:], isTuned: $0.runs[0].isTuned, runs: $0.runs)
+        }
+        let areSynchronous = groups.allSatisfy {
+            $0.runs[0].exchange != nil && $0.summary[.maxStaleness]?.mean ?? 0 == 0
+        }
+        let table = ExperimentTable(lines, swept: [], showsExchange: areSynchronous).paperTable
+        var head = table.head
+        var rows = table.rows
+        var caption = table.caption
+        func add(_ header: String, _ cell: (RunGroup) -> String) {
+            head.append(header)
+            rows = zip(rows, groups).map { $0 + [cell($1)] }
+        }
+        if let targetLoss {
+            add("time to loss") {
+                $0.text(untilLoss: targetLoss, .virtualSeconds) ?? $0.text(untilLoss: targetLoss, .seconds) ?? "-"
+            }
+            caption += "The last time is to a loss of \(Quantity.number(targetLoss)); < marks an upper bound. "
+        }
+        let endings = [RunStatus.completed, .targetReached].map(TrainingTables.ending)
+        if !groups.allSatisfy({ endings.contains($0.summary.ending) }) { add("ended", \.summary.ending) }
+        if groups.contains(where: { $0.runs.count > 1 }) { caption += "± is the standard error over the seeds. " }
+        if groups.contains(where: { ProgressAxis.virtualSeconds.value($0.runs[0].kept, of: $0.runs[0]) != nil }) {
+            caption += "Times are on a modelled network. "
+        }
+        return PaperTable(head: head, rows: rows, caption: caption + "From \(sources).")
     }
 
     /// The names of the records with runs, for a caption.

@@ -8,7 +8,10 @@ import Writers
 /// A record that `relaxed train`, `staleness`, `bench` or `simulate` wrote with `--json`.
 @_documentation(visibility: internal)
 public struct StoredRecord: Decodable, Sendable {
-    public struct Times: Decodable, Sendable { let p50Seconds: Double }
+    public struct Times: Decodable, Sendable {
+        let p50Seconds: Double
+        let p999Seconds, maximumSeconds: Double?
+    }
 
     /// One line of a benchmark's table.
     public struct BenchRow: Decodable, Sendable {
@@ -38,7 +41,9 @@ public struct StoredRecord: Decodable, Sendable {
         let secondsToTenth: Double?
         let doneSeconds: Times?
         let bitsPerSecond: Double?
-        let isWithinErrorLimit: Bool?
+        let isWithinErrorLimit, isUnbiased: Bool?
+        let bitsPerValue, trainingError: Double?
+        let iterations: Int?
         /// How the row compares with the fastest rival; nil if it has none.
         let standing: String?
         let relativeTime, relativeTimeLow, relativeTimeHigh: Double?
@@ -88,6 +93,8 @@ public struct StoredRecord: Decodable, Sendable {
         let warnings: [String]?
         /// The first lines of a benchmark's output.
         let answer: [String]?
+        /// The codecs or exchanges that a benchmark recommends.
+        let choices: [UntypedValue]?
     }
 
     /// The path of the file.

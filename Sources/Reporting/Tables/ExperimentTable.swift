@@ -56,28 +56,46 @@ package struct ExperimentTable {
             shown = rows.indices.sorted { ranks[$0] < ranks[$1] }.prefix(Self.mostRows).sorted()
                 .map { rows[$0] }
         }
-        var columns = (names + figures).filter { column in
-            column.rank == 0 || shown.contains { column.field.cell($0) != "-" }
-        }
-        if !isDetailed {
-            var widths = columns.map { column in
-                (shown.map(column.field.cell) + [column.field.column.header]).map(\.printable.terminalWidth).max() ?? 0
-            }
-            while widths.reduce(-2, { $0 + $1 + 2 }) > Terminal.shortWidth,
-                let index = columns.indices.max(by: { (columns[$0].rank, $0) < (columns[$1].rank, $1) }),
-                columns[index].rank > 0
-            {
-                columns.remove(at: index)
-                widths.remove(at: index)
-            }
-        }
+        let columns = columns(of: shown, isDetailed: isDetailed)
         let table = TextTable(shown, columns.map(\.field))
-        let hidesSteps = showsSteps && !columns.contains { $0.field.column.header == Self.stepHeader }
-        let steps = shown.map { (shared.removed(from: $0.label), $0.runs[0].settings.stepSize) }
         return head
             + table.rendered(width: isDetailed ? Terminal.width : Terminal.shortWidth)
             + footer(hidden: rows.count - shown.count).printable.wrapped() + "\n"
-            + (hidesSteps ? TrainingTables.stepSizes(of: steps).wrapped() : "")
+            + stepSizes(of: shown, unlessAmong: columns).wrapped()
+    }
+
+    /// The columns of the short table, with all rows. The caption has the lines below it.
+    var paperTable: PaperTable {
+        let columns = columns(of: rows, isDetailed: false)
+        let lines = [commonFacts(hidden: 0).joined(separator: "; "), stepSizes(of: rows, unlessAmong: columns)]
+        return PaperTable(
+            head: columns.map(\.field.column.header), rows: rows.map { row in columns.map { $0.field.cell(row) } },
+            caption: lines.flatMap { $0.split(separator: "\n") }.map { String($0).asTitle + ". " }.joined())
+    }
+
+    private func columns(of shown: [Row], isDetailed: Bool) -> [Column] {
+        var columns = (names + figures).filter { column in
+            column.rank == 0 || shown.contains { column.field.cell($0) != "-" }
+        }
+        if isDetailed { return columns }
+        var widths = columns.map { column in
+            (shown.map(column.field.cell) + [column.field.column.header]).map(\.printable.terminalWidth).max() ?? 0
+        }
+        while widths.reduce(-2, { $0 + $1 + 2 }) > Terminal.shortWidth,
+            let index = columns.indices.max(by: { (columns[$0].rank, $0) < (columns[$1].rank, $1) }),
+            columns[index].rank > 0
+        {
+            columns.remove(at: index)
+            widths.remove(at: index)
+        }
+        return columns
+    }
+
+    /// A line with the step sizes, if they differ and have no column.
+    private func stepSizes(of shown: [Row], unlessAmong columns: [Column]) -> String {
+        guard showsSteps, !columns.contains(where: { $0.field.column.header == Self.stepHeader }) else { return "" }
+        return TrainingTables.stepSizes(
+            of: shown.map { (shared.removed(from: $0.label), $0.runs[0].settings.stepSize) })
     }
 
     private static let stepHeader = "step size"
@@ -116,7 +134,9 @@ package struct ExperimentTable {
         }
         for name in swept { columns.append((0, .number(name) { $0.swept[name] ?? "-" })) }
         if differ(\.settings.workers) && !swept.contains(Setting.workers.name) {
-            columns.append((5, .number("workers") { "\($0.runs[0].settings.workers)" }))
+            // Without this column, lines with equal names could not be told apart.
+            let isKey = swept.isEmpty && Set(rows.map(\.label)).count < rows.count
+            columns.append((isKey ? 0 : 5, .number("workers") { "\($0.runs[0].settings.workers)" }))
         }
         if differ(\.settings.batchSize) && !swept.contains(Setting.batchSize.name) {
             columns.append((5, .number("batch") { Quantity.grouped($0.runs[0].settings.batchSize) }))
@@ -151,10 +171,15 @@ package struct ExperimentTable {
 
     /// The lines below the table. They say what all rows have in common, and what the table leaves out.
     private func footer(hidden: Int) -> String {
+        let all = commonFacts(hidden: hidden)
+        return all.isEmpty ? "\(Setting.details) shows more" : all.joined(separator: "; ")
+    }
+
+    private func commonFacts(hidden: Int) -> [String] {
         let seeds = Set(rows.map(\.runs.count)).sorted()
         var codecs: [String] = []
         for row in rows where !swept.contains(Setting.codec.name) && row.runs[0].varied?[Setting.codec.name] == nil {
-            guard let codec = row.runs[0].exchange?.codec else { continue }
+            guard let codec = row.runs[0].exchange?.codec, !row.label.contains(" " + codec) else { continue }
             let text = "\(row.label) sends \(codec)"
             if !codecs.contains(text) { codecs.append(text) }
         }
@@ -173,7 +198,6 @@ package struct ExperimentTable {
                 ? nil
                 : "the best \(rows.count - hidden) of \(rows.count) lines\(divergedNote), \(Setting.details) shows all",
         ]
-        let all = parts.compactMap(\.self) + codecs
-        return all.isEmpty ? "\(Setting.details) shows more" : all.joined(separator: "; ")
+        return parts.compactMap(\.self) + codecs
     }
 }

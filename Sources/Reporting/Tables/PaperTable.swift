@@ -10,11 +10,11 @@ package struct PaperTable {
     /// The first columns, which tell the rows apart. Each part of a divided table repeats them.
     var keyColumns = 1
 
-    /// The characters of a small font, with the gaps between columns, that fit into the 345 points of LaTeX's narrowest
-    /// text. A digit takes 4.25 points, and a gap as much as two.
-    private static let mostCharacters = 74
-    /// Longer names are broken into lines.
-    private static let longestName = 30
+    /// The points of LaTeX's narrowest text, with a small margin, and of the gap between two columns.
+    private static let textWidth = 338.0
+    private static let gap = 8.0
+    /// Names are broken into lines to make room for the numbers, but their column is never narrower than this.
+    private static let narrowestName = 100.0
     /// The lines of one table that fit on a page.
     private static let mostLines = 42
 
@@ -23,20 +23,17 @@ package struct PaperTable {
         PaperTable(head: head, rows: rows, caption: (title.map { $0 + ". " } ?? "") + caption, keyColumns: keyColumns)
     }
 
-    /// LaTeX that needs no package. Columns that do not fit go into a further block, and rows into a further table.
+    /// LaTeX that needs no package. To keep the table in one piece, names and then headers are broken into lines. Columns
+    /// that still do not fit go into a further block, and rows into a further table.
     package var latex: String {
-        let widths = head.indices.map { column in ([head] + rows).map { $0[column].count }.max() ?? 0 }
-        let bands = bands(of: widths)
-        let linesOfRow = (widths[0] - 1) / (Self.longestName - 8) + 1
-        let rowsOfPage = max(1, (Self.mostLines / bands.count - 2) / (widths[0] > Self.longestName ? linesOfRow : 1))
-        return stride(from: 0, to: max(1, rows.count), by: rowsOfPage).map { start in
-            let blocks = bands.map {
-                block(rows.dropFirst(start).prefix(rowsOfPage), $0, wraps: widths[0] > Self.longestName)
-            }
+        var layout = layout(headLines: head.map { [$0] })
+        if layout.bands.count > 1 { layout = self.layout(headLines: stackedHead) }
+        return pages(layout).enumerated().map { number, rows in
+            let blocks = layout.bands.map { block(rows, $0, layout) }
             // LaTeX can hold back only a few tables.
-            return (start > 0 ? "\\clearpage\n" : "") + #"""
+            return (number > 0 ? "\\clearpage\n" : "") + #"""
                 \begin{table*}
-                \caption{\#(start == 0 ? caption.asBreakableLaTeX : "Continued.")}
+                \caption{\#(number == 0 ? caption.asBreakableLaTeX : "Continued.")}
                 \centering\footnotesize\setlength{\tabcolsep}{4pt}
                 \#(blocks.joined(separator: "\n\\par\\medskip\n"))
                 \end{table*}
@@ -45,32 +42,75 @@ package struct PaperTable {
         }.joined()
     }
 
-    /// Divides the columns into blocks that fit into the text.
-    private func bands(of widths: [Int]) -> [[Int]] {
-        func width(_ columns: [Int]) -> Int {
-            columns.reduce(0) { $0 + 2 + ($1 == 0 ? min(widths[0], Self.longestName) : widths[$1]) }
+    private struct Layout {
+        /// The lines of each column's header.
+        let headLines: [[String]]
+        /// The points of a line of a name; nil if no name needs to be broken.
+        let nameWidth: Double?
+        /// The columns of each block.
+        let bands: [[Int]]
+    }
+
+    private func cellWidth(of column: Int) -> Double { rows.map { $0[column].printedWidth }.max() ?? 0 }
+
+    /// The headers, with a line for each word where they are wider than their cells.
+    private var stackedHead: [[String]] {
+        head.indices.map { column in
+            head[column].printedWidth > cellWidth(of: column)
+                ? head[column].split(separator: " ").map(String.init) : [head[column]]
         }
+    }
+
+    private func layout(headLines: [[String]]) -> Layout {
+        var widths = head.indices.map { max(cellWidth(of: $0), headLines[$0].map(\.printedWidth).max() ?? 0) }
+        let room = max(Self.narrowestName, Self.textWidth - widths.dropFirst().reduce(Self.gap) { $0 + Self.gap + $1 })
+        let nameWidth = widths[0] > room ? room.rounded(.down) : nil
+        widths[0] = nameWidth ?? widths[0]
         let keys = Array(0..<keyColumns)
         var bands = [keys]
         for column in widths.indices.dropFirst(keyColumns) {
             let last = bands[bands.count - 1]
-            if last != keys && width(last + [column]) > Self.mostCharacters { bands.append(keys) }
+            let width = (last + [column]).reduce(0) { $0 + Self.gap + widths[$1] }
+            if last != keys && width > Self.textWidth { bands.append(keys) }
             bands[bands.count - 1].append(column)
         }
-        return bands
+        return Layout(headLines: headLines, nameWidth: nameWidth, bands: bands)
     }
 
-    private func block(_ rows: ArraySlice<[String]>, _ columns: [Int], wraps: Bool) -> String {
-        func line(_ cells: [String]) -> String {
-            let name =
-                wraps ? #"\parbox[t]{125pt}{\raggedright \#(cells[0].asBreakableLaTeX)\strut}"# : cells[0].asLaTeX
-            return ([name] + columns.dropFirst().map { cells[$0].asLaTeX }).joined(separator: " & ") + #" \\"#
+    /// The rows of each page.
+    private func pages(_ layout: Layout) -> [[[String]]] {
+        let room = Self.mostLines / layout.bands.count - 1 - (layout.headLines.map(\.count).max() ?? 1)
+        var pages: [[[String]]] = [[]]
+        var used = 0
+        for row in rows {
+            // A broken line may end a third early.
+            let width = row[0].printedWidth
+            let lines = layout.nameWidth.map { width > $0 ? Int((1.5 * width / $0).rounded(.up)) : 1 } ?? 1
+            if used > 0 && used + lines > room {
+                pages.append([])
+                used = 0
+            }
+            pages[pages.count - 1].append(row)
+            used += lines
         }
+        return pages
+    }
+
+    private func block(_ rows: [[String]], _ columns: [Int], _ layout: Layout) -> String {
+        func name(_ text: String) -> String {
+            guard let width = layout.nameWidth, text.printedWidth > width else { return text.asLaTeX }
+            return #"\parbox[t]{\#(Int(width))pt}{\raggedright \#(text.asBreakableLaTeX)\strut}"#
+        }
+        func line(_ cells: [String]) -> String { cells.joined(separator: " & ") + #" \\"# }
+        let headers = columns.map { layout.headLines[$0].map(\.asLaTeX) }.map {
+            $0.count > 1 ? #"\shortstack[r]{\#($0.joined(separator: #"\strut\\"#))}"# : $0.joined()
+        }
+        let lines = rows.map { row in line([name(row[0])] + columns.dropFirst().map { row[$0].asLaTeX }) }
         return #"""
             \begin{tabular}{l\#(String(repeating: "r", count: columns.count - 1))}
-            \#(line(head))
+            \#(line(headers))
             \hline
-            \#(rows.map(line).joined(separator: "\n"))
+            \#(lines.joined(separator: "\n"))
             \end{tabular}
             """#
     }
@@ -85,6 +125,21 @@ package struct PaperTable {
 }
 
 extension String {
+    /// The points that the text takes at most in LaTeX's default font, at the size of a table.
+    fileprivate var printedWidth: Double {
+        reduce(0) { width, character in
+            switch character {
+            case " ", ".", ",", ":", ";", "-", "i", "l", "j", "f": width + 2.9
+            case "t", "r", "s", "(", ")": width + 3.4
+            case "0"..."9", "a", "c", "e", "g", "o", "z", "/", "*": width + 4.3
+            case "m", "w": width + 7.1
+            case "a"..."z": width + 4.8
+            case "M", "W": width + 8.8
+            default: width + 7.1
+            }
+        }
+    }
+
     fileprivate var asLaTeX: String {
         let names: [Unicode.Scalar: String] = [
             "\\": "backslash", "~": "asciitilde", "^": "asciicircum", "<": "less", ">": "greater", "|": "bar",

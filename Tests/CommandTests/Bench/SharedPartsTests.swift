@@ -87,7 +87,7 @@ struct SharedPartsTests {
         let output = try workspace.relaxed(line + " --json r.json").output
         #expect(output.contains(/(fastest|tie)/) && output.contains(/ring +2 .* 0\.805/), "\(output)")
         #expect(try workspace.relaxed("report r.json --out t.md").code == 0)
-        #expect(try workspace.text("t.md").firstMatch(of: /topology=(\S+)/)?.1 != "ring")
-        #expect(try workspace.text("t.md").contains(/\| gossip:topology=ring \| 8 \| 64 B \|.*\| 0\.805 \|/))
+        #expect(try workspace.text("t.md").split(separator: "\n")[2].hasPrefix("| ring |") == false)
+        #expect(try workspace.text("t.md").contains(/\| ring \| 2 \|.*\| 0\.805 \|/))
     }
 }

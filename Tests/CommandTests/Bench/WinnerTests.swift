@@ -112,13 +112,12 @@ struct WinnerTests {
         #expect(figure.contains("no codec,0.01,0.01966") && figure.contains("sign (error too large)"))
     }
 
-    @Test func `tables have the winner and the relative time, and say which run they show`() throws {
+    @Test func `captions have the winner and its lead, and say which run they show`() throws {
         let line = "collectives --algorithm ring-allreduce,parameter-server --workers 8 -b 1M -e 1M --clock virtual"
         _ = try bench(line, into: "plain.json")
         _ = try bench(line + " --compute 40ms -w 0", into: "busy.json")
         let text = try report("plain.json busy.json", into: "t.md")
-        #expect(
-            text.contains("| 2.17 ms | 1.00 | fastest |") && text.contains("| 14.2 ms | 6.56 | slower |"), "\(text)")
+        #expect(text.contains("Fastest for 1.00 MiB: ring-allreduce, by a factor of 6.6."), "\(text)")
         #expect(
             text.contains("computation 40.0 ms, warm-up iterations 0")
                 || text.contains("computation 40 ms, warm-up iterations 0"))

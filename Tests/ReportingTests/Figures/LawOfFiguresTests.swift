@@ -78,7 +78,7 @@ import Testing
         let rows = (0..<60).map { row in (0..<13).map { "cell-\(row)-\($0)." } }
         let latex = PaperTable(head: (0..<13).map { "head \($0)" }, rows: rows, caption: "").latex
         #expect(rows.joined().allSatisfy(latex.contains))
-        #expect(latex.split(separator: "\n").allSatisfy { $0.replacing(" & ", with: "  ").count <= 76 })
+        #expect(latex.split(separator: "\n").allSatisfy { $0.replacing(" & ", with: "  ").count <= 88 })
         #expect(latex.split(separator: "\\begin{table*}").allSatisfy { $0.count(where: \.isNewline) <= 55 })
     }
 }
