@@ -49,6 +49,7 @@ let package = Package(
         benchmark("staleness", in: "Staleness", hot),
         benchmark("collectives", in: "Collectives", strict),
         benchmark("codecs", in: "Codecs", strict),
+        benchmark("instruments", in: "Instruments", strict),
         benchmark("rates", in: "Rates", with: ["RateExperiments"], strict),
         .testTarget(
             name: "BenchSupportTests", dependencies: ["BenchSupport"], path: "Programs/Tests", swiftSettings: tests),

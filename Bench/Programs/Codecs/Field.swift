@@ -25,9 +25,10 @@ final class Field: Sendable {
     var gigabytes: Double { Double(4 * count) / 1e9 }
 
     /// The speed of `body` in GB of floats per second, averaged over about 10 ms of calls, or over one call if it takes
-    /// longer.
+    /// longer. An untimed call comes first, because the previous contestant has left other data in the caches.
     func rate(_ body: () -> Void) -> Double {
         let calls = max(1, (16 << 20) / (4 * count))
+        body()
         let start = monotonicNanoseconds()
         for _ in 0..<calls { body() }
         return gigabytes * Double(calls) * 1e9 / Double(monotonicNanoseconds() - start)
