@@ -102,7 +102,7 @@ public final class RunSection: OptionSection {
                 .train: "B, the rows in a worker's minibatch. Default: depends on the data and the algorithm.",
                 .staleness:
                     "B, the rows in a worker's minibatch. Default: 64. asgd, hogwild and the like take 1, or 32 for a "
-                    + "dense network whose step size is tuned.",
+                    + "neural network unless --step-size is given.",
                 .theory: "B, the rows in a worker's minibatch. Default: 64.",
                 .advise: "B, the rows in a worker's minibatch. Default: 64.",
             ]))

@@ -20,14 +20,14 @@ import Testing
         return String(decoding: bytes.prefix(max(count, 0)), as: UTF8.self)
     }
 
-    @Test(arguments: [(24, ["a", "b", "c", "d", ""]), (5, ["a", "b", "...", ""]), (3, [])] as [(Int, [String])])
-    func `a preview fits the terminal's height, is written once, and is erased whole`(height: Int, lines: [String]) {
+    @Test(arguments: [(24, "\n\na\nb\nc\nd\u{1B}[5A"), (5, "\n\na\nb\n...\u{1B}[4A")])
+    func `a preview fits the terminal's height, is written once, and is erased whole`(height: Int, preview: String) {
         let text = written(isShown: true) { line in
             line.setPreview("a\nb\nc\nd\n", height: height)
             for now in [1.0, 2] { line.show("status", now: now) }
         }
-        #expect(text.contains(lines.map { $0 + "\n" }.joined() + "status"))
-        #expect(text.count { $0 == "\n" } == lines.count && text.ranges(of: "\u{1B}[A\u{1B}[2K").count == lines.count)
+        #expect(text.ranges(of: preview).count == 1 && text.ranges(of: "status").count == 2)
+        #expect(text.hasSuffix("\u{1B}[J"))
     }
 
     @Test func `without a terminal, nothing is written or computed`() {

@@ -101,7 +101,7 @@ final class ExperimentRun {
     var records: [RunRecord] { experiment.records.compactMap(\.self) }
 
     /// Executes the runs that have no record yet. `show` gets all records in the order of the runs, each as early as
-    /// possible. `preview` stands above the progress line meanwhile.
+    /// possible. `preview` stands below the progress line meanwhile.
     func run(
         preview: String? = nil, evaluated: ((TrainingPoint) -> Void)? = nil,
         trained: @escaping (TrainedModel) -> [any Error] = { _ in [] },

@@ -18,7 +18,8 @@ package struct StudyEntry {
     /// A model with fewer operations in a step is replayed on one thread. Its workers are no faster than that, and its
     /// trials are too short for them to overlap.
     private static let fewOperations = 2e4
-    /// The steps of each worker in a quick study on the virtual clock, whose results must not depend on real time.
+    /// The steps of each worker in a quick study: at least on real threads, so that they overlap, and always on the
+    /// virtual clock, whose results must not depend on real time.
     private static let quickSteps = 256.0
 
     /// One for each seed.
@@ -62,7 +63,12 @@ package struct StudyEntry {
         line.lengths = ([nil] + entry.shortenings).map(entry.length)
         line.storedLength = entry.stored.map { entry.length(entry.shortened == nil ? nil : $0.shortening) }
         line.isQuick = entry.isQuick
-        if entry.isQuick && clock.kind.isVirtual { line.lengths = [entry.quickLength(of: line)] }
+        if entry.isQuick {
+            let least = entry.quickLength(of: line)
+            // A program's own model, or an emulated network, may be so slow that the budget must cut runs further.
+            let longer = line.lengths.filter { $0.rows >= least.rows || run.callsHost || clock.kind.isModel }
+            line.lengths = clock.kind.isVirtual ? [least] : longer
+        }
         line.mostSeconds = (clock.kind.isVirtual ? nil : run.options.maxSeconds) ?? .infinity
         line.automaticStep = run.needs.stepSize
         line.hasGivenStep = entry.hasGivenStep

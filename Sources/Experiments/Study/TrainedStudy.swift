@@ -140,7 +140,7 @@ final class TrainedStudy: StudyTrials {
             for index in runs(of: line) {
                 if let tuning = tunings[line] { table.runs[index].use(tuning) }
                 guard table.runs[index].lacksTuning, !isStopped else { continue }
-                let note = "\(Setting("budget")) left no time to tune some lines; raise it in a new study"
+                let note = "\(Setting("budget")) left no time to tune some runs; raise it in a new study"
                 table.runs[index].origin.notes.append(Note(note))
             }
         }

@@ -76,9 +76,11 @@ extension ReportFigures {
         let hasWideBins = curves.contains { $0.barWidths.contains { $0 > 1 } }
         var figure = Figure(
             "staleness-histogram", title: "Distribution of tau",
-            caption: "Bars: the share of updates with each tau, over all seeds. Lines: the fitted laws."
+            caption:
+                "Bars: the share of updates with each tau, over all seeds. Lines: fitted probability distributions."
                 + (entries.contains { !$0.pace.isEmpty }
-                    ? " Age: the mean time from a gradient's read to its update." : "")
+                    ? " Speeds are those of these runs alone. Age: the mean time from a gradient's read to its update."
+                    : "")
                 + (hasLongTail ? "" : " Each panel shows at least 99.5 percent of the updates."),
             x: .init(tauLabel, hasLongTail ? .logarithmicFromZero : .linear),
             y: .init(

@@ -26,11 +26,12 @@ extension ReportFigures {
         var page = "<p>\(HTML.escaped(files))</p>\n" + verdict + verdictOnRuns + warningList + stalenessFindings
         page += ModelCheck.section(for: groups)
         var drawn = self
-        drawn.targetLoss = targetLoss ?? (groups.count > 1 ? commonLoss : nil)
+        drawn.targetLoss = targetLoss ?? (groups.count > 1 && !hasRace ? commonLoss : nil)
         let layout = PageLayout(drawn)
-        for figures in layout.answers.prefix(1) { page += try Self.section(figures) }
+        // Two figures fill a row of the page.
+        for figures in layout.answers.prefix(2) { page += try Self.section(figures) }
         page += studySection()
-        for figures in layout.answers.dropFirst() { page += try Self.section(figures) }
+        for figures in layout.answers.dropFirst(2) { page += try Self.section(figures) }
         page += runsSection(targetLoss: targetLoss)
         for figures in layout.details { page += try Self.section(figures) }
         for (title, timeline, isRing) in timelines {

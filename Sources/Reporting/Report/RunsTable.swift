@@ -12,10 +12,11 @@ extension ReportFigures {
             ?? groups.filter { $0.summary.loss.mean < $0.runs[0].points[0].loss }.map(\.summary.loss.mean).max()
     }
 
+    /// Whether a study has a target of its own. A second one would confuse.
+    var hasRace: Bool { groups.contains { $0.runs.contains { $0.race?.target != nil } } }
+
     /// A table with one line per group of runs.
     private func runsCells(_ targetLoss: Double?) -> (head: [String], rows: [[String]], note: String) {
-        // A study's table has a target of its own, and two would confuse.
-        let hasRace = groups.contains { $0.runs.contains { $0.race?.target != nil } }
         let target = targetLoss ?? (hasRace ? self.target(of: .loss) : commonLoss)
         let axes = [ProgressAxis.seconds, .virtualSeconds, .bytes].filter { axis in
             target.map { target in groups.contains { $0.untilLoss(target, axis) != nil } } ?? false

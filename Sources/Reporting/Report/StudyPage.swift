@@ -19,7 +19,7 @@ extension ReportFigures {
 
     /// The answer of `relaxed staleness`, and what its words mean; empty for other records.
     var stalenessFindings: String {
-        let onWorkers = groups.flatMap(\.runs).areOfStudy ? TauTable(studiedSeries).onUnusualWorkers : []
+        let onWorkers = verb == "staleness" ? TauTable(studiedSeries).onUnusualWorkers : []
         let sentences = onWorkers + records.map { StalenessFindings($0.runs) }.flatMap { $0.answer + $0.explanations }
         let items = sentences.map { "<li>\(HTML.escaped($0))</li>" }.joined()
         return sentences.isEmpty ? "" : "<ul class=\"findings\">\(items)</ul>\n" + Self.wordsOfStudy
@@ -29,7 +29,7 @@ extension ReportFigures {
         let sentences = [
             "The staleness tau is the number of updates that a gradient has missed, and N is the number of workers.",
             "In asgd, workers take turns to update the model. In hogwild, they write to it without waiting.",
-            "A twin is a copy of a run with fresh gradients, and a control is a short run without one of its costs.",
+            "A twin is a copy of a run with fresh gradients, and a control is a short extra run that leaves out one cost, such as sharing the model.",
             StalenessFindings.meaningOfGradientError, "± is a standard error.",
         ]
         return "<p class=\"words\">\(HTML.escaped(sentences.joined(separator: " ")))</p>\n"

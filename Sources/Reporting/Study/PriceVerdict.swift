@@ -83,8 +83,8 @@ struct PriceVerdict {
 
     /// The factors other than staleness, as far as they are clear.
     private var onOtherParts: String? {
-        let steps =
-            series.runs[0].isTuned ? "the step size that \(series.workers) workers need" : "shortening the steps"
+        let cause = series.workers > 1 ? "\(series.workers) workers" : "the delays"
+        let steps = series.runs[0].isTuned ? "the step size that \(cause) need" : "shortening the steps"
         let parts = [(steps, pairs.effectOfSteps), ("the order of the rows", pairs.effectOfOrder)]
         let clauses = parts.compactMap { name, change -> String? in
             guard let change, case .difference(let ratio, _) = LossPercent(change.ratio) else { return nil }

@@ -48,7 +48,7 @@ struct RaceVerdict {
             let isAhead = (best.sooner / own.sooner).isClear
             return [own.text, "\(best.workers) \(isAhead ? "are" : "may be") better still, at \(best.times) sooner."]
         }
-        let open = standings.first { $0.outcome == .undecided }
+        let open = (studied + standings).first { $0.outcome == .undecided }
         let decided = standings.filter { $0.outcome != .undecided }.grouped(by: \.series.isRival)
         let ordered = decided.sorted { !$0[0].series.isRival && $1[0].series.isRival }
         return ordered.flatMap(onOthers) + [open?.text].compactMap(\.self)
@@ -82,7 +82,7 @@ struct RaceVerdict {
         let subject = isAllSharing ? "Sharing one model is" : names.listed("and") + (names.count > 1 ? " are" : " is")
         let scope = lines.contains { $0.arrival?.sooner == nil } ? ", as far as it was measured" : ""
         let ofAlgorithm = isAllSharing || names.count > 1 ? " of \(best.series.label)" : ""
-        let doubt = best.series.lackedCores ? " (short of cores)" : ""
+        let doubt = best.series.lackedCores ? " (which lacked cores)" : ""
         let workers = (lines.count > 1 ? "at best, " : "") + "\(best.series.workers) workers\(ofAlgorithm)\(doubt)"
         let sentence = "\(subject) slower than one worker\(scope): \(workers) take \(best.times) as long."
         return [best.series.isRival ? sentence.asTitle : sentence]

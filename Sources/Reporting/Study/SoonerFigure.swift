@@ -26,7 +26,8 @@ extension ReportFigures {
                     ([own.name.asField, "\(row.workers)"] + numbers.map { $0.map { NumberText.exact($0) } ?? "" })
                     .joined(separator: ",") + "\n"
             }
-            curves += Self.curves(of: series, name: own.name, color: Figure.Curve.color(ofSeries: number))
+            let name = series[0].isRival ? series[0].label : own.name
+            curves += Self.curves(of: series, name: name, color: Figure.Curve.color(ofSeries: number))
         }
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
         var x = Figure.Axis("workers N", .logarithmic)

@@ -46,7 +46,7 @@ struct Standing {
     /// A phrase such as `8 workers of asgd`.
     var workers: String {
         "\(series.workers) workers of \(series.label)" + (series.writesInPlace ? " on one shared model" : "")
-            + (series.lackedCores ? " (short of cores)" : "")
+            + (series.lackedCores ? " (which lacked cores)" : "")
     }
 
     /// The factor by which these workers are faster or slower, such as `1.8 ± 0.1 times`.
@@ -76,7 +76,8 @@ struct Standing {
         }
         let rowsVaryMore = series.arrival?.rowsNeeded.uncertainty ?? 1 > series.speedOverBaseline?.uncertainty ?? 1
         if rowsVaryMore {
-            let remedy = lacksTrials ? larger : "To decide it, repeat the study with other values of \(Setting.seed)"
+            let remedy =
+                lacksTrials ? larger : "To decide it, see whether studies with other values of \(Setting.seed) agree"
             return ("the rows that they need vary too much between seeds", remedy)
         }
         let remedy =

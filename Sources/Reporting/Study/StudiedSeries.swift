@@ -11,6 +11,8 @@ struct StudiedSeries {
     let pairs: [RunRecord.Pair]
     /// The runs of the same algorithm with one worker.
     private var singles: [RunRecord] = []
+    /// The rows per second that the series of these runs shows.
+    private var speedOfSingles: MeanRatio?
     /// The pairs of the same algorithm with the most workers. Their baselines repeat the run of one worker.
     private var pairsOfMostWorkers: [RunRecord.Pair] = []
 
@@ -72,6 +74,7 @@ struct StudiedSeries {
         for index in all.indices {
             all[index].singles = all[0].workers == 1 ? all[0].runs : []
             all[index].pairsOfMostWorkers = all[all.count - 1].pairs
+            all[index].speedOfSingles = all[0].workers == 1 ? all[0].rowsPerSecondAlone : nil
         }
         return all
     }
@@ -81,10 +84,12 @@ struct StudiedSeries {
     /// The name for people. A rival is called what it is, because the user has not chosen it by its name.
     var label: String {
         guard isRival else { return nameInReport ?? name }
-        let algorithm = runs[0].settings.algorithm
-        let kind = algorithm.contains("layout=") ? "Hogwild with private copies" : "synchronous SGD"
-        return kind + name.dropFirst(algorithm.count)
+        let kind = hasPrivateCopies ? "Hogwild with private copies" : "synchronous SGD"
+        return kind + name.dropFirst(runs[0].settings.algorithm.count)
     }
+    var hasPrivateCopies: Bool { isRival && runs[0].settings.algorithm.contains("layout=") }
+    static let meaningOfPrivateCopies =
+        "With private copies, each worker updates its own weights, and merges them often."
     /// Series with equal keys race to the same target.
     var raceKey: [AnyHashable] { [race?.target, runs[0].identity?.ofRace] }
     /// The name for sentences, such as `asgd at N = 8`.
@@ -235,7 +240,7 @@ struct StudiedSeries {
 
     /// The mean over the repeats, which agrees with `speedUp`.
     var rowsPerSecond: Double? {
-        if let speedUp, let alone = rowsPerSecondAlone { return speedUp.value * alone.value }
+        if let speedUp, let alone = speedOfSingles ?? rowsPerSecondAlone { return speedUp.value * alone.value }
         return isRival ? nil : MeanRatio(runs.map(\.appliedRowsPerSecond))?.value
     }
 

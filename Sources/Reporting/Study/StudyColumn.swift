@@ -69,7 +69,8 @@ struct StudyColumn {
     private static func arrival(of series: StudiedSeries) -> String? {
         guard let arrival = series.arrival, let sooner = arrival.sooner else { return nil }
         if arrival.own.isLowerBound {
-            return sooner.value > 1 ? "at most \(bound(sooner.value)) sooner" : "over \(bound(1 / sooner.value)) later"
+            return sooner.value > 1
+                ? "undecided, at most \(bound(sooner.value)) sooner" : "over \(bound(1 / sooner.value)) later"
         }
         if sooner.value == 1 && sooner.standardError == 0 {
             return series.workers == 1 && series.name == arrival.baseline ? "best single worker" : "at the same time"
@@ -186,8 +187,11 @@ struct StudyColumn {
 }
 
 extension RunRecord {
-    /// The planned length, such as `5 epochs` or `cut to 1/16 of an epoch`.
+    /// A phrase such as `5 epochs` or `cut to 1/16 of an epoch`.
     var lengthText: String {
+        if status != .completed, let done = points.last?.epoch {
+            return "ended after \(Quantity.shortest(done, digits: 2)) epochs"
+        }
         if let cut = defaults?.shortening { return cut.text }
         let given = RunIdentity.settingsOfLength.compactMap { setting in
             settings.options?[setting.name].flatMap { Int($0) }.map {

@@ -34,7 +34,7 @@ package struct StudyDetails {
         let onGradients = series.contains { $0.gradientError != nil } ? [StalenessFindings.meaningOfGradientError] : []
         let explained = [
             (
-                "The price of N workers, in the final loss",
+                "The final loss, and the price of N workers where it was measured",
                 [StudyTable(pricesOf: series).text, StudyReport.lines(findings.furtherSentences)]
             ),
             (

@@ -22,10 +22,10 @@ struct StudyDistance {
         guard let usual = first.usualRounds else {
             let range = [least, most].map(Self.text).distinct.joined(separator: " to ")
             let mix = most >= 2 * least ? " The speeds mix these distances." : ""
-            return ["A cache line took \(range) to pass between the cores.\(mix)"]
+            return ["The cache-line latency between the cores was \(range).\(mix)"]
         }
         let onUsual =
-            "These speeds hold while a cache line passes between the cores in \(Self.text(usual.lineSeconds))."
+            "These speeds are for a cache-line latency of \(Self.text(usual.lineSeconds)) between the cores."
         return [onUsual + (first.distances?.other.map(onOther) ?? "")]
     }
 
@@ -40,7 +40,7 @@ struct StudyDistance {
             let name = one.label + (sharesN ? "" : ", N = \(one.workers)")
             return "\(Quantity.rounded(moved.value / usual.value, digits: 2)) (\(name))"
         }
-        return " In \(Quantity.plural(other.rounds.count, "other timing")), it took \(Self.text(other.lineSeconds)). "
+        return " In \(Quantity.plural(other.rounds.count, "other timing")), it was \(Self.text(other.lineSeconds)). "
             + "That multiplied the speed\(sharesN ? " at N = \(series[0].workers)" : "") by \(factors.listed("and"))."
     }
 }

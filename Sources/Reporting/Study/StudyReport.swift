@@ -106,10 +106,11 @@ package struct StudyReport {
 
     private func onGains(_ race: RaceVerdict) -> [String] {
         let hasGivenStep = race.series.contains { $0.arrival != nil && $0.race?.isTuned == false }
-        let table = StudyTable(
-            race.series, StudyColumn.ofGains,
-            remarks: [hasGivenStep ? "These runs start with the given step size, which falls linearly to 0." : nil],
-            keepsEmptyLines: true)
+        let remarks = [
+            hasGivenStep ? "These runs start with the given step size, which falls linearly to 0." : nil,
+            race.series.contains(where: \.hasPrivateCopies) ? StudiedSeries.meaningOfPrivateCopies : nil,
+        ]
+        let table = StudyTable(race.series, StudyColumn.ofGains, remarks: remarks, keepsEmptyLines: true)
         let distance = Self.lines(StudyDistance(race.series).sentences)
         return [
             Self.lines(["What the workers gain, against the best single worker", race.onTarget]), table.text + distance,

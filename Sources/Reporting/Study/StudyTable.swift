@@ -40,7 +40,8 @@ struct StudyTable {
         self.init(
             series, ofTau + ofTime + [.loss(like: first)] + StudyColumn.ofPrice(like: first),
             remarks: ["tau: the updates that a gradient has missed", "± is a standard error"]
-                + Self.remarks(onPricesOf: series) + [races.isEmpty ? nil : onGains] + StudyDistance(series).sentences,
+                + Self.remarks(onPricesOf: series) + [races.isEmpty ? nil : onGains] + StudyDistance(series).sentences
+                + [series.contains(where: \.hasPrivateCopies) ? StudiedSeries.meaningOfPrivateCopies : nil],
             keepsEmptyLines: true)
     }
 

@@ -76,10 +76,9 @@ struct TauTable {
     }
 
     private var legend: String {
-        let hasErrors = series.contains { $0.meanTauText?.contains("±") == true }
         let varies = showsNames && series.contains { $0.runs.count == 1 && !$0.runs[0].deterministic }
-        return "N is the number of workers\(hasErrors ? ", and ± a standard error" : ""). A dot marks a rare tau."
-            + (varies ? " Each line is one run, and the next may differ; \(Setting.seeds) makes several." : "")
+        return "N is the number of workers, and ± a standard error. A dot is a very low bar."
+            + (varies ? " Each line is a single run, and the next may differ; \(Setting.seeds) makes several." : "")
     }
 
     /// The sentences on workers that stand out, on other units, and on the series without a line.
@@ -87,7 +86,7 @@ struct TauTable {
         let units = series.grouped(by: \.runs[0].delayUnit).compactMap { own in
             own[0].runs[0].delayUnit.map { "For \(own.map(\.name).distinct.listed("and")), tau counts \($0)." }
         }
-        return onUnusualWorkers + units + [onFreshGradients].compactMap(\.self)
+        return onUnusualWorkers + units + onFreshGradients
     }
 
     var onUnusualWorkers: [String] {
@@ -99,9 +98,16 @@ struct TauTable {
     }
 
     /// One worker without delays needs no mention, unless there is nothing else to say.
-    private var onFreshGradients: String? {
+    private var onFreshGradients: [String] {
         let fresh = all.filter { $0.maxTau == 0 && ($0.workers > 1 || groups.isEmpty) }
-        if fresh.isEmpty { return nil }
-        return "Tau is always 0" + (showsNames ? " for \(fresh.titles(among: all).listed("and"))." : ".")
+        // Racing threads can miss each other in a short run, which says nothing about their algorithm.
+        func hasRaced(_ one: StudiedSeries) -> Bool {
+            showsNames && one.workers > 1 && one.runs[0].variesBy == .threads && one.runs[0].staleness.countsTau
+        }
+        return fresh.grouped(by: hasRaced).map { own in
+            let which = showsNames ? " for \(own.titles(among: all).listed("and"))" : ""
+            return hasRaced(own[0])
+                ? "The workers never overlapped in this run, so tau was 0\(which)." : "Tau is always 0\(which)."
+        }
     }
 }

@@ -39,7 +39,11 @@ extension ReportFigures {
         guard let series = network?.studiedSeries else { return nil }
         let races = RaceVerdict.all(of: series)
         let answer = races.flatMap { $0.answer + $0.onTolerances }
-        let sentences = [Self.onMeanTau(series)].compactMap(\.self) + answer + RaceVerdict.omissions(in: series)
+        let isQuick = series.contains { $0.race?.omission == RaceResult.onlySpeeds }
+        let onBudget =
+            "A larger \(Setting("budget")) would also measure how much sooner the workers reach a good model."
+        let omissions = isQuick ? [onBudget] : RaceVerdict.omissions(in: series)
+        let sentences = [Self.onMeanTau(series)].compactMap(\.self) + answer + omissions
         let text = "For a small neural network on the same flights: " + sentences.joined(separator: " ")
         return Finding(text: text, figures: networkFigures)
     }

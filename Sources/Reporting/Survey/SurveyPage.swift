@@ -71,7 +71,7 @@ extension ReportFigures {
         var body = surveyAnswers
         for (index, finding) in findings.enumerated() {
             for figure in finding.figures {
-                let title = "\(index + 1). \(HTML.escaped(figure.title))"
+                let title = "\(HTML.escaped(figure.title)) (finding \(index + 1))"
                 body += "<section><h2>\(title)</h2>\(try Self.element(figure))</section>\n"
             }
         }

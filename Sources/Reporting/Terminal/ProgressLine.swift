@@ -33,7 +33,8 @@ public struct ProgressLine: ~Copyable {
     private let start: Double
     private var lastShown = -Double.infinity
     private var isOnScreen = false
-    /// The lines above the progress line. They are written and erased with it.
+    /// The lines below the progress line. The cursor stays above them, so they can be erased even if Ctrl-C or the user
+    /// has moved it down.
     private var preview: [Substring] = []
 
     public init(isQuiet: Bool) {
@@ -49,17 +50,17 @@ public struct ProgressLine: ~Copyable {
     }
 
     deinit {
-        if isOnScreen { Self.write(Self.erase(linesAbove: preview.count), to: descriptor) }
+        if isOnScreen { Self.write(erase, to: descriptor) }
     }
 
-    /// Shows `text` above the line from now on, followed by an empty line. What exceeds `height` is cut off, because
+    /// Shows `text` below the line from now on, after an empty line. What exceeds `height` is cut off, because
     /// lines that have scrolled away cannot be erased. Default: the terminal's height.
     package mutating func setPreview(_ text: String, height: Int? = nil) {
         clear()
         let room = (height ?? Terminal.height(of: descriptor) ?? 24) - 2
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
         guard room > 1 else { return }
-        preview = (lines.count > room ? lines.prefix(room - 1) + ["..."] : Array(lines)) + [""]
+        preview = [""] + (lines.count > room ? lines.prefix(room - 1) + ["..."] : Array(lines))
     }
 
     /// Rewrites the line if it is at least 0.1 seconds old. `state` is only evaluated then.
@@ -76,11 +77,11 @@ public struct ProgressLine: ~Copyable {
     mutating func show(_ text: @autoclosure () -> String, now: Double = Self.now()) {
         guard isShown, now - lastShown >= 0.1 else { return }
         lastShown = now
-        let above = isOnScreen ? "" : preview.map { $0 + "\n" }.joined()
+        let below = isOnScreen || preview.isEmpty ? "" : "\u{1B}[?7l" + previewText
         isOnScreen = true
         // Automatic wrapping is turned off, because the erase sequence would leave the first part of a wrapped line on
         // the screen.
-        Self.write("\(Self.erase())\u{1B}[?7l\(above)\(text())\u{1B}[?7h", to: descriptor)
+        Self.write("\(below)\(Self.eraseLine)\u{1B}[?7l\(text())\u{1B}[?7h", to: descriptor)
     }
 
     /// Erases the line.
@@ -88,7 +89,7 @@ public struct ProgressLine: ~Copyable {
         guard isOnScreen else { return }
         isOnScreen = false
         lastShown = -.infinity
-        Self.write(Self.erase(linesAbove: preview.count), to: descriptor)
+        Self.write(erase, to: descriptor)
     }
 
     static func text(_ state: State, elapsed: Double) -> String {
@@ -101,10 +102,12 @@ public struct ProgressLine: ~Copyable {
         return parts.joined(separator: "  ")
     }
 
-    /// The sequence that erases the cursor's line and those above it.
-    private static func erase(linesAbove count: Int = 0) -> String {
-        "\r\u{1B}[2K" + String(repeating: "\u{1B}[A\u{1B}[2K", count: count)
-    }
+    /// The preview, and the sequence that moves the cursor back up.
+    private var previewText: String { preview.map { "\n" + $0 }.joined() + "\u{1B}[\(preview.count)A" }
+
+    private static let eraseLine = "\r\u{1B}[2K"
+    /// The sequence that erases the line and the preview.
+    private var erase: String { Self.eraseLine + (preview.isEmpty ? "" : "\u{1B}[J") }
 
     static func now() -> Double { Double(monotonicNanoseconds()) * 1e-9 }
 

@@ -143,16 +143,16 @@ import Testing
     @Test(arguments: [
         (
             [26.0, 26, 26, 26, 27, 117, 117], "1.50x sooner",
-            "in 26 ns. In 1 other timing, it took 120 ns. That multiplied the speed at N = 2 by 0.33 (asgd)."
+            "of 26 ns between the cores. In 1 other timing, it was 120 ns. That multiplied the speed at N = 2 by 0.33 (asgd)."
         ),
         (
             [26, 26, 117, 117, 117, 118, 117], "2.00x later",
-            "in 120 ns. In 1 other timing, it took 26 ns. That multiplied the speed at N = 2 by 3.0 (asgd)."
+            "of 120 ns between the cores. In 1 other timing, it was 26 ns. That multiplied the speed at N = 2 by 3.0 (asgd)."
         ),
-        ([26, 26, 26, 26, 26, 26, 30], "1.50x sooner", "between the cores in 26 ns. 2 workers"),
+        ([26, 26, 26, 26, 26, 26, 30], "1.50x sooner", "of 26 ns between the cores. 2 workers"),
         (
             [26, 117, 26, 117, 26, 117, 26], "undecided",
-            "took 26 ns to 120 ns to pass between the cores. The speeds mix"
+            "was 26 ns to 120 ns. The speeds mix"
         ),
     ]) func `if the cores are moved, the more frequent distance counts`(probes: [Double], cell: String, note: String) {
         var runs = Array(records([1, 2], rival: RaceResult()).prefix(2))

@@ -38,7 +38,7 @@ import Testing
                                                tau  0      1      2      3+
                 asgd     17       16.0   16     16                                  ██
                                                tau  0   2   4   6   8   10  12  14    17+
-                N is the number of workers, and ± a standard error. A dot marks a rare tau.
+                N is the number of workers, and ± a standard error. A dot is a very low bar.
 
                 """)
     }
@@ -64,6 +64,9 @@ import Testing
         #expect(table([merged]).text().isEmpty)
         let fresh = [1, 2].map { run("dsgd", workers: $0, [0: 9]) }
         #expect(table(fresh).text() == "Tau is always 0 for dsgd.\n")
+        var apart = run("asgd", workers: 2, [0: 9])
+        apart.variesBy = .threads
+        #expect(table([apart]).text() == "The workers never overlapped in this run, so tau was 0 for asgd.\n")
     }
 
     @Test(
