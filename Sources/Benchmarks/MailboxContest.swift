@@ -45,8 +45,10 @@ package enum MailboxContest: String, CaseIterable, Sendable {
         bytes: Int, capacity: Int, batches: Int, warmUps: Int, team: WorkerTeam, stop: StopRequest,
         deadline: UInt64 = .max
     ) throws -> MailboxRound {
+        // The receiver of a stream ends a batch one message after the sender, which must be a small part of the time.
+        let fewest = self == .communicator || self == .ring ? 16 : 4
         let plan = MailboxBatches(
-            messages: min(isRoundTrip ? 3_000 : 50_000, max(4, Self.batchBytes / bytes)), untimed: warmUps,
+            messages: min(isRoundTrip ? 3_000 : 50_000, max(fewest, Self.batchBytes / bytes)), untimed: warmUps,
             timed: batches, stop: stop, deadline: deadline)
         let capacity = min(capacity, max(1, Self.batchBytes / bytes))
         let found =

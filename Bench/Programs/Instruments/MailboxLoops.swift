@@ -40,9 +40,11 @@ struct MailboxLoops: Instrument {
     func plain(bytes: Int) throws -> Times {
         let copy = try placement.results { $0 == 0 ? try plainCopySeconds(bytes: bytes) : 0 }[0]
         let loop = Loop(placement: placement, count: bytes / 4, calls: callsOfBatch(bytes: bytes, most: 10_000))
+        // A stream's sender runs a few messages ahead, so its batches must be longer than that.
+        let stream = Loop(placement: placement, count: loop.count, calls: max(16, loop.calls))
         let seconds = [
-            try loop.messages(areAnswered: false), try loop.messages(areAnswered: true), try loop.window(),
-            try loop.ring(capacity: min(Self.capacity, max(1, (64 << 20) / bytes)), isAnswered: false),
+            try stream.messages(areAnswered: false), try loop.messages(areAnswered: true), try loop.window(),
+            try stream.ring(capacity: min(Self.capacity, max(1, (64 << 20) / bytes)), isAnswered: false),
             try loop.ring(capacity: 2, isAnswered: true), try loop.oneSlot(), try loop.latestValue(),
         ]
         var times = Times(uniqueKeysWithValues: zip(Self.mailboxes, seconds))
