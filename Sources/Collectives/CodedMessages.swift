@@ -63,7 +63,7 @@ final class CodingClock {
     /// Runs `body`, which encodes or decodes `count` floats, and returns its error. Sets `seconds` to the duration if
     /// the call is measured.
     @inline(__always) func time(
-        _ count: Int, _ seconds: inout Double, _ body: () throws(CodecError) -> Void
+        _ count: Int, _ seconds: inout Double, _ communicator: Communicator, _ body: () throws(CodecError) -> Void
     ) -> CodecError? {
         floats &+= count
         let isShort = count < 16_384
@@ -75,8 +75,10 @@ final class CodingClock {
             callsUntilTimed = Int(dice >> 27)
         }
         // Real time includes other threads that had the core. Processor time includes the slow system call that reads
-        // it. So the smaller one counts. A sample of short calls does without that system call.
-        let used = isOnThisThread && (timesAll || !isShort) ? threadSeconds() : nil
+        // it. So the smaller one counts. A sample of short calls does without that system call, and so does a rank
+        // with a core of its own on the wall clock.
+        let readsThreadTime = isOnThisThread && (timesAll || !isShort) && !communicator.worksInRealTime
+        let used = readsThreadTime ? threadSeconds() : nil
         let start = monotonicNanoseconds()
         let failure = Self.failure(of: body)
         seconds = Double(monotonicNanoseconds() - start) / 1e9
@@ -191,7 +193,7 @@ public class CodedMessages {
     ) throws {
         var failure: CodecError?
         var seconds = 0.0
-        communicator.unpriced { failure = coding.time(floats, &seconds, body) }
+        communicator.unpriced { failure = coding.time(floats, &seconds, communicator, body) }
         if let failure { throw failure }
         try coding.charge(floats, seconds, communicator)
     }

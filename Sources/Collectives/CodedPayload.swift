@@ -36,7 +36,7 @@ internal import Messaging
         var seconds = 0.0
         try unsafe average.receive(by: codec, from: peer, communicator, releasing: releasing) { bytes in
             if arrival == .passedResult { unsafe average.messages.store(bytes, in: chunk.site) }
-            return average.coding.time(floats.count, &seconds) { () throws(CodecError) in
+            return average.coding.time(floats.count, &seconds, communicator) { () throws(CodecError) in
                 try unsafe decode(bytes, by: codec, into: floats, as: arrival)
             }
         }

@@ -62,7 +62,7 @@ public final class CompressedGossip: CodedMessages {
             var seconds = 0.0
             var failure: CodecError?
             communicator.unpriced {
-                failure = coding.time(elements, &seconds) { () throws(CodecError) in
+                failure = coding.time(elements, &seconds, communicator) { () throws(CodecError) in
                     try unsafe decode(nil, CodedMessage(codec, messages[0]))
                 }
             }
@@ -71,7 +71,7 @@ public final class CompressedGossip: CodedMessages {
             for source in round.sources {
                 seconds = 0
                 try unsafe receive(by: codec, from: source.peer, communicator, releasing: true) { bytes in
-                    coding.time(elements, &seconds) { () throws(CodecError) in
+                    coding.time(elements, &seconds, communicator) { () throws(CodecError) in
                         try unsafe decode(source.place, CodedMessage(codec, bytes))
                     }
                 }

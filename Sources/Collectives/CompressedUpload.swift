@@ -62,7 +62,7 @@ package final class CompressedUpload: CodedMessages {
         let codec = sites.codec(of: 0)
         var seconds = 0.0
         try unsafe receive(by: codec, from: client, communicator, releasing: true) { bytes in
-            coding.time(elements, &seconds) { () throws(CodecError) in
+            coding.time(elements, &seconds, communicator) { () throws(CodecError) in
                 try unsafe codec.decode(bytes, scale: nil, into: vector.floats)
             }
         }

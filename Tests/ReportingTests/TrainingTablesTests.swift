@@ -72,14 +72,15 @@ func record(
             late.exchange = figures
             #expect(TrainingTables.summary(of: late).contains("is too slow for the modelled time") == isLate)
         }
-        // Without a prediction, the ranks' own modelled time decides whether the run was late.
+        // The ranks' own modelled time is exact, so a miss of 5 percent counts, even without a prediction.
         figures.predictedSecondsPerIteration = nil
         figures.secondsPerIteration = 1e-3
-        for (modelled, isLate) in [(1.9, false), (1.6, true)] {
+        for (modelled, isLate) in [(1.91, false), (1.89, true)] {
             figures.modelledSeconds = modelled
             late.exchange = figures
             for text in [TrainingTables.summary(of: late), TrainingTables.notes(below: [late])] {
-                #expect(text.contains("workers and messages: 2 s instead of 1.60 s;") == isLate, "\(text)")
+                #expect(text.contains("is too slow") == isLate, "\(text)")
+                #expect(text.contains("2 s instead of 1.89 s (5.8% longer);") == isLate, "\(text)")
             }
         }
     }

@@ -15,7 +15,7 @@ extension Communicator {
             unmodelled(body)
             return try shares.indices.forEach(meanwhile)
         }
-        var ready = transport.modelledSeconds
+        var ready = transport.dueSeconds
         let duration = try timed(seconds, true, body).seconds
         fabric.scheduler?.recorder?.note(rank, isCoding: false, from: ready, to: ready + duration)
         for (part, share) in shares.enumerated() {
@@ -23,7 +23,7 @@ extension Communicator {
             // For the first part, `timed` has already begun the computation.
             if part > 0 { transport.beginComputation() }
             enter(.computing)
-            let left = part == 0 ? share * duration : max(0, ready - transport.modelledSeconds)
+            let left = part == 0 ? share * duration : max(0, ready - transport.dueSeconds)
             try call { () throws(FabricError) in try transport.endComputation(seconds: left) }
             try meanwhile(part)
         }

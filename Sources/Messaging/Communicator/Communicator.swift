@@ -97,7 +97,14 @@ internal import SwitchModel
     public var now: Double { native?.now ?? transport.now }
 
     /// Like `now`, but excludes the time by which this machine lags behind the model on the wall clock.
+    package var dueSeconds: Double { transport.dueSeconds }
+
+    /// The time that the model alone prescribes. On the wall clock, this also excludes work outside `compute`.
     package var modelledSeconds: Double { transport.modelledSeconds }
+
+    /// Whether this rank runs on the wall clock with a core of its own. Real time then measures its work, and reading
+    /// that needs no system call.
+    package var worksInRealTime: Bool { transport.worksInRealTime }
 
     /// Whether `Fabric.endWallWaits` has ended all waits for the wall clock. Steps after that take less time than the
     /// model prescribes.

@@ -12,29 +12,29 @@ final class SharedBook: Sendable {
     private struct State {
         var ports: Switch
         /// By receiver and sender: the arrival times of the messages that have not been accepted, the oldest first.
-        var inFlight: [[Int: Deque<Double>]]
+        var inFlight: [[Deque<DueTime>]]
     }
 
     private let state: Locked<State>
 
     init(ranks: Int, cost: NetworkCost) {
-        state = Locked(State(ports: Switch(ranks: ranks, cost: cost), inFlight: Array(repeating: [:], count: ranks)))
+        let inFlight = Array(repeating: [Deque<DueTime>](repeating: [], count: ranks), count: ranks)
+        state = Locked(State(ports: Switch(ranks: ranks, cost: cost), inFlight: inFlight))
     }
 
-    func reserve(at: Double, from: Int, to: Int, bytes: Int) -> Double {
+    func reserve(at: DueTime, from: Int, to: Int, bytes: Int) -> DueTime {
         state.withLock { state in
-            let end = state.ports.reserve(at: at, from: from, to: to, bytes: bytes).end
-            state.inFlight[to][from, default: []].append(end)
+            let passage = state.ports.reserve(at: at.seconds, from: from, to: to, bytes: bytes)
+            let end = at.delayed(untilSeconds: passage.end)
+            state.inFlight[to][from].append(end)
             return end
         }
     }
 
-    func accept(from: Int, to: Int, at time: Double) -> Double {
+    func accept(from: Int, to: Int, at seconds: Double) -> DueTime? {
         state.withLock { state in
-            guard let end = state.inFlight[to][from]?.first else {
-                preconditionFailure("no message from rank \(from) to rank \(to) is in flight")
-            }
-            if end <= time { state.inFlight[to][from]?.removeFirst() }
+            guard let end = state.inFlight[to][from].first else { return nil }
+            if end.seconds <= seconds { state.inFlight[to][from].removeFirst() }
             return end
         }
     }

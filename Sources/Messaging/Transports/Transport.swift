@@ -7,7 +7,11 @@ protocol Transport: AnyObject {
     /// Seconds of this rank's clock; see `Communicator.now`.
     var now: Double { get }
     /// Like `now`, but excludes the time by which the machine lags behind the modelled clock.
+    var dueSeconds: Double { get }
+    /// Like `dueSeconds`, but also excludes work outside the model: see `DueTime`.
     var modelledSeconds: Double { get }
+    /// See `Communicator.worksInRealTime`.
+    var worksInRealTime: Bool { get }
     /// The longest time by which a wait has overrun since the last `beginTogether`, in seconds.
     var largestLatenessSeconds: Double { get }
 
@@ -91,7 +95,9 @@ protocol Transport: AnyObject {
 
 /// Defaults for clocks that do not measure computation.
 extension Transport {
+    var dueSeconds: Double { now }
     var modelledSeconds: Double { now }
+    var worksInRealTime: Bool { false }
     var largestLatenessSeconds: Double { 0 }
     var appliesPostedInTurn: Bool { true }
     func begin() {}

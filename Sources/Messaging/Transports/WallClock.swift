@@ -43,7 +43,7 @@ final class WallClock: Sendable {
     }
 
     /// Waits until the clock reaches `time`. It calls `sleep` for most of the wait, and spins or yields for the rest.
-    /// Returns by how many seconds it is late, or nil if `isOver` has cancelled the wait.
+    /// Returns by how many seconds it is late, or nil if `isOver` has ended the wait early.
     func wait(until time: Double, _ spinning: Spinning, or isOver: () -> Bool, sleep: (_ nanoseconds: Int64) -> Void)
         -> Double?
     {
@@ -52,13 +52,13 @@ final class WallClock: Sendable {
         while true {
             let remaining = time - seconds
             if remaining <= 0 { return -remaining }
+            if isOver() { return nil }
             if remaining > margin {
-                if isOver() { return nil }
                 sleep(Int64(min(remaining - margin, 1e6) * 1e9))
             } else if spinning == .never {
                 sched_yield()
             } else {
-                for _ in 0..<8 { relaxed_pause() }
+                relaxed_pause()
             }
         }
     }

@@ -10,23 +10,29 @@ internal import SwitchModel
 /// All times are computed from the rank's due time (see `WallClock`). Each call starts with `dueTime()` and ends with
 /// `setDueTime`.
 final class WallTransport: Transport {
+    /// Work between two calls that takes less than this is the bookkeeping of a step. It is not charged, so the next
+    /// wait makes up for it.
+    private static var bookkeepingSeconds: Double { 5e-6 }
+
     private let native: NativeTransport
     private let context: RankContext
     private let rank: Int
     private let wall: WallClock
     /// The same object as `wall.ports`. Going through `wall` would change a reference count on which all ranks contend.
     private let ports: ReservationBook
-    /// The due time at the end of this rank's last call, and the thread's processor time at that moment.
-    private var lastDueTime = 0.0
-    private var lastThreadSeconds = 0.0
+    private var backlog = ReservationBook.Backlog()
+    let worksInRealTime: Bool
+    /// The due time at the end of this rank's last call, and `workSeconds` at that moment.
+    private var lastDueTime = DueTime(0)
+    private var lastWorkSeconds = 0.0
     /// The due time at which the current computation began.
-    private var computationStart = 0.0
+    private var computationStart = DueTime(0)
     private var barrierCount = 0
     private(set) var largestLatenessSeconds = 0.0
     /// The owners of the windows that `beginPull` has requested and `awaitPulled` has not yet waited for.
     private var pendingPullOwners: [Int] = []
     /// This rank's posted pushes that may still be in flight, in the order of their arrival.
-    private var pendingPushes: Deque<(stream: WindowStream, seconds: Double)> = []
+    private var pendingPushes: Deque<(stream: WindowStream, arrival: DueTime)> = []
 
     init(fabric: Fabric, rank: Int, wall: WallClock) {
         native = NativeTransport(fabric: fabric, rank: rank)
@@ -34,6 +40,7 @@ final class WallTransport: Transport {
         self.rank = rank
         self.wall = wall
         ports = wall.ports
+        worksInRealTime = fabric.cores.spinning[rank] == .long
     }
 
     var now: Double { wall.seconds }
@@ -46,25 +53,38 @@ final class WallTransport: Transport {
 
     func begin() {
         WallClock.reduceTimerSlack()
-        setDueTime(wall.seconds)
+        // The program's first work may go uncharged. It must not shorten the first delay that the program measures.
+        setDueTime(DueTime(wall.seconds + Self.bookkeepingSeconds))
     }
 
-    /// The rank's due time now: the due time at the end of its last call, plus the time that it has computed since.
-    ///
-    /// Computation is measured in processor time, so that ranks on the same processor do not pay for each other.
-    private func dueTime() -> Double { lastDueTime + (threadSeconds() - lastThreadSeconds) }
+    /// The clock for the rank's work between calls. Ranks that share a core use processor time, so that they do not pay
+    /// for each other. The others avoid that system call.
+    private var workSeconds: Double { worksInRealTime ? wall.seconds : threadSeconds() }
+
+    /// The rank's due time now: the due time at the end of its last call, plus the time that it has worked since.
+    private func dueTime() -> DueTime {
+        var due = lastDueTime
+        let worked = workSeconds - lastWorkSeconds
+        if worked >= Self.bookkeepingSeconds { due.seconds += worked }
+        return due
+    }
 
     /// Records that the current call should end at `due`. If it really ends later, the next wait is shorter by the
     /// difference.
-    private func setDueTime(_ due: Double) {
+    private func setDueTime(_ due: DueTime) {
         lastDueTime = due
-        lastThreadSeconds = threadSeconds()
+        lastWorkSeconds = workSeconds
     }
 
-    private func wait(until due: Double) throws(FabricError) {
-        let spinning = context.sleepers.spinning(of: rank)
-        let lateness = wall.wait(until: due, spinning, or: areWaitsCancelled) { nanoseconds in
-            context.sleepers.sleep(rank, nanoseconds: nanoseconds, unless: areWaitsCancelled)
+    private func wait(until due: DueTime) throws(FabricError) { try wait(until: due, or: .time) { false } }
+
+    /// Waits until `due`, or until the `awaited` event has made `hasHappened` true.
+    private func wait(
+        until due: DueTime, or awaited: RankSleepers.Awaited, _ hasHappened: () -> Bool
+    ) throws(FabricError) {
+        func isOver() -> Bool { areWaitsCancelled() || hasHappened() }
+        let lateness = wall.wait(until: due.seconds, context.sleepers.spinning(of: rank), or: isOver) { nanoseconds in
+            context.sleepers.sleep(rank, nanoseconds: nanoseconds, for: awaited, unless: isOver)
         }
         if let lateness { largestLatenessSeconds = max(largestLatenessSeconds, lateness) }
         try context.check()
@@ -74,23 +94,24 @@ final class WallTransport: Transport {
     private func areWaitsCancelled() -> Bool { context.signals.isOver || context.signals.endsWallWaits }
 
     /// Whether an event at `time` has already happened for a rank whose due time is `due`.
-    private func hasPassed(_ time: Double, due: Double) -> Bool { time <= max(due, wall.seconds) }
+    private func hasPassed(_ time: DueTime, due: DueTime) -> Bool { time.seconds <= max(due.seconds, wall.seconds) }
 
     // After `Fabric.endWallWaits`, the next two functions bypass the reservation book. A receiver never looks up a
     // message that was not booked: the sender saw the flag before it sent, so the receiver sees the flag too.
 
     /// Reserves the ports for a message, and returns its expected arrival time.
-    private func reserve(at due: Double, from sender: Int, to receiver: Int, bytes: Int) -> Double {
+    private func reserve(at due: DueTime, from sender: Int, to receiver: Int, bytes: Int) -> DueTime {
         if context.signals.endsWallWaits { return due }
-        return ports.reserve(at: due, from: sender, to: receiver, bytes: bytes)
+        return ports.reserve(at: due, from: sender, to: receiver, bytes: bytes, &backlog)
     }
 
     /// The expected arrival time of the oldest message from `peer`.
-    private func arrival(from peer: Int) -> Double {
-        context.signals.endsWallWaits ? -.infinity : ports.arrival(from: peer, to: rank)
+    private func arrival(from peer: Int) -> DueTime {
+        context.signals.endsWallWaits ? .distantPast : ports.arrival(from: peer, to: rank)
     }
 
-    var modelledSeconds: Double { dueTime() }
+    var dueSeconds: Double { dueTime().seconds }
+    var modelledSeconds: Double { lastDueTime.modelled }
 
     func beginComputation() { computationStart = dueTime() }
 
@@ -102,23 +123,18 @@ final class WallTransport: Transport {
 
     func endComputation(seconds: Double, untilMessageFrom peer: Int) throws(FabricError) -> Bool {
         let due = computationStart + seconds
-        while !native.messages.hasQueuedMessage(from: peer) {
-            let remaining = due - wall.seconds
-            // Hands the last 100 microseconds to `wait`, which is more precise than a sleep.
-            if remaining <= 1e-4 || areWaitsCancelled() {
-                try wait(until: due)
-                setDueTime(due)
-                return true
-            }
-            context.sleepers.sleep(rank, nanoseconds: Int64(min(remaining - 1e-4, 1e6) * 1e9), for: .anything) {
-                areWaitsCancelled() || native.messages.hasQueuedMessage(from: peer)
-            }
+        try wait(until: due, or: .message(from: peer)) { native.messages.hasQueuedMessage(from: peer) }
+        var end = due
+        var isComplete = true
+        if native.messages.hasQueuedMessage(from: peer), case let arrival = arrival(from: peer),
+            arrival.seconds < due.seconds
+        {
+            end = computationStart.delayed(until: arrival)
+            isComplete = false
         }
-        let arrival = arrival(from: peer)
-        let end = min(due, max(computationStart, arrival))
         try wait(until: end)
         setDueTime(end)
-        return arrival >= due
+        return isComplete
     }
 
     func unpriced(_ body: () -> Void) {
@@ -130,8 +146,8 @@ final class WallTransport: Transport {
     func awaitSendPort() throws(FabricError) {
         var due = dueTime()
         while true {
-            let free = ports.sendPortFree(of: rank)
-            if free <= due { break }
+            let free = ports.sendPortFree(of: rank, after: due)
+            if free == due { break }
             due = free
             try wait(until: due)
         }
@@ -188,16 +204,16 @@ final class WallTransport: Transport {
     ///
     /// It loops, because another rank's late message may postpone the arrival during the wait.
     private func awaitArrival(
-        from sender: Int, to receiver: Int? = nil, at due: Double, expected arrival: Double
-    ) throws(FabricError) -> Double {
+        from sender: Int, to receiver: Int? = nil, at due: DueTime, expected arrival: DueTime
+    ) throws(FabricError) -> DueTime {
         var due = due
         var arrival = arrival
         while true {
-            due = max(due, arrival)
+            due = due.delayed(until: arrival)
             try wait(until: due)
             if context.signals.endsWallWaits { return due }
-            arrival = ports.accept(from: sender, to: receiver ?? rank, at: due)
-            if arrival <= due { return due }
+            arrival = ports.accept(from: sender, to: receiver ?? rank, at: due.seconds)
+            if arrival.seconds <= due.seconds { return due.delayed(until: arrival) }
         }
     }
 
@@ -211,28 +227,24 @@ final class WallTransport: Transport {
     func firstToArrive(of peers: [Int]) throws(FabricError) -> Int {
         let due = dueTime()
         while true {
-            var first: (peer: Int, arrival: Double)?
+            var first: (peer: Int, arrival: DueTime)?
+            var queuedCount = 0
             for peer in peers where native.messages.hasQueuedMessage(from: peer) {
+                queuedCount += 1
                 let arrival = self.arrival(from: peer)
-                if first.map({ arrival < $0.arrival }) ?? true { first = (peer, arrival) }
+                if first.map({ arrival.seconds < $0.arrival.seconds }) ?? true { first = (peer, arrival) }
             }
-            if let first {
-                if hasPassed(first.arrival, due: due) {
-                    setDueTime(due)
-                    return first.peer
-                }
-                // Sleeps until that arrival. A newly posted message ends the sleep, because it may arrive earlier.
-                let nanoseconds = Int64(min(first.arrival - wall.seconds, 1e6) * 1e9)
-                if nanoseconds > 0 {
-                    let known = peers.filter { native.messages.hasQueuedMessage(from: $0) }.count
-                    context.sleepers.sleep(rank, nanoseconds: nanoseconds, for: .anything) {
-                        areWaitsCancelled()
-                            || peers.filter { native.messages.hasQueuedMessage(from: $0) }.count > known
-                    }
-                }
-                try context.check()
-            } else {
+            guard let first else {
                 _ = try native.firstToArrive(of: peers)
+                continue
+            }
+            if hasPassed(first.arrival, due: due) {
+                setDueTime(due)
+                return first.peer
+            }
+            // A newly posted message ends the wait, because it may arrive earlier.
+            try wait(until: first.arrival, or: .anything) {
+                peers.count { native.messages.hasQueuedMessage(from: $0) } > queuedCount
             }
         }
     }
@@ -243,19 +255,21 @@ final class WallTransport: Transport {
 
     func beginTogether() throws(FabricError) -> Double {
         // The extra seconds are enough to wake all ranks, so that none begins late.
-        let begin = try barrier(at: max(dueTime(), wall.seconds), extraSeconds: 1e-4 + 5e-5 * Double(context.count))
+        let extraSeconds = 1e-4 + 5e-5 * Double(context.count)
+        let begin = try barrier(at: dueTime().delayed(untilSeconds: wall.seconds), extraSeconds: extraSeconds)
+        setDueTime(DueTime(begin))
         largestLatenessSeconds = 0
         return begin
     }
 
-    private func barrier(at due: Double, extraSeconds: Double) throws(FabricError) -> Double {
-        wall.announce(dueSeconds: due, barrier: barrierCount, rank: rank)
+    private func barrier(at due: DueTime, extraSeconds: Double) throws(FabricError) -> Double {
+        wall.announce(dueSeconds: due.seconds, barrier: barrierCount, rank: rank)
         try native.barrier()
-        let latest = wall.latestDueSeconds(barrier: barrierCount) + extraSeconds
+        let latest = due.delayed(untilSeconds: wall.latestDueSeconds(barrier: barrierCount)) + extraSeconds
         try wait(until: latest)
         setDueTime(latest)
         barrierCount += 1
-        return latest
+        return latest.seconds
     }
 
     func pause() throws(FabricError) {
@@ -268,10 +282,10 @@ final class WallTransport: Transport {
     // MARK: Windows
 
     /// Logs the time for which a message waits for the ports, followed by its transfer, which ends at `arrival`.
-    private func logQueueing(from sender: Int, to receiver: Int, bytes: Int, arrival: Double) {
+    private func logQueueing(from sender: Int, to receiver: Int, bytes: Int, arrival: DueTime) {
         guard let log = native.log else { return }
         let duration = wall.cost.between(sender, receiver).messageSeconds(megabytes: Double(bytes) / 1e6)
-        log.queue(seconds: areWaitsCancelled() ? 0 : arrival - duration - wall.seconds)
+        log.queue(seconds: areWaitsCancelled() ? 0 : arrival.seconds - duration - wall.seconds)
     }
 
     func pull(
@@ -284,7 +298,7 @@ final class WallTransport: Transport {
             let isOwn = window.owner == rank
             let arrival = isOwn ? due : reserve(at: due, from: window.owner, to: rank, bytes: byteCount)
             let duration = wall.cost.between(window.owner, rank).messageSeconds(megabytes: Double(byteCount) / 1e6)
-            let start = isOwn || beforePorts ? due : max(due, arrival - duration)
+            let start = isOwn || beforePorts ? due : due.delayed(until: arrival - duration)
             logQueueing(from: window.owner, to: rank, bytes: byteCount, arrival: arrival)
             if !isOwn { try wait(until: start) }
             var holds = true
@@ -300,15 +314,15 @@ final class WallTransport: Transport {
 
     /// Waits until the condition holds. Returns the time at which it became true, or `due` if that is later.
     private func awaitCondition(
-        _ condition: (WindowState) -> Bool, of window: WindowMemory, from due: Double
-    ) throws(FabricError) -> Double {
+        _ condition: (WindowState) -> Bool, of window: WindowMemory, from due: DueTime
+    ) throws(FabricError) -> DueTime {
         var hasWaited = false
         while true {
             if let changed = window.withLock({ condition(window.state) ? window.changedSeconds : nil }) {
                 // The window records the time of its last update, but not the time at which a rank ended. So if the end
                 // of a rank may have made the condition true, the current time is used.
                 let mayFollowRankEnd = hasWaited && (0..<context.count).contains(where: context.signals.hasLeft)
-                return max(due, changed, mayFollowRankEnd ? wall.seconds : 0)
+                return due.delayed(untilSeconds: max(changed, mayFollowRankEnd ? wall.seconds : 0))
             }
             try native.wait(for: condition, of: window)
             hasWaited = true
@@ -324,7 +338,7 @@ final class WallTransport: Transport {
         let link = wall.cost.between(stream.owner, rank)
         let megabytes = Double(stream.byteCount) / 1e6
         let arrival = reserve(at: due, from: stream.owner, to: rank, bytes: stream.byteCount)
-        let start = max(due, arrival - link.messageSeconds(megabytes: megabytes))
+        let start = due.delayed(until: arrival - link.messageSeconds(megabytes: megabytes))
         logQueueing(from: stream.owner, to: rank, bytes: stream.byteCount, arrival: arrival)
         try wait(until: start)
         for (index, window) in stream.windows.enumerated() { readWindow(window, at: start) { read(index) } }
@@ -348,15 +362,15 @@ final class WallTransport: Transport {
             arrival = reserve(at: due, from: rank, to: stream.owner, bytes: stream.byteCount)
             // Accepts the message in advance, because no rank will call `accept` for it when it arrives.
             if !context.signals.endsWallWaits {
-                arrival = ports.accept(from: rank, to: stream.owner, at: arrival)
+                arrival = ports.accept(from: rank, to: stream.owner, at: arrival.seconds)
             }
         }
         let transfer = wall.cost.between(rank, stream.owner).transferSeconds(megabytes: Double(stream.byteCount) / 1e6)
         for (index, window) in stream.windows.enumerated() {
             let remainingTransfer = (1 - stream.share(until: index)) * transfer
+            let seconds = max(due.seconds, arrival.seconds - remainingTransfer)
             window.withLock {
-                window.post(
-                    PostedPush(seconds: max(due, arrival - remainingTransfer), rank: rank, apply: { apply(index, $0) }))
+                window.post(PostedPush(seconds: seconds, rank: rank, apply: { apply(index, $0) }))
                 window.synchronize(endsBefore: &native.endsBefore)
             }
         }
@@ -366,8 +380,8 @@ final class WallTransport: Transport {
 
     func awaitPosted(atMost count: Int) throws(FabricError) {
         var due = dueTime()
-        while let first = pendingPushes.first, pendingPushes.count > count || first.seconds <= due {
-            due = max(due, first.seconds)
+        while let first = pendingPushes.first, pendingPushes.count > count || first.arrival.seconds <= due.seconds {
+            due = due.delayed(until: first.arrival)
             try wait(until: due)
             applyArrivedPushes(at: due)
         }
@@ -375,20 +389,20 @@ final class WallTransport: Transport {
     }
 
     /// Applies this rank's posted pushes that have arrived by `due`, unless another rank has already applied them.
-    private func applyArrivedPushes(at due: Double) {
-        while let first = pendingPushes.first, first.seconds <= due || areWaitsCancelled() {
+    private func applyArrivedPushes(at due: DueTime) {
+        while let first = pendingPushes.first, first.arrival.seconds <= due.seconds || areWaitsCancelled() {
             pendingPushes.removeFirst()
             for window in first.stream.windows {
-                window.withLock { window.applyPostedPushes(until: max(due, first.seconds)) }
+                window.withLock { window.applyPostedPushes(until: max(due.seconds, first.arrival.seconds)) }
             }
         }
     }
 
     var appliesPostedInTurn: Bool { false }
 
-    private func readWindow(_ window: WindowMemory, at due: Double, _ read: () -> Void) {
+    private func readWindow(_ window: WindowMemory, at due: DueTime, _ read: () -> Void) {
         window.withLock {
-            window.applyPostedPushes(until: due)
+            window.applyPostedPushes(until: due.seconds)
             read()
             window.synchronize(endsBefore: &native.endsBefore)
         }
@@ -402,10 +416,10 @@ final class WallTransport: Transport {
             due = try awaitArrival(from: rank, to: window.owner, at: due, expected: arrival)
         }
         let isUpdate = window.withLock {
-            window.applyPostedPushes(until: due)
+            window.applyPostedPushes(until: due.seconds)
             let isUpdate = apply()
             window.synchronize(endsBefore: &native.endsBefore)
-            if isUpdate { window.changedSeconds = max(window.changedSeconds, due) }
+            if isUpdate { window.changedSeconds = max(window.changedSeconds, due.seconds) }
             return isUpdate
         }
         if isUpdate { native.wakeWaiters(of: window) }
@@ -419,14 +433,13 @@ final class WallTransport: Transport {
         if window.owner != rank {
             let outbound = reserve(at: due, from: rank, to: window.owner, bytes: byteCount)
             let inbound = reserve(at: due, from: window.owner, to: rank, bytes: byteCount)
-            logQueueing(from: rank, to: window.owner, bytes: byteCount, arrival: max(outbound, inbound))
-            due = max(
-                try awaitArrival(from: rank, to: window.owner, at: due, expected: outbound),
-                try awaitArrival(from: window.owner, at: due, expected: inbound))
+            logQueueing(from: rank, to: window.owner, bytes: byteCount, arrival: outbound.delayed(until: inbound))
+            due = try awaitArrival(from: rank, to: window.owner, at: due, expected: outbound)
+            due = try awaitArrival(from: window.owner, at: due, expected: inbound)
         }
         native.exchange(window, with: own, byteCount: byteCount) {
             apply()
-            for window in [window, own] { window.changedSeconds = max(window.changedSeconds, due) }
+            for window in [window, own] { window.changedSeconds = max(window.changedSeconds, due.seconds) }
         }
         setDueTime(due)
     }

@@ -161,19 +161,21 @@ extension TrainingTables {
         return line + stragglers
     }
 
-    /// A warning that this machine was too slow to keep the modelled times on the wall clock; nil if it kept them.
+    /// A warning that a run on the wall clock took over 5 percent longer than the model says; nil if it did not.
     private static func lag(of record: RunRecord) -> String? {
         guard let figures = record.exchange, figures.clock == "wall" else { return nil }
-        // The prediction gets a wider tolerance, because it covers only the gradients and messages. The modelled time
-        // also includes the ranks' other computations.
+        // The prediction gets a wider tolerance, because it can leave out some of the run. It is still needed: the
+        // modelled time misses the steps that an asynchronous worker loses while others continue.
         let limits: [(seconds: Double?, tolerance: Double)] = [
-            (figures.modelledSeconds, 1.1),
+            (figures.modelledSeconds, 1.05),
             (figures.predictedSecondsPerIteration.map { $0 * Double(record.updates) }, 1.5),
         ]
         let seconds = figures.secondsPerIteration * Double(record.updates)
-        guard let limit = limits.first(where: { seconds > $0.tolerance * ($0.seconds ?? .infinity) })?.seconds
+        guard let modelled = limits.first(where: { seconds > $0.tolerance * ($0.seconds ?? .infinity) })?.seconds
         else { return nil }
+        let excess = modelled > 0 ? " (\(Quantity.percent(seconds / modelled - 1)) longer)" : ""
         return "this machine is too slow for the modelled time with this many workers and messages: "
-            + "\(Quantity.seconds(seconds)) instead of \(Quantity.seconds(limit)); \(Setting.clock) virtual is exact"
+            + "\(Quantity.seconds(seconds)) instead of \(Quantity.seconds(modelled))\(excess); "
+            + "\(Setting.clock) virtual is exact"
     }
 }

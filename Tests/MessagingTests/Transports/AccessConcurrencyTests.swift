@@ -55,8 +55,8 @@ import Testing
     @Test func `the book of the wall clock lets slow clients upload side by side`() throws {
         let book = ReservationBook(ranks: 3, cost: try Self.network("between 0 8MB/s\naccess 0-1 1MB/s 1MB/s"))
         #expect([0, 0, 1].map { book.reserve(at: 0, from: $0, to: 2, bytes: 1_000_000) } == [1, 2, 1.125])
-        #expect([0.5, 1, 1].map { book.accept(from: 0, to: 2, at: $0) } == [1, 1, 2])
-        #expect(book.sendPortFree(of: 0) == 2 && book.arrival(from: 1, to: 2) == 1.125)
+        #expect([0.5, 1, 1].map { book.acceptSeconds(from: 0, to: 2, at: $0) } == [1, 1, 2])
+        #expect(book.sendPortFree(of: 0) == 2 && book.arrival(from: 1, to: 2).seconds == 1.125)
     }
 
     @Test func `a server receives a fast client's message before an earlier one of a slow client`() throws {

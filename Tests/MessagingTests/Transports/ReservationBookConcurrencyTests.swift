@@ -26,7 +26,7 @@ import Testing
         }
         let expected = Timeline(of: postings.flatMap { $0 }, ranks: ranks, cost: cost).passages
         for passage in expected.sorted(by: { ($0.at, $0.start) < ($1.at, $1.start) }) {
-            #expect(book.accept(from: passage.from, to: passage.to, at: .infinity) == passage.end)
+            #expect(book.acceptSeconds(from: passage.from, to: passage.to, at: .infinity) == passage.end)
         }
     }
 }

@@ -33,8 +33,8 @@ import Testing
             posted.append(next)
         }
         for passage in expected.sorted(by: { ($0.at, $0.start) < ($1.at, $1.start) }) {
-            #expect(book.accept(from: passage.from, to: passage.to, at: -1) == passage.end)
-            #expect(book.accept(from: passage.from, to: passage.to, at: passage.end) == passage.end)
+            #expect(book.acceptSeconds(from: passage.from, to: passage.to, at: -1) == passage.end)
+            #expect(book.acceptSeconds(from: passage.from, to: passage.to, at: passage.end) == passage.end)
         }
     }
 
@@ -45,11 +45,22 @@ import Testing
         #expect(book.reserve(at: 2.5, from: 2, to: 0, bytes: 4) == 4)
         // Rank 3 was held up: its message of time 0 arrives at 1 and delays no other.
         #expect(book.reserve(at: 0, from: 3, to: 0, bytes: 4) == 1)
-        #expect(book.accept(from: 1, to: 0, at: 3) == 3)
+        #expect(book.acceptSeconds(from: 1, to: 0, at: 3) == 3)
         // Its message of time 1.5 arrives at 2.5. The later messages shift, except the settled one.
         #expect(book.reserve(at: 1.5, from: 3, to: 0, bytes: 4) == 2.5)
-        #expect(book.accept(from: 2, to: 0, at: 4) == 4.5)
-        #expect(book.sendPortFree(of: 2) == 4.5 && book.sendPortFree(of: 0) == -.infinity)
+        #expect(book.acceptSeconds(from: 2, to: 0, at: 4) == 4.5)
+        #expect(book.sendPortFree(of: 2) == 4.5 && book.sendPortFree(of: 0) < 0)
+    }
+
+    @Test func `work that a rank does while its message would queue anyway is no part of the delay`() throws {
+        let book = ReservationBook(ranks: 3, cost: try NetworkCost(latencySeconds: 4, secondsPerMegabyte: 0))
+        var backlog = ReservationBook.Backlog()
+        func arrival(_ time: DueTime, from: Int) -> DueTime {
+            book.reserve(at: time, from: from, to: 0, bytes: 4, &backlog)
+        }
+        #expect(arrival(DueTime(seconds: 1, modelled: 0), from: 1) == DueTime(seconds: 5, modelled: 4))
+        // Rank 2 has worked for 3 s outside the model, but the port is only 1 s behind the model.
+        #expect(arrival(DueTime(seconds: 3, modelled: 0), from: 2) == DueTime(seconds: 9, modelled: 8))
     }
 
     @Test func `a message that is never read does not delay others`() throws {
@@ -59,8 +70,8 @@ import Testing
         for i in 0..<1_000 {
             let end = Double(i + 1)
             #expect(book.reserve(at: 0.5 * Double(i), from: 2, to: 3, bytes: 4) == end)
-            #expect(book.accept(from: 2, to: 3, at: end) == end)
+            #expect(book.acceptSeconds(from: 2, to: 3, at: end) == end)
         }
-        #expect(book.accept(from: 0, to: 1, at: 1) == 1)
+        #expect(book.acceptSeconds(from: 0, to: 1, at: 1) == 1)
     }
 }

@@ -100,15 +100,15 @@ struct Fragments: Sendable {
         // computations overlap with this time.
         var lead = 0.0
         func send(_ part: Part, _ step: RankWorker.Step) throws {
-            let begin = communicator.modelledSeconds
+            let begin = communicator.dueSeconds
             try average(part, worker, step, over: communicator)
-            let arrival = communicator.modelledSeconds
+            let arrival = communicator.dueSeconds
             lead += arrival - begin
             part.travelling = (step.t + 1, arrival)
         }
         func merge(_ part: Part) {
             guard let (steps, arrival) = part.travelling else { return }
-            lead = min(lead, communicator.modelledSeconds - arrival)
+            lead = min(lead, communicator.dueSeconds - arrival)
             part.travelling = nil
             part.mergedSteps = steps
             take(part, outer, into: worker)
