@@ -25,11 +25,15 @@ extension CodecDraw {
     public func fillUniform(_ floats: inout MutableSpan<Float>) {
         let bits = bits
         var index = 0
-        while index < floats.count {
-            let words = bits.block(UInt64(index / 4))
-            for lane in 0..<min(4, floats.count - index) { floats[index + lane] = Float(words[lane] >> 8) * 0x1p-24 }
+        @inline(__always) func fill(lanes: Int, of floats: inout MutableSpan<Float>) {
+            let words = bits.block(UInt64(truncatingIfNeeded: index / 4))
+            for lane in 0..<lanes { floats[index + lane] = Float(Int32(words[lane] >> 8)) * 0x1p-24 }
+        }
+        while index + 4 <= floats.count {
+            fill(lanes: 4, of: &floats)
             index += 4
         }
+        fill(lanes: floats.count - index, of: &floats)
     }
 
     /// Size of a draw in a message: seed, rank and step, little-endian.

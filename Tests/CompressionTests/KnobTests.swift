@@ -42,6 +42,35 @@ import Testing
         }
     }
 
+    @Test(arguments: 1...8, ["stochastic", "nearest"])
+    func `learned knobs and their codes equal those of the plain algorithm`(bits: Int, rounding: String) throws {
+        let normal = CodecSamples.inputs(count: 150)[0]
+        // Ties, one float that spoils the prefix sums, differences that overflow, subnormal floats, and a constant.
+        let vectors: [[Float]] = [
+            normal, normal.map { (3 * $0).rounded() }, [-1e30] + normal.dropFirst(),
+            normal.map { max(-1, min(1, $0)) * 3e38 }, normal.map { $0 * 0x1p-140 }, normal.map { _ in 2 },
+        ]
+        let draw = CodecDraw(seed: 3)
+        var draws = [Float](repeating: 0, count: normal.count)
+        var span = draws.mutableSpan
+        draw.fillUniform(&span)
+        // The first bucket is sorted by radix and the second by insertion. Both end within a group of codes.
+        let name = "quantize:bits=\(bits),bucket=115,rounding=\(rounding),knobs=learned"
+        let codec = try CodecSamples.codec(name, count: normal.count)
+        for vector in vectors {
+            let message = try codec.encoded(vector, draw: draw)
+            let found = try #require(KnobBucket.all(in: message, of: codec))
+            var expected: [Float] = []
+            for (bucket, range) in zip(found, [0..<115, 115..<150]) {
+                let plain = PlainKnobs(Array(vector[range]), bits: bits, isNearest: rounding == "nearest")
+                let codes = range.map { plain.code(of: vector[$0], draw: draws[$0]) }
+                #expect(bucket.knobs == plain.knobs && bucket.codes == codes)
+                expected += codes.map { plain.knobs[$0] }
+            }
+            #expect(try codec.decoded(message) == expected)
+        }
+    }
+
     @Test func `for nearest rounding, learned knobs are the means of clusters`() throws {
         let found = try buckets("quantize:bits=2,knobs=learned,rounding=nearest", [0, 1, 10, 12, 20, 23, 29, 30])[0]
         #expect(found.knobs == [0.5, 11, 21.5, 29.5] && found.codes == [0, 0, 1, 1, 2, 2, 3, 3])

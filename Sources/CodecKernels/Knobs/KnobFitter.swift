@@ -1,0 +1,138 @@
+// Fits quantization values (the book's "knobs") to the floats of a bucket. Only one thread at a time uses an instance.
+
+package import Platform
+
+/// Starts with evenly spaced knobs, and moves one at a time so that the mean squared error falls.
+@safe package final class KnobFitter {
+    private static var sweeps: Int { 8 }
+
+    /// The numbers of sorted floats that are below a knob, and that are at most equal to it.
+    private struct Place {
+        let below: Int
+        let atMost: Int
+    }
+
+    private let knobCount: Int
+    private let sorted: PageBuffer<Float>
+    /// Element j is the sum of the first j sorted floats. Before that, the sort uses this memory.
+    private let sums: PageBuffer<Double>
+    private let places: PageBuffer<Place>
+
+    /// A fitter of `knobCount` knobs to buckets of at most `length` floats.
+    package init(knobCount: Int, length: Int) throws(InputError) {
+        self.knobCount = knobCount
+        sorted = try PageBuffer(count: length)
+        sums = try PageBuffer(count: length + 1)
+        places = try PageBuffer(count: knobCount)
+    }
+
+    /// Writes the knobs for `count` finite floats, in ascending order. `count` must be at least 1.
+    package func fit(
+        _ knobs: UnsafeMutablePointer<Float>, to floats: UnsafePointer<Float>, count: Int, roundsToNearest: Bool
+    ) {
+        let x = unsafe UnsafeBufferPointer(start: sorted.pointer, count: count)
+        unsafe sums.pointer.withMemoryRebound(to: Float.self, capacity: 2 * count) { spare in
+            unsafe FloatSorter.sort(floats, count: count, into: sorted.pointer, spare: spare)
+        }
+        let low = unsafe Double(x[0])
+        let high = unsafe Double(x[count - 1])
+        let last = knobCount - 1
+        for k in 0..<last { unsafe knobs[k] = Float(low + (high - low) * Double(k) / Double(last)) }
+        unsafe knobs[last] = x[count - 1]
+        if !roundsToNearest { unsafe prepareQuantiles(knobs, x) }
+        for _ in 0..<Self.sweeps {
+            let hasMoved = unsafe roundsToNearest ? moveToMeans(knobs, x) : moveToQuantiles(knobs, x)
+            if !hasMoved { return }
+        }
+    }
+
+    // MARK: Stochastic rounding
+
+    private func prepareQuantiles(_ knobs: UnsafePointer<Float>, _ x: UnsafeBufferPointer<Float>) {
+        let sums = unsafe sums.pointer
+        var sum = 0.0
+        for j in 0..<x.count {
+            unsafe sums[j] = sum
+            unsafe sum += Double(x[j])
+        }
+        unsafe sums[x.count] = sum
+        for k in 0..<knobCount { unsafe places.pointer[k] = Self.place(of: knobs[k], in: x) }
+    }
+
+    /// Moves each inner knob so that the variance of stochastic rounding is smallest. Returns whether any has moved.
+    ///
+    /// Let a and b be the neighbouring knobs, and consider the floats x between them. The best position is a quantile:
+    /// the number of these floats below it is the sum of (b - x) / (b - a).
+    private func moveToQuantiles(_ knobs: UnsafeMutablePointer<Float>, _ x: UnsafeBufferPointer<Float>) -> Bool {
+        let places = unsafe places.pointer
+        var hasMoved = false
+        for k in 1..<knobCount - 1 {
+            let first = unsafe places[k - 1].atMost
+            let end = unsafe places[k + 1].below
+            guard first < end else { continue }
+            let rank = unsafe quantile(of: x, in: first..<end, from: Double(knobs[k - 1]), to: Double(knobs[k + 1]))
+            let j = min(end - 1, first + max(0, rank - 1))
+            if unsafe x[j].bitPattern == knobs[k].bitPattern { continue }
+            unsafe knobs[k] = x[j]
+            // The smallest float is at most a and the largest at least b, so x[j] has two neighbours.
+            let isUnique = unsafe x[j - 1] < x[j] && x[j] < x[j + 1]
+            unsafe places[k] = isUnique ? Place(below: j, atMost: j + 1) : Self.place(of: x[j], in: x)
+            hasMoved = true
+        }
+        return hasMoved
+    }
+
+    /// The sum of (b - x) / (b - a) over a range of the sorted floats, rounded up.
+    ///
+    /// The prefix sums give it in constant time. But a large float outside the range can spoil their precision. So the
+    /// terms are added one by one if the rounding errors could change the result.
+    @inline(__always) private func quantile(
+        of x: UnsafeBufferPointer<Float>, in range: Range<Int>, from a: Double, to b: Double
+    ) -> Int {
+        let total = unsafe sums.pointer[range.upperBound] - sums.pointer[range.lowerBound]
+        let estimate = (b * Double(range.count) - total) / (b - a)
+        let largest = unsafe Double(max(-x[0], x[x.count - 1]))
+        let error = 8 * Double(x.count) * Double(x.count) * Double.ulpOfOne * largest / (b - a)
+        let rank = (estimate - error).rounded(.up)
+        if estimate + error <= rank { return Int(rank) }
+        var sum = 0.0
+        for j in range { unsafe sum += b - Double(x[j]) }
+        return Int((sum / (b - a)).rounded(.up))
+    }
+
+    private static func place(of knob: Float, in x: UnsafeBufferPointer<Float>) -> Place {
+        // Two binary searches without branches, whose outcomes the processor could not predict.
+        var below = 0
+        var atMost = 0
+        var length = x.count
+        while length > 1 {
+            let half = length / 2
+            unsafe below &+= x[below &+ half &- 1] < knob ? half : 0
+            unsafe atMost &+= x[atMost &+ half &- 1] <= knob ? half : 0
+            length &-= half
+        }
+        return unsafe Place(below: below + (x[below] < knob ? 1 : 0), atMost: atMost + (x[atMost] <= knob ? 1 : 0))
+    }
+
+    // MARK: Rounding to the nearest knob
+
+    /// Moves each knob to the mean of the floats that are nearest to it. Returns whether any has moved.
+    private func moveToMeans(_ knobs: UnsafeMutablePointer<Float>, _ x: UnsafeBufferPointer<Float>) -> Bool {
+        var hasMoved = false
+        var next = 0
+        for k in 0..<knobCount {
+            let border = unsafe k + 1 < knobCount ? (Double(knobs[k]) + Double(knobs[k + 1])) / 2 : .infinity
+            let first = next
+            var sum = 0.0
+            while next < x.count, unsafe Double(x[next]) < border {
+                unsafe sum += Double(x[next])
+                next += 1
+            }
+            guard next > first else { continue }
+            let mean = Float(sum / Double(next - first))
+            if unsafe mean != knobs[k] { hasMoved = true }
+            unsafe knobs[k] = mean
+        }
+        return hasMoved
+    }
+}
