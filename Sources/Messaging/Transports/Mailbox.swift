@@ -91,7 +91,11 @@ internal import Synchronization
     }
 
     /// Takes note of the released count that an answer has brought.
+    ///
+    /// It also asks for the first cache line of the next slot, because a peer that answers will soon get another
+    /// message. The line then travels while this rank reads. Earlier would be useless if the peer polls that line.
     @inline(__always) func learn(releasedCount count: UInt64) {
+        unsafe relaxed_prefetch_for_writing(slot(nextNumber))
         if unsafe count > sender.pointee.cachedReleasedCount { unsafe sender.pointee.cachedReleasedCount = count }
     }
 
