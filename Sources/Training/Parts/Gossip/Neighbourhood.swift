@@ -10,31 +10,32 @@ internal import SwitchModel
 /// One worker's neighbours and their weights, round by round.
 @_documentation(visibility: internal)
 public struct Neighbourhood: Sendable {
-    private struct Round: Sendable {
+    private final class Round: Sendable {
         let peers: NeighbourRound
         let ownWeight: Float
         let weights: [Float]
         /// The sum of `weights`.
         let weightSum: Float
 
-        /// Implements `Neighbourhood.mix`. It is a method of `Round`, so that the caller need not copy the round and
-        /// retain its arrays.
+        init(peers: NeighbourRound, ownWeight: Float, weights: [Double]) {
+            self.peers = peers
+            self.ownWeight = ownWeight
+            self.weights = weights.map { Float($0) }
+            weightSum = Float(weights.reduce(0, +))
+        }
+
+        /// Implements `Neighbourhood.mix`. `Round` is a class, so that a step need not copy it and retain its arrays.
         func mix(
             _ x: Vector, into mixed: Vector, from first: Int, step t: UInt64, under faults: Faults,
             over communicator: Communicator
         ) throws(FabricError) {
             // Defer scaling x until the first neighbours' vectors arrive, so that one pass can scale and add.
             var isUnwritten = true
-            func writeOwnShare() {
-                if !isUnwritten { return }
-                mixed.copy(from: x)
-                mixed.scale(by: ownWeight)
-                isUnwritten = false
-            }
             try communicator.exchange(
                 x, in: peers, at: t, under: faults,
                 missing: { source in
-                    writeOwnShare()
+                    if isUnwritten { writeOwnShare(of: x, to: mixed) }
+                    isUnwritten = false
                     mixed.add(weights[source], times: x)
                 },
                 combineBoth: { sourceA, xA, sourceB, xB in
@@ -55,7 +56,12 @@ public struct Neighbourhood: Sendable {
                         mixed.add(weights[source], times: received)
                     }
                 })
-            writeOwnShare()
+            if isUnwritten { writeOwnShare(of: x, to: mixed) }
+        }
+
+        private func writeOwnShare(of x: Vector, to mixed: Vector) {
+            mixed.copy(from: x)
+            mixed.scale(by: ownWeight)
         }
     }
 
@@ -83,13 +89,11 @@ public struct Neighbourhood: Sendable {
         self.faults = faults
         isOdd = !rank.isMultiple(of: 2)
         rounds = (0..<graph.period).map { round in
-            let weights = weights(round)
-            return Round(
+            Round(
                 peers: NeighbourRound(
                     targets: graph.slots(of: rank, round: round), sources: graph.sources(of: rank, round: round),
                     receivingOrder: graph.receivingOrder(of: rank, round: round)),
-                ownWeight: Float(own(round)), weights: weights.map { Float($0) }, weightSum: Float(weights.reduce(0, +))
-            )
+                ownWeight: Float(own(round)), weights: weights(round))
         }
     }
 
@@ -109,8 +113,17 @@ public struct Neighbourhood: Sendable {
     func mix(
         _ x: Vector, into mixed: Vector, round: UInt64, step t: UInt64, over communicator: Communicator
     ) throws(FabricError) {
-        try rounds[Int(round % UInt64(rounds.count))].mix(
-            x, into: mixed, from: isOdd ? x.count / 2 : 0, step: t, under: faults, over: communicator)
+        try self.round(round).mix(x, into: mixed, from: firstIndex(of: x), step: t, under: faults, over: communicator)
+    }
+
+    /// The round with this number. Most graphs have only one, and need no division.
+    @inline(__always) private func round(_ number: UInt64) -> Round {
+        rounds[rounds.count == 1 ? 0 : Int(number % UInt64(rounds.count))]
+    }
+
+    /// Where this rank begins to mix. Short vectors travel as copies, so ranks do not compete for them.
+    @inline(__always) private func firstIndex(of x: Vector) -> Int {
+        isOdd && x.count > 256 ? x.count / 2 : 0
     }
 
     /// Sends u to the targets of step `t` and adds sum_j W_nj (u_j - u_n) to `target`. The terms that the two ends of
@@ -118,8 +131,8 @@ public struct Neighbourhood: Sendable {
     func addDifferences(of u: Vector, to target: Vector, step t: UInt64, over communicator: Communicator)
         throws(FabricError)
     {
-        let round = rounds[Int(t % UInt64(rounds.count))]
-        let first = isOdd ? u.count / 2 : 0
+        let round = round(t)
+        let first = firstIndex(of: u)
         try communicator.exchange(u, in: round.peers, at: t) { source, received in
             target.add(round.weights[source], times: received, minus: u, from: first)
         }
@@ -132,7 +145,7 @@ public struct Neighbourhood: Sendable {
         _ vector: Vector, through messages: CompressedGossip, step t: UInt64, over communicator: Communicator,
         _ decode: (_ place: Int?, _ weight: Float, _ message: CodedMessage) throws(CodecError) -> Void
     ) throws {
-        let round = rounds[Int(t % UInt64(rounds.count))]
+        let round = round(t)
         try messages.exchange(vector, step: t, in: round.peers, over: communicator) {
             place, message throws(CodecError) in
             try decode(place, place.map { round.weights[$0] } ?? -round.weightSum, message)
