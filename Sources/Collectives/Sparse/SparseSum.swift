@@ -70,8 +70,33 @@ package final class SparseSum {
 
     /// Returns the sum of all workers' lists, which is valid until the next call. A dedicated server's list is ignored.
     package func sum(_ own: SparseVector, over communicator: Communicator) throws -> SparseVector {
-        if case .flat(.direct) = collective { return try concatenation(with: own, over: communicator) }
-        if joins, case .flat(.ring) = collective { return try circulation(of: own, over: communicator) }
+        guard passesWholeLists else { return try sumChunks(own, over: communicator) }
+        result.removeAll()
+        try unsafe sum(own, over: communicator) { unsafe result.append($0) }
+        return result
+    }
+
+    /// Like `sum(_:over:)`, but calls `body` with the sum's entries, in parts that are valid only during the call. This
+    /// avoids copying them.
+    package func sum(_ own: SparseVector, over communicator: Communicator, _ body: (SparseEntries) -> Void) throws {
+        guard passesWholeLists else { return unsafe body(try sumChunks(own, over: communicator).entries) }
+        if case .flat(.direct) = collective {
+            try unsafe readAllLists(own, over: communicator, body)
+        } else {
+            try unsafe circulate(own, over: communicator, body)
+        }
+    }
+
+    /// Whether the sum consists of the ranks' lists, one after the other.
+    private var passesWholeLists: Bool {
+        switch collective {
+        case .flat(.direct): true
+        case .flat(.ring): joins
+        default: false
+        }
+    }
+
+    private func sumChunks(_ own: SparseVector, over communicator: Communicator) throws -> SparseVector {
         communicator.unpriced { divide(own) }
         let payload = SparsePayload(sum: self, communicator: communicator)
         if case .nonzeros(let average) = price {
@@ -131,39 +156,49 @@ package final class SparseSum {
 
     /// The ring for lists that are joined. A joined list is as long as its terms, so a reduce-scatter would save
     /// nothing. Instead, each rank's whole list travels around the ring in N - 1 steps, and chunk n receives that of
-    /// rank n.
-    private func circulation(of own: SparseVector, over communicator: Communicator) throws -> SparseVector {
+    /// rank n. The last list to arrive is not passed on, so it is read in place.
+    private func circulate(_ own: SparseVector, over communicator: Communicator, _ body: (SparseEntries) -> Void) throws
+    {
         var passed = own
         for distance in 1..<communicator.count {
             try unsafe communicator.post(passed.entries.bytes, to: communicator.right())
+            if distance == communicator.count - 1 { break }
             passed = chunks[communicator.left(by: distance)]
             passed.removeAll()
             try unsafe communicator.receive(from: communicator.left()) {
                 unsafe passed.append(SparseEntries($0, width: own.width))
             }
         }
-        result.removeAll()
-        for rank in chunks.indices { unsafe result.append((rank == communicator.rank ? own : chunks[rank]).entries) }
+        for rank in chunks.indices {
+            if rank == communicator.rank {
+                unsafe body(own.entries)
+            } else if rank == communicator.right() {
+                try unsafe communicator.receive(from: communicator.left()) {
+                    unsafe body(SparseEntries($0, width: own.width))
+                }
+            } else {
+                unsafe body(chunks[rank].entries)
+            }
+        }
         try communicator.completeAll()
-        return result
     }
 
-    /// The collective `direct`: each rank reads the lists of all others, and joins them in the order of the ranks.
-    private func concatenation(with own: SparseVector, over communicator: Communicator) throws -> SparseVector {
+    /// The collective `direct`: each rank reads the lists of all others, in the order of the ranks.
+    private func readAllLists(
+        _ own: SparseVector, over communicator: Communicator, _ body: (SparseEntries) -> Void
+    ) throws {
         if !joins { unsafe sorter.sort(own.entries, into: sorted) }
         let sent = unsafe joins ? own.entries : sorted.entries
         for distance in 1..<max(1, communicator.count) {
             try unsafe communicator.post(sent.bytes, to: communicator.right(by: distance))
         }
-        result.removeAll()
         for peer in 0..<communicator.count {
             if peer == communicator.rank {
-                unsafe result.append(sent)
+                unsafe body(sent)
                 continue
             }
-            try unsafe communicator.receive(from: peer) { unsafe result.append(SparseEntries($0, width: own.width)) }
+            try unsafe communicator.receive(from: peer) { unsafe body(SparseEntries($0, width: own.width)) }
         }
         try communicator.completeAll()
-        return result
     }
 }

@@ -4,7 +4,7 @@
 /// elements from that index on. Entries may come in any order, and those with equal indices add up.
 @unsafe package struct SparseEntries {
     /// How many entries ahead the dense vector is prefetched.
-    private static var ahead: Int { 32 }
+    static var ahead: Int { 32 }
 
     let words: UnsafePointer<UInt32>
     package let count: Int

@@ -109,6 +109,7 @@ internal import Glibc
 
     /// x += factor * `step`. Appends the values that x had before, so that `undo` can restore them.
     package func record(adding step: SparseEntries, to x: UnsafeMutablePointer<Float>, scaledBy factor: Float) {
+        if width == 1 { return unsafe recordFloats(adding: step, to: x, scaledBy: factor) }
         let first = count
         unsafe append(step)
         let width = width
@@ -116,7 +117,7 @@ internal import Glibc
         var left = 0
         unsafe step.forEachElement(in: x) { element, value in
             // Skip the index at the start of an entry.
-            if width == 1 || left == 0 {
+            if left == 0 {
                 unsafe old = unsafe old + 1
                 left = width
             }
@@ -127,12 +128,27 @@ internal import Glibc
         }
     }
 
+    /// `record` for the width 1. It needs no prefetch: the gradient of `step` has just read the same elements.
+    private func recordFloats(adding step: SparseEntries, to x: UnsafeMutablePointer<Float>, scaledBy factor: Float) {
+        let journal = unsafe UnsafeMutableRawPointer(extend(by: step.count)).assumingMemoryBound(to: Pair.self)
+        let pairs = unsafe UnsafeRawPointer(step.words).assumingMemoryBound(to: Pair.self)
+        for i in unsafe 0..<step.count {
+            let pair = unsafe pairs[i]
+            let old = unsafe x[Int(pair.index)]
+            unsafe journal[i] = Pair(index: pair.index, value: old)
+            unsafe x[Int(pair.index)] = old.addingProduct(factor, pair.value)
+        }
+    }
+
     /// Gives x the bits that it had before the first `record`. The list then holds the changes that were undone.
     package func undo(in x: UnsafeMutablePointer<Float>) {
         let entries = unsafe entries
         @inline(__always) func undo(width: Int) {
             let fixed = unsafe SparseEntries(entries.words, count: entries.count, width: width)
             for entry in unsafe (0..<fixed.count).reversed() {
+                if unsafe entry >= SparseEntries.ahead {
+                    unsafe prefetchWeight(x, fixed.index(entry &- SparseEntries.ahead))
+                }
                 let elements = unsafe x + Int(fixed.index(entry))
                 let values = unsafe UnsafeMutablePointer(mutating: fixed.values(entry))
                 for k in 0..<width { unsafe (elements[k], values[k]) = unsafe (values[k], elements[k] - values[k]) }

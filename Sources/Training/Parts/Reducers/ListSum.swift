@@ -95,9 +95,10 @@ struct ListSum: Reducer {
                 unsafe changes.undo(in: x)
                 if let weight = worker.weightOfModel { changes.scale(by: weight) }
             }
-            let total = try sum.sum(changes, over: communicator)
-            if !worker.isServer { unsafe total.entries.add(to: x, scaledBy: plain.share) }
-            unsafe steps.touched?.append(splitting: total.entries)
+            try unsafe sum.sum(changes, over: communicator) { part in
+                if !worker.isServer { unsafe part.add(to: x, scaledBy: plain.share) }
+                unsafe steps.touched?.append(splitting: part)
+            }
             changes.removeAll()
         }
     }
