@@ -11,8 +11,8 @@ internal import Synchronization
     let serverState: Vector
     let signals: FailureSignals
     /// By default a fair lock, so that a rank that has just pushed cannot push again before a rank that is already
-    /// waiting.
-    private let lock: FairLock
+    /// waiting. It is behind a pointer, because each call would otherwise copy it to the stack.
+    private let lock: UnsafeMutablePointer<FairLock>
     /// The number of updates that each rank has made. Each count has its own cache line, and only its rank writes it.
     private let updates: PageBuffer<UInt64>
     private static let stride = 128 / MemoryLayout<UInt64>.stride
@@ -79,18 +79,22 @@ internal import Synchronization
         precondition(MemoryLayout<Guarded>.size <= FairLock.heldByteCount, "\(MemoryLayout<Guarded>.size) bytes held")
         unsafe guarded = lock.held.assumingMemoryBound(to: Guarded.self)
         unsafe guarded.initialize(to: Guarded(lastVersion: lastVersion))
-        self.lock = lock
+        unsafe self.lock = .allocate(capacity: 1)
+        unsafe self.lock.initialize(to: lock)
         unsafe tracked = UnsafeMutableRawPointer.allocate(byteCount: 128, alignment: 128)
             .bindMemory(to: TrackedState?.self, capacity: 1)
         unsafe tracked.initialize(to: nil)
     }
 
-    deinit { unsafe tracked.deinitialize(count: 1).deallocate() }
+    deinit {
+        unsafe tracked.deinitialize(count: 1).deallocate()
+        unsafe lock.deinitialize(count: 1).deallocate()
+    }
 
     /// Runs `body` under the window's lock.
     @inline(__always) func withLock<Result>(_ body: () -> Result) -> Result {
-        lock.lock()
-        defer { lock.unlock() }
+        unsafe lock.pointee.lock()
+        defer { unsafe lock.pointee.unlock() }
         return body()
     }
 
@@ -100,12 +104,12 @@ internal import Synchronization
         // Relaxed: the ticket is only a number, and publishes no other data.
         let ticket = unsafe reservedTicket(of: rank).pointee.load(ordering: .relaxed)
         if ticket == 0 {
-            lock.lock()
+            unsafe lock.pointee.lock()
         } else {
             unsafe reservedTicket(of: rank).pointee.store(0, ordering: .relaxed)
-            lock.lock(at: ticket)
+            unsafe lock.pointee.lock(at: ticket)
         }
-        defer { lock.unlock() }
+        defer { unsafe lock.pointee.unlock() }
         return body()
     }
 
@@ -113,7 +117,7 @@ internal import Synchronization
     /// so the lock then mostly moves within one cache. `ranks` must be the lock's number of threads. Call this while no
     /// rank runs.
     func lineUp(ranks: Int) {
-        guard let first = lock.drawTicketsForAll() else { return }
+        guard let first = unsafe lock.pointee.drawTicketsForAll() else { return }
         // Relaxed: the ranks synchronise with this thread when they start or resume.
         for rank in 0..<ranks {
             unsafe reservedTicket(of: rank).pointee.store(first + UInt64(rank), ordering: .relaxed)

@@ -58,30 +58,44 @@ extension Communicator {
         _ window: WindowMemory, byteCount: Int, _ apply: (Vector, UInt64) -> Bool
     ) throws(FabricError) -> (t: UInt64, isUpdate: Bool) {
         if window.owner != rank { count(&traffic.pushed, byteCount) }
+        guard let nativeWindows = unsafe nativeWindows, !signals.isOver else {
+            return try pushThroughTransport(window, byteCount: byteCount, apply)
+        }
+        var isClosed = false
+        let result = unsafe nativeWindows._withUnsafeGuaranteedRef {
+            $0.push(window) { x, t in
+                isClosed = window.isClosed
+                return !isClosed && apply(x, t)
+            }
+        }
+        return try finishPush(result, to: window, isClosed: isClosed)
+    }
+
+    // This is not inlined, to keep the native clock's path short.
+    @inline(never) private func pushThroughTransport(
+        _ window: WindowMemory, byteCount: Int, _ apply: (Vector, UInt64) -> Bool
+    ) throws(FabricError) -> (t: UInt64, isUpdate: Bool) {
         var t = UInt64(0)
         var isUpdate = false
         var isClosed = false
-        if let nativeWindows = unsafe nativeWindows, !signals.isOver {
-            (t, isUpdate) = unsafe nativeWindows._withUnsafeGuaranteedRef {
-                $0.push(window) { x, t in
-                    isClosed = window.isClosed
-                    return !isClosed && apply(x, t)
-                }
-            }
-        } else {
-            try call { () throws(FabricError) in
-                try transport.push(window, byteCount: byteCount) {
-                    t = window.version
-                    isClosed = window.isClosed
-                    isUpdate = !isClosed && apply(window.vector, t)
-                    if isUpdate { window.advanceVersion(updatedBy: rank) }
-                    return isUpdate
-                }
+        try call { () throws(FabricError) in
+            try transport.push(window, byteCount: byteCount) {
+                t = window.version
+                isClosed = window.isClosed
+                isUpdate = !isClosed && apply(window.vector, t)
+                if isUpdate { window.advanceVersion(updatedBy: rank) }
+                return isUpdate
             }
         }
-        note(version: isUpdate ? t + 1 : t, of: window)
+        return try finishPush((t, isUpdate), to: window, isClosed: isClosed)
+    }
+
+    @inline(__always) private func finishPush(
+        _ result: (t: UInt64, isUpdate: Bool), to window: WindowMemory, isClosed: Bool
+    ) throws(FabricError) -> (t: UInt64, isUpdate: Bool) {
+        note(version: result.isUpdate ? result.t + 1 : result.t, of: window)
         if isClosed { throw .windowClosed }
-        return (t, isUpdate)
+        return result
     }
 
     func countPulled(_ bytes: Int) { count(&traffic.pulled, bytes) }

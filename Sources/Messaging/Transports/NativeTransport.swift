@@ -217,7 +217,7 @@ internal import Synchronization
         }
     }
 
-    func wakeWaiters(of window: WindowMemory) {
+    @inline(__always) func wakeWaiters(of window: WindowMemory) {
         // Relaxed: a waiter increments this count before it takes the lock. So it either has seen the update or is
         // counted here.
         guard window.waiters.value.load(ordering: .relaxed) > 0 else { return }

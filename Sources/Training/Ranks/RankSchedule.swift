@@ -196,6 +196,8 @@ extension PaddedCounter {
     private var steps: Range<UInt64> = 0..<0
     /// The step size of all `steps`; nil if it is not constant.
     private var constant: Float?
+    /// The latest step size that was computed. A single worker needs it again for its update.
+    private var latest = (t: UInt64.max, size: Float(0))
 
     init() {}
 
@@ -217,13 +219,21 @@ extension PaddedCounter {
             steps = t..<end
             constant = unsafe schedule!._withUnsafeGuaranteedRef { $0.constantStepSize(from: t, next) }
         }
-        return unsafe constant ?? schedule!._withUnsafeGuaranteedRef { $0.stepSize(t, current!) }
+        latest = (t, unsafe constant ?? schedule!._withUnsafeGuaranteedRef { $0.stepSize(t, current!) })
+        return latest.size
     }
 
     /// gamma of update t, whichever epoch it belongs to.
     @inline(__always) func size(ofUpdate t: UInt64) -> Float {
         // Fast path: other workers wait for the window's lock during this call.
         if let constant, steps.contains(t) { return constant }
-        return unsafe schedule!._withUnsafeGuaranteedRef { $0.stepSize(ofUpdate: t) }
+        return t == latest.t ? latest.size : computedSize(ofUpdate: t)
+    }
+
+    @inline(never) private func computedSize(ofUpdate t: UInt64) -> Float {
+        // Finding the schedule of another epoch takes a division and `pow`.
+        unsafe schedule!._withUnsafeGuaranteedRef {
+            steps.contains(t) ? $0.stepSize(t, current!) : $0.stepSize(ofUpdate: t)
+        }
     }
 }

@@ -43,6 +43,8 @@ internal import Synchronization
     /// Whether the fast path applies: one row per minibatch, one chunk, and one gradient in flight. This is the default
     /// case. It has its own methods, because the general loops over rows and chunks would take a sixth of the time.
     let isSingleRow: Bool
+    /// The prediction for the next row, if the last update has computed it instead of copying `coordinates`.
+    private var readPrediction: Float?
     /// A copy of `targets[0]` for the fast path (`isSingleRow`).
     private var target: LinearStep
     /// A step that is only used to access the rows. Its model is never read.
@@ -102,15 +104,17 @@ internal import Synchronization
 
     /// The fast path for `isSingleRow`: does the work of `computeDerivatives` and then of `chooseNext`.
     @inline(__always) func computeRowAndChooseNext(_ sampler: RowSampler) -> Bool {
-        let current = unsafe rows.pointer[next]
-        var derivative = unsafe view.prediction(current, from: coordinates.pointer)
-        let isFinite = unsafe view.differentiate(current, &derivative)
-        unsafe derivatives.pointer[next] = isFinite ? derivative : 0
-        next ^= 1
+        let slot = next
+        let current = unsafe rows.pointer[slot]
+        // The next row is chosen first, so that its data arrive while the derivative is computed.
+        next = slot ^ 1
         let row = sampler.nextRow()
         unsafe rows.pointer[next] = row
         coordinateCount = prefetch(row)
         if prefetchesWeights { unsafe target.prefetchWeights(of: sampler.upcomingRow ?? row) }
+        var derivative = unsafe readPrediction ?? view.prediction(current, from: coordinates.pointer)
+        let isFinite = unsafe view.differentiate(current, &derivative)
+        unsafe derivatives.pointer[slot] = isFinite ? derivative : 0
         return isFinite
     }
 
@@ -125,7 +129,12 @@ internal import Synchronization
         }
         let share = divisor == 1 ? stepSize : stepSize / divisor
         unsafe step.apply(row, derivative: derivatives.pointer[next ^ 1], stepSize: share)
-        _ = unsafe step.read(following, into: coordinates.pointer) as Int
+        if isShared {
+            _ = unsafe step.read(following, into: coordinates.pointer) as Int
+        } else {
+            // No other worker waits for the lock, so the coordinates need not be copied.
+            readPrediction = unsafe step.prediction(following)
+        }
     }
 
     // MARK: Without a lock
@@ -216,6 +225,7 @@ internal import Synchronization
 
     /// Copies the coordinates of a chunk for the next rows.
     func readNext(_ chunk: Int) {
+        readPrediction = nil
         let step = unsafe targets[chunk]
         let rows = unsafe rows.pointer + next &* count
         var place = unsafe coordinates.pointer

@@ -179,7 +179,6 @@ public final class RankWorker: @unchecked Sendable {
     @inline(__always) func nextStep(at progress: UInt64?) throws -> Step? {
         if let failure { throw failure }
         enter(.computing)
-        let run = run!
         ended = begun
         completed?.save(self, ended: begun, run.communicator)
         let t = progress ?? (run.countsUpdates ? run.newestVersion : begun)
