@@ -6,14 +6,14 @@ import Platform
 extension ReportFigures {
     /// The tables that the records have: of runs or of a staleness study, and of benchmarks.
     package var paperTables: [PaperTable] {
-        let study = studyTable
-        let runs = study == nil || targetLoss != nil ? runsPaperTable(targetLoss) : nil
-        return [runs, study].compactMap(\.self)
+        let study = studyTables.map(\.table.paperTable)
+        let runs = study.isEmpty || targetLoss != nil ? runsPaperTable(targetLoss) : nil
+        return [runs].compactMap(\.self) + study
             + zip(records, StoredRecord.shortNames(of: records)).compactMap { BenchTable($0)?.paperTable(from: $1) }
     }
 
-    /// The table of a staleness study; nil for other runs.
-    var studyTable: PaperTable? {
-        groups.flatMap(\.runs).areOfStudy ? StudyTable(whole: studiedSeries).paperTable : nil
+    /// The main tables of a staleness study; empty for other runs.
+    var studyTables: [(title: String, table: StudyTable)] {
+        groups.flatMap(\.runs).areOfStudy ? StudyTable.main(of: studiedSeries) : []
     }
 }

@@ -35,9 +35,9 @@ extension ReportFigures {
         return "<p class=\"words\">\(HTML.escaped(sentences.joined(separator: " ")))</p>\n"
     }
 
-    /// The main table of a study; empty for other records. `subject` follows the title.
+    /// The main tables of a study; empty for other records. `subject` follows their titles.
     func studySection(of subject: String = "") -> String {
-        studyTable.map { Self.section("What N workers gain and lose" + subject, $0) } ?? ""
+        studyTables.map { Self.section($0.title + subject, $0.table.paperTable) }.joined()
     }
 
     /// The tables on the trials and the runs of a study.

@@ -29,20 +29,25 @@ struct StudyTable {
             remarks: [errors] + Self.remarks(onPricesOf: series))
     }
 
-    /// All main results in one table.
-    init(whole series: [StudiedSeries]) {
-        let first = series[0].runs[0]
+    /// The main tables for a page or a paper, with their titles. They have the columns of the terminal's tables, and
+    /// legends that need no other text.
+    static func main(of series: [StudiedSeries]) -> [(title: String, table: StudyTable)] {
+        let errors = "± is a standard error"
         let ofTau = StudyColumn.ofTau.dropFirst().map { StudyColumn(header: $0.header + " tau", cell: $0.cell) }
         let races = RaceVerdict.all(of: series)
         let ofTime = races.isEmpty ? StudyColumn.ofSpeed(series) + [.stoppedAfter] : StudyColumn.ofGains
         let target = races.count == 1 ? races[0].onTarget : "Each problem has its own target."
-        let onGains = "The columns from rows per second to arrives compare with the best single worker. \(target)"
-        self.init(
-            series, ofTau + ofTime + [.loss(like: first)] + StudyColumn.ofPrice(like: first),
-            remarks: ["tau: the updates that a gradient has missed", "± is a standard error"]
-                + Self.remarks(onPricesOf: series) + [races.isEmpty ? nil : onGains] + StudyDistance(series).sentences
-                + [series.contains(where: \.hasPrivateCopies) ? StudiedSeries.meaningOfPrivateCopies : nil],
-            keepsEmptyLines: true)
+        let onGains = [
+            errors, races.isEmpty ? nil : "All columns compare with the best single worker. \(target)",
+            series.contains(where: \.hasPrivateCopies) ? StudiedSeries.meaningOfPrivateCopies : nil,
+        ]
+        let onTau = ["tau: the number of updates that a gradient has missed", errors]
+        let all = [
+            ("Staleness", StudyTable(series, ofTau, remarks: onTau)),
+            ("What the workers gain", StudyTable(series, ofTime, remarks: onGains + StudyDistance(series).sentences)),
+            ("The final loss", StudyTable(pricesOf: series)),
+        ]
+        return all.filter { !$1.series.isEmpty }
     }
 
     private static func remarks(onPricesOf series: [StudiedSeries]) -> [String?] {

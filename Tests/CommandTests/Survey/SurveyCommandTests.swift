@@ -54,7 +54,7 @@ import Testing
         #expect(outcome.output.contains(". For a small neural network"), "\(outcome.output)\(outcome.errors)")
         let runs = try #require(try record("survey.json")["networkRuns"] as? [[String: Any]]).map(StoredRun.init)
         #expect(runs.count == 4 && runs.allSatisfy { $0.text("identity.hidden") == "16,32" })
-        #expect(try workspace.text("survey.html").contains("What N workers gain and lose, for the neural network"))
+        #expect(try workspace.text("survey.html").contains("What the workers gain, for the neural network"))
     }
 
     @Test func `the command of a part keeps an empty value`() throws {

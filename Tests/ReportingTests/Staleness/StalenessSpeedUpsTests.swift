@@ -9,7 +9,7 @@ import Testing
     /// The cells of N and of the speed-up in each line of the table.
     private func table(_ speedUps: StalenessSpeedUps) -> [String] {
         let series = StudiedSeries.all(of: speedUps.runs)
-        let table = StudyTable(whole: series).paperTable
+        let table = StudyTable(series, StudyColumn.ofSpeed(series), keepsEmptyLines: true).paperTable
         guard let column = table.head.firstIndex(of: "speed-up") else { return [] }
         return table.rows.map { "\($0[1])|\($0[column].replacing("x", with: ""))" }
     }
