@@ -57,12 +57,12 @@ struct MinibatchLoops {
     /// For each feature of the gathered model, the feature of the shared model and its weight in the penalty.
     private let features: PageBuffer<UInt32>
     private let gatheredWeights: PageBuffer<Float>
-    /// A power of two of cells. Each has the last feature that fell into it, and in its low 32 bits that feature's serial
-    /// number: `firstSerial` plus its place in `features`. So a new minibatch need not clear the cells.
+    /// A power of two of cells. Each has the last feature that fell into it, and in its low 32 bits that feature's
+    /// serial number: `firstSerial` plus its place in `features`. So a new minibatch need not clear the cells.
     private let cells: PageBuffer<UInt64>
     private var firstSerial: UInt64 = 1
-    /// The gathered parameters as they were read, and those that the step moves. `compute` subtracts the former from the
-    /// latter.
+    /// The gathered parameters as they were read, and those that the step moves. `compute` subtracts the former from
+    /// the latter.
     private let atRead, changes: PageBuffer<Float>
     /// Where the dense parameters begin in these two.
     private let denseStart: Int
@@ -182,8 +182,9 @@ struct MinibatchLoops {
 
     /// Moves the gathered model row by row, and prefetches the cache lines that `write` changes.
     ///
-    /// With wide rows, each row prefetches a share. The lines then arrive from other cores during the arithmetic. If the
-    /// prefetches came earlier, other workers would take the lines back. Narrow rows have too little arithmetic for this.
+    /// With wide rows, each row prefetches a share. The lines then arrive from other cores during the arithmetic. If
+    /// the prefetches came earlier, other workers would take the lines back. Narrow rows have too little arithmetic for
+    /// this.
     private func applyRows(stepSize: Float) {
         guard width >= lineFloats else {
             for row in 0..<rowCount { loops.apply(row, stepSize) }
@@ -217,8 +218,8 @@ struct MinibatchLoops {
         unsafe forEachRun { shared, first, count in unsafe writer.add(changes + first, to: shared, count: count) }
     }
 
-    /// Calls `body` for the dense parameters and for those of each feature. They are at `shared` in the shared model, and
-    /// begin at `first` in the gathered one.
+    /// Calls `body` for the dense parameters and for those of each feature. They are at `shared` in the shared model,
+    /// and begin at `first` in the gathered one.
     @inline(__always) private func forEachRun(_ body: (_ shared: ParameterPointer, _ first: Int, _ count: Int) -> Void)
     {
         let (features, featureCount, table) = unsafe (features.pointer, featureCount, table)

@@ -3,14 +3,13 @@
 internal import DataRows
 internal import Kernels
 internal import Losses
-internal import Platform
 
 /// A model that has `width` parameters for each feature of `rows`, followed by `denseCount` that every row uses.
 struct TableShape {
     /// With more workers, a single cache line that most rows write already limits the speed.
     private static let fewWorkers = 4
-    /// The copies for longer rows do not stay in the cache.
-    private static let mostParametersPerRow = 1_024
+    /// With few workers, renumbering and copying longer rows takes more time than it saves.
+    private static let longestRow = (nonzeros: 32, parameters: 1_024)
     private static let mostSampledRows = 128
 
     let rows: SparseDataset
@@ -25,7 +24,9 @@ struct TableShape {
     /// save at least a third of the accesses.
     func isWorthGathering(for worker: SharedWorker) -> Bool {
         if worker.workers > Self.fewWorkers { return true }
-        guard nonzerosPerRow.multiplied(by: width) <= Self.mostParametersPerRow else { return false }
+        guard nonzerosPerRow <= Self.longestRow.nonzeros, nonzerosPerRow * width <= Self.longestRow.parameters else {
+            return false
+        }
         let sampled = min(worker.batchSize, rows.rowCount, Self.mostSampledRows)
         let data = unsafe rows.rows
         let lines = (0..<sampled).flatMap { place in
