@@ -13,6 +13,9 @@ public final class ClockSection: OptionSection {
     private static let severalBandwidths =
         "Bandwidth of each worker's port: one rate, a list such as 1Gbps,10Gbps, or a range such as 1Gbps-100Gbps. Default: 10Gbps."
 
+    private static let paddedGradients =
+        "Time for one minibatch gradient, such as 5ms. On the native clock, a busy loop pads each gradient to it."
+
     public let clock = choice(
         .clock, "clock", ["native", "wall", "virtual", "mpi"],
         """
@@ -35,7 +38,8 @@ public final class ClockSection: OptionSection {
 
     public let compute = time(
         .compute, "Time for one minibatch gradient on a modelled clock, such as 5ms.",
-        [.train, .staleness, .theory, .advise, .simulate, .benchCollectives])
+        [.train, .staleness, .theory, .advise, .simulate, .benchCollectives],
+        OptionTraits(help: [.train: paddedGradients, .staleness: paddedGradients]))
 
     public let transferPerMb = time(
         .transferPerMb, "Time to transfer one megabyte (10^6 bytes), instead of --bandwidth.", networked,
@@ -129,7 +133,7 @@ public final class ClockSection: OptionSection {
 
     public var rules: [OptionRule] {
         let modelled = [
-            latency.facts, bandwidth.facts, compute.facts, transferPerMb.facts, ports.facts,
+            latency.facts, bandwidth.facts, transferPerMb.facts, ports.facts,
             codecTime.facts, asParameters.facts, network.facts, overlap.facts, fetchTime.facts, updateTime.facts,
         ]
         let tools = Options.tools
@@ -153,12 +157,26 @@ public final class ClockSection: OptionSection {
             OptionRule(gradientMegabytes.facts, excludes: exchange.codec.facts, verbs: [.advise]),
             OptionRule(overlap.facts, needs: layers.facts, verbs: [.simulate]),
             OptionRule(straggler.facts, needs: clock.facts, of: ["virtual", "wall"], verbs: [.benchCollectives]),
+            OptionRule(compute.facts, needs: clock.facts, of: ["virtual", "wall"], verbs: [.benchCollectives]),
             OptionRule(layerwise.facts, needs: layers.facts, verbs: [.simulate]),
         ]
         let excluded = exclusions.flatMap { option, others in others.map { OptionRule(option, excludes: $0) } }
-        let realStraggler = OptionRule(
-            straggler.facts, excludes: clock.facts, of: ["mpi"], verbs: [.train, .staleness])
-        return [bandwidth.excludes(transferPerMb), realStraggler] + excluded + needs
+        let ofThreads = [straggler.facts, compute.facts].map {
+            OptionRule($0, excludes: clock.facts, of: ["mpi"], verbs: [.train, .staleness])
+        }
+        return [bandwidth.excludes(transferPerMb)] + ofThreads + excluded + needs
             + modelled.map { OptionRule($0, needs: clock.facts, of: ["virtual", "wall"], verbs: Self.clocked) }
+    }
+
+    /// Throws if `hogwild` gets a network. Call this before the rules, which would ask for a clock that it cannot have.
+    func refuseNetworkForHogwild(_ given: GivenOptions, for verb: Verb) throws(InputError) {
+        guard verb == .train || verb == .staleness else { return }
+        let names = given.text(of: Options.run.algorithm.facts)?.split { ",;:".contains($0) } ?? []
+        let ofNetwork = [latency.facts, bandwidth.facts, transferPerMb.facts, network.facts]
+        guard names.contains("hogwild"), let option = ofNetwork.first(where: given.has) else { return }
+        throw InputError(
+            at: option.description,
+            "cannot delay hogwild, which sends no messages; use \(compute) for slow gradients, or "
+                + "\(Options.run.algorithm) asgd:atomic=no \(clock) wall")
     }
 }

@@ -94,6 +94,7 @@ extension DeclaredOption: AnyDeclaredOption { fileprivate var untyped: AnyOption
             self.texts[facts.name] = text
             values[facts.name] = try option.read(text, name.count == 1 ? "-\(name)" : "--\(name)")
         }
+        try Options.clock.refuseNetworkForHogwild(self, for: verb)
         for rule in Options.rules { try rule.check(self, for: verb) }
     }
 

@@ -116,10 +116,11 @@ public final class Fabric: Sendable {
     /// - `lanes`: on the virtual clock, how many background tasks each rank can run at a time: see `VirtualRank`.
     ///   Across processes, any number above 0 allows a `ProcessRank`.
     /// - `meetsByTree`: whether to use a `TreeRendezvous`. By default this depends on the number of cores.
+    /// - `logsAllThreads`: whether each rank gets a `ThreadLog`, even without a timeline or a straggler.
     package init(
         count: Int, clock: FabricClock = .native, straggler: Straggler = .none, firstStep: UInt64 = 0,
         placement: Placement? = nil, keptEvents: Int = 0, processes: RankLayout?, passiveRanks: Int = 0,
-        meetsByTree: Bool? = nil, lanes: Int = 0
+        meetsByTree: Bool? = nil, lanes: Int = 0, logsAllThreads: Bool = false
     ) throws(InputError) {
         precondition(count >= 1, "a fabric of \(count) ranks")
         precondition(processes.map { !clock.isModel && count <= $0.capacity } ?? true, "\(count) ranks in processes")
@@ -161,10 +162,11 @@ public final class Fabric: Sendable {
         let hasThreads = !clock.isVirtual && processes == nil
         let keepsAll = hasThreads && keptEvents > 0
         let hasRealStragglers = hasThreads && !clock.isModel && straggler != .none
-        let logClock = keepsAll || hasRealStragglers ? gate.makeLogClock() : nil
+        let logsAll = keepsAll || hasThreads && logsAllThreads
+        let logClock = logsAll || hasRealStragglers ? gate.makeLogClock() : nil
         keepsThreadTimeline = keepsAll
         threadLogs = (0..<count).map { rank in
-            guard let logClock, keepsAll || straggler.affects(rank) else { return nil }
+            guard let logClock, logsAll || straggler.affects(rank) else { return nil }
             return ThreadLog(keptEvents: keptEvents, threads: count, logClock)
         }
         for case (let rank, let log?) in threadLogs.enumerated() { sleepers.logWaits(of: rank, in: log) }

@@ -126,10 +126,11 @@ extension SettingUse {
         if use.setting == .clock && clock == .mpi {
             throw InputError(at: other.joined(), "needs shared memory, so it cannot run with \(use.setting) mpi")
         }
+        // Nearly all algorithms have a clock, so their list would not help.
+        let users = use.setting == .clock ? "algorithms that send messages, such as asgd:atomic=no" : use.algorithmNames
         throw InputError(
             at: use.setting,
-            "cannot be combined with \(Setting.algorithm) \(other.joined(separator: ",")); it is for \(use.algorithmNames)"
-        )
+            "cannot be combined with \(Setting.algorithm) \(other.joined(separator: ",")); it is for \(users)")
     }
 }
 

@@ -42,6 +42,8 @@ import Training
         let controls: RunRecord.Controls?
         let pairs: [RunRecord.Pair]?
         let undisturbedRowsPerSecond, loadOfOthers: Double?
+        let paddedGradientSeconds, stragglerFactor: Double?
+        let stragglerIsInexact: Bool?
         let race: RaceResult?
         let rival: RivalResult?
         let lossTables: [LossTable]?

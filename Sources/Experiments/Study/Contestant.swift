@@ -109,6 +109,7 @@ struct Contestant: Sendable {
         run.attached.reshufflesRows = workers > 1 && run.order == .shuffleOnce
         if !run.attached.reshufflesRows { run.order = .shuffled }
         run.staleness = .off
+        run.clock.removePadding()
         run.stepSize = StepSize(step, annealing: options.stepSize.annealing ?? .linear())
         return run
     }

@@ -79,7 +79,7 @@ struct Segment {
     let count: Int
     let stepSize: EpochStepSize
     /// When the time limit ends the run, on the monotonic clock.
-    let deadline: UInt64?
+    var deadline: UInt64?
     /// The user's request to stop.
     let stop: StopRequest
     /// Set when a worker has computed a value that is not finite.

@@ -12,12 +12,13 @@ internal import SwitchModel
 class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     // Sendable: constants, values with their own synchronisation, and workers, each touched only by its own thread.
 
-    /// Rows between two checks of the clock and the stop request.
-    private static let rowsPerClockCheck = 2_048
+    /// The most rows between two checks of the clock and the stop request, and the most time of padded gradients.
+    private static let betweenClockChecks = (rows: 2_048.0, paddedSeconds: 1e-3)
 
     let run: InPlaceSetup
     let workers: [SharedWorker]
     let batchSize: Int
+    private let rowsPerClockCheck: Int
     /// The algorithm, and the function that creates a worker's step. Both are nil in a subclass that overrides `work`.
     private let algorithm: (any InPlaceAlgorithm)?
     private let makeStep: StepMaker!
@@ -34,7 +35,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     private let rowsVisited: WorkerCounters
     /// The barrier at which all workers wait at the start of `work`; nil if they need none.
     let startBarrier: StartBarrier?
-    /// Logs what the workers do, and slows down stragglers; nil if the run needs neither.
+    /// Logs what the workers do, and slows them down; nil if the run needs neither.
     private let activities: TeamActivities?
 
     /// - `recording`: how to record staleness; by default as the run's options say.
@@ -48,6 +49,8 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         self.algorithm = algorithm
         self.recording = options.staleness
         batchSize = options.rowsPerUpdate
+        let padded = Self.betweenClockChecks.paddedSeconds / (run.plan.paddedSeconds ?? 0) * Double(batchSize)
+        rowsPerClockCheck = Int(min(Self.betweenClockChecks.rows, padded))
         let count = options.algorithm.facts.isSerial ? 1 : run.team.count
         let comparesSteps = algorithm != nil && options.attached.gradientProbe != nil
         let makeLossStep = comparesSteps ? try problem.makeSteps(spreadsPenalty: false) : nil
@@ -197,7 +200,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         reportRows: (_ rows: Int) -> Void
     ) {
         let schedule = worker.schedule
-        let blocksPerPiece = max(1, Self.rowsPerClockCheck / schedule.blockLength)
+        let blocksPerPiece = max(1, rowsPerClockCheck / schedule.blockLength)
         let clock = StampClock.best
         startBarrier?.begin(rank: worker.rank)
         worker.log?.enter(.computing)

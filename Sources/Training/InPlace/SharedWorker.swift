@@ -41,7 +41,8 @@ internal import SwitchModel
     var copy: (any WorkerCopy)?
     /// Measures the curvature by which merges of `copy` are damped; nil if they need none.
     var meter: CurvatureMeter?
-    /// The log for the timeline, and the slowdown of a straggler. Each is nil if the run does not need it.
+    /// The log for the timeline, and the slowdown of a straggler or of padded gradients. Each is nil if the run does
+    /// not need it.
     var log: ThreadLog?
     var slowdown: Slowdown?
     /// This worker's SGD step on the model or on its copy. `RowStepTrainer` sets it.
@@ -96,6 +97,9 @@ internal import SwitchModel
     /// Whether a step is applied later than right after its row is read. That is so with minibatches, and when the run
     /// measures the gradient error.
     var defersSteps: Bool { batchSize > 1 || makeLossStep != nil }
+
+    /// Whether the step on a row must stall for `slowdown`. With minibatches, `computeBatch` stalls instead.
+    var stallsInStep: Bool { slowdown != nil && batchSize == 1 }
 
     /// Chooses how this worker's steps prefetch weights, for a model with `outputs` floats for each of `features`.
     func weightPrefetch(_ rows: CSRRows, features: Int) -> WeightPrefetch {

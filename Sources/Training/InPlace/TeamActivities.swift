@@ -7,12 +7,18 @@ internal import Platform
 internal import SwitchModel
 internal import Synchronization
 
-/// An algorithm in shared memory whose workers can have a timeline, and can be stragglers.
+/// An algorithm in shared memory whose workers can have a timeline, be padded, and be stragglers.
 protocol LoggedAlgorithm: SharedAlgorithm {}
 
 /// Logs the workers' activities for the timeline. A worker computes while it has rows, and then waits for the slowest
 /// worker. Merges are logged as transfers.
 @safe final class TeamActivities {
+    /// A time limit lets padded gradients go on for this long. A worker only stops after a block of rows, and would
+    /// otherwise train the rest of that block at full speed.
+    private static let graceNanoseconds: UInt64 = 1_000_000_000
+
+    private let workers: [SharedWorker]
+    private let paddedSeconds: Double?
     private let logs: [ThreadLog]
     private let slowdowns: [Slowdown]
     private let keepsTimeline: Bool
@@ -21,11 +27,15 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
     /// The total nanoseconds in which the team was not training, and the time at which it last stopped.
     private let paused: UnsafeMutablePointer<Atomic<UInt64>>
     private var stopped: UInt64
+    /// The seconds of computation in each log that belong to no gradient.
+    private var togetherSeconds = 0.0
 
-    /// Gives each worker its log and its slowdown. Nil if the run has neither a timeline nor a straggler.
+    /// Gives each worker its log and its slowdown. Nil if the run needs neither.
     init?(_ workers: [SharedWorker], _ plan: RunPlan) {
         let keptEvents = plan.options.keptEvents
         guard plan.logsInPlace else { return nil }
+        self.workers = workers
+        paddedSeconds = plan.paddedSeconds
         keepsTimeline = keptEvents > 0
         straggler = plan.stragglerText
         unsafe paused = .allocate(capacity: 1)
@@ -51,7 +61,11 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
 
     /// Lets the clock of the logs run. Call this before the team starts on `segment`.
     func resume(_ segment: Segment) {
-        for slowdown in slowdowns { slowdown.mustEnd = { segment.isOver } }
+        var ofStalls = segment
+        if paddedSeconds != nil {
+            ofStalls.deadline = segment.deadline.map { $0 + min(Self.graceNanoseconds, .max - $0) }
+        }
+        for slowdown in slowdowns { slowdown.mustEnd = { [ofStalls] in ofStalls.isOver } }
         resume()
     }
 
@@ -66,9 +80,11 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
     /// Runs `body`, and logs its duration as the same activity for all workers. Stragglers do not stretch it.
     func together<Result>(_ activity: Activity, _ body: () -> Result) -> Result {
         resume()
+        let before = logs[0].computingSeconds
         for log in logs { log.enter(activity) }
         defer {
             for log in logs { log.enter(.waiting) }
+            togetherSeconds += logs[0].computingSeconds - before
             for slowdown in slowdowns { slowdown.settle() }
             pause()
         }
@@ -80,6 +96,11 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
         if let straggler {
             result.figures.append(AlgorithmFigure("straggler", straggler, text: "stragglers \(straggler)"))
         }
+        let delays = zip(workers, logs).map { worker, log in
+            let seconds = worker.updates > 0 ? (log.computingSeconds - togetherSeconds) / Double(worker.updates) : nil
+            return RealDelays.Worker(worker.slowdown, otherwise: seconds)
+        }
+        result.figures += RealDelays(paddedSeconds: paddedSeconds, workers: delays).figures
     }
 }
 

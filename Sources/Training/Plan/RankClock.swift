@@ -38,7 +38,8 @@ struct RankClock: Sendable {
     {
         try Fabric(
             count: count, clock: options.kind, straggler: options.straggler, placement: placement,
-            keptEvents: keptEvents, processes: options.processes, passiveRanks: passive, lanes: lanes)
+            keptEvents: keptEvents, processes: options.processes, passiveRanks: passive, lanes: lanes,
+            logsAllThreads: options.paddedSeconds != nil)
     }
 }
 

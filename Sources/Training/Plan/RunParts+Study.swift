@@ -98,6 +98,7 @@ extension RunPlan {
         options.attached.isTrial = true
         options.staleness = .off
         options.clock.straggler = .none
+        options.clock.removePadding()
         options.attached.appliedOrder = nil
         let plan = try RunParts.resolve(problem, workers: workers, options, team: team)
         let (twin, bytes) = try plan.run.fitting { () throws(InputError) -> any Twin in

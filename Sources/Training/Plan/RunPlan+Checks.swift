@@ -101,11 +101,10 @@ extension RunPlan {
     /// Throws if the clock is modelled, which requires an algorithm that exchanges messages.
     func requireNativeClock(for facts: AlgorithmFacts) throws(InputError) {
         if options.clock.sendsMessages {
-            let others = Algorithm.builtIn.filter { $0 is any MessageAlgorithm.Type }.map { $0.facts.name }
             throw InputError(
                 at: .clock,
                 found: "\(options.clock.name) for \(facts.name), whose workers send no messages",
-                expected: "native, or \(Setting.algorithm) " + others.joined(separator: ", "))
+                expected: "native, or an algorithm that sends messages, such as asgd:atomic=no")
         }
     }
 }

@@ -1,4 +1,5 @@
-// Checks that a run on real threads supports the requested timeline and stragglers. Runs on the coordinator's thread.
+// Checks that a run on real threads supports the requested timeline, padding and stragglers. Runs on the
+// coordinator's thread.
 
 internal import Messaging
 internal import Platform
@@ -10,23 +11,27 @@ extension RunPlan {
     /// The value of `--straggler`; nil without stragglers.
     var stragglerText: String? { hasStragglers ? options.clock.straggler.text : nil }
 
+    /// See `ClockOptions.paddedSeconds`.
+    var paddedSeconds: Double? { options.clock.paddedSeconds }
+
     /// Whether workers that update a model in place need logs: for a timeline, or to be slowed down.
     var logsInPlace: Bool {
-        (options.keptEvents > 0 || hasStragglers) && options.algorithm.type is any LoggedAlgorithm.Type
+        needsLogs && options.algorithm.type is any LoggedAlgorithm.Type
     }
 
-    /// The slowdown for the thread of `rank`; nil if it is no straggler, or if a modelled clock charges the extra time
-    /// instead.
+    private var needsLogs: Bool { options.keptEvents > 0 || hasStragglers || paddedSeconds != nil }
+
+    /// The slowdown for the thread of `rank`; nil if it has its full speed, or if a modelled clock charges the extra
+    /// time instead.
     func slowdown(of rank: Int, _ log: ThreadLog) -> Slowdown? {
-        let straggler = options.clock.straggler
-        guard !options.clock.sendsMessages, rank < workers, !straggler.mayShorten, straggler.affects(rank) else {
-            return nil
-        }
-        return Slowdown(log) { straggler.factor(rank: rank, step: $0) }
+        let straggler = options.clock.straggler.mayShorten ? .none : options.clock.straggler
+        let isSlowed = paddedSeconds != nil || straggler.affects(rank)
+        guard !options.clock.sendsMessages, rank < workers, isSlowed else { return nil }
+        return Slowdown(log, paddedSeconds: paddedSeconds ?? 0) { straggler.factor(rank: rank, step: $0) }
     }
 
     /// Throws if real threads cannot follow the straggler model, or if the algorithm does not support the requested
-    /// stragglers or timeline.
+    /// padding, stragglers or timeline.
     func checkThreads(_ mode: ExecutionMode) throws(InputError) {
         guard options.clock.isStrict else { return }
         let straggler = options.clock.straggler
@@ -36,8 +41,9 @@ extension RunPlan {
                 expected: "factors of at least 1 (constant, factors, exponential), or \(Setting.clock) wall or virtual")
         }
         guard case .inPlace(let algorithm, _) = mode, !(algorithm is any LoggedAlgorithm) else { return }
-        guard hasStragglers || options.keptEvents > 0 else { return }
-        let request = hasStragglers ? "stragglers" : "timeline"
+        guard needsLogs else { return }
+        let request =
+            if hasStragglers { "stragglers" } else if paddedSeconds != nil { "\(Setting.compute)" } else { "timeline" }
         let clock = algorithm is any MessageAlgorithm ? "\(Setting.clock) wall or virtual, " : ""
         throw InputError(
             at: .algorithm, found: "\(options.algorithm.name), which has no \(request) in shared memory",

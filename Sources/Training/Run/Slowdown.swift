@@ -1,4 +1,4 @@
-// Slows a real thread down to make it a straggler. Only that thread uses this code.
+// Slows a real thread down, to pad its gradients or to make it a straggler. Only that thread uses this code.
 
 internal import SwitchModel
 
@@ -18,7 +18,10 @@ final class Slowdown: @unchecked Sendable {
     var mustEnd: () -> Bool = { false }
     /// The number of stalls so far.
     private(set) var count: UInt64 = 0
+    /// What the stalls so far were asked to do, and what they did.
+    private(set) var tally = Tally()
     private let log: ThreadLog
+    private let paddedSeconds: Double
     private let factor: @Sendable (_ step: UInt64) -> Double
     /// The cost of reading the clock once. It does not count as computation.
     private var readingSeconds: Double?
@@ -29,24 +32,47 @@ final class Slowdown: @unchecked Sendable {
     /// Keeps the state of different workers on different cache lines.
     private let padding = InlineArray<16, UInt64>(repeating: 0)
 
-    /// `log` is the worker's own log. `factor` returns the slowdown at a step, and must be at least 1.
-    init(_ log: ThreadLog, factor: @escaping @Sendable (_ step: UInt64) -> Double) {
+    /// Sums over the stalls that were not cut short.
+    struct Tally {
+        /// The number of minibatches. A step may have several.
+        var minibatches = 0.0
+        /// The straggler's factor of each minibatch.
+        var factors = 0.0
+        /// The seconds of computation with padding, but without that factor.
+        var usualSeconds = 0.0
+        /// The seconds of computation with the stalls.
+        var seconds = 0.0
+    }
+
+    /// `log` is the worker's own log. A minibatch takes at least `paddedSeconds`. `factor` returns the multiple of that
+    /// time at a step, and must be at least 1.
+    init(_ log: ThreadLog, paddedSeconds: Double = 0, factor: @escaping @Sendable (_ step: UInt64) -> Double) {
         self.log = log
+        self.paddedSeconds = paddedSeconds
         self.factor = factor
     }
 
-    /// Spins until the computation since the last stall has been stretched by the slowdown factor of `step`. Call this
-    /// between reading and writing the model, so that the gradient becomes stale during the stall.
-    func stall(step: UInt64, unless isInterrupted: () -> Bool = { false }) {
+    /// Spins until the computation since the last stall has been padded to the time of `minibatches`, and stretched by
+    /// the factor of `step`. Call this between reading and writing the model, so that the gradient becomes stale during
+    /// the stall.
+    func stall(step: UInt64, minibatches: Double = 1, unless isInterrupted: () -> Bool = { false }) {
         log.enter(.computing)
         var now = log.computingSeconds
         let begin = now
         if count == 0 { settledSeconds = min(now, settledSeconds + Self.setUpSeconds) }
         let work = max(0, now - settledSeconds - (readingSeconds ?? measureReading()))
-        let end = settledSeconds + factor(step) * work - creditSeconds
+        let usual = max(work, minibatches * paddedSeconds)
+        let factor = factor(step)
+        let end = settledSeconds + factor * usual - creditSeconds
         while now < end {
             if now - begin > Self.briefSeconds && (mustEnd() || isInterrupted()) { break }
             now = log.computingSeconds
+        }
+        if now >= end {
+            tally.minibatches += minibatches
+            tally.factors += minibatches * factor
+            tally.usualSeconds += usual
+            tally.seconds += now - settledSeconds
         }
         creditSeconds = min(max(0, now - end), Self.mostCreditSeconds)
         settledSeconds = now

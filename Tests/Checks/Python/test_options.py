@@ -91,7 +91,7 @@ def test_tuning_finds_the_step_size_of_a_quadratic():
         ({"workers": True}, "^workers"),
         ({"nesterov": "no"}, "^nesterov: found 'no', expected True or False"),
         ({"algorithm": "dilocko"}, "^algorithm: .*did you mean diloco"),
-        ({"clock": None}, '^compute needs clock="virtual"'),
+        ({"clock": None, "latency": "1ms"}, '^latency needs clock="virtual"'),
         ({"hidden": 4}, "^hidden"),
         ({"test": "file"}, "^test"),
         ({"nesterov": True}, "^nesterov=True needs momentum"),

@@ -63,7 +63,6 @@ struct DataParallelRefusalTests {
         ("\(gradient) --collective direct --clock virtual", ["direct, which sends no messages"]),
         ("\(gradient) --latency 1e-3", ["--latency", "needs --clock virtual or --clock wall"]),
         ("\(gradient) --ports pipelined", ["--ports", "needs --clock virtual or --clock wall"]),
-        ("\(gradient) --compute 1", ["--compute", "needs --clock virtual or --clock wall"]),
         ("\(gradient) --straggler lognormal:1", ["--straggler", "--clock wall or virtual"]),
         ("\(gradient) --codec-time 1", ["--codec-time", "needs --clock virtual or --clock wall"]),
         ("\(gradient) --clock virtual --codec-time -1", ["--codec-time", "\"-1\"", "none, measured"]),

@@ -145,6 +145,13 @@ struct TraceTests {
         ("sgd --straggler constant:0:2", ["sgd, which has no stragglers", "hogwild"]),
         ("minibatch-sgd --trace trace", ["no timeline", "--clock wall or virtual"]),
         ("dsgd --clock mpi --straggler constant:0:2", ["--straggler", "--clock mpi"]),
+        ("sgd --compute 1ms", ["sgd, which has no --compute", "hogwild"]),
+        ("hogwild --latency 1us", ["--latency cannot delay hogwild", "--compute", "asgd:atomic=no --clock wall"]),
+        (
+            "asgd,hogwild:layout=shared --clock wall --bandwidth 1Gbps",
+            ["--bandwidth cannot delay hogwild", "--compute"]
+        ),
+        ("buckwild --clock wall", ["it is for algorithms that send messages, such as asgd:atomic=no"]),
     ])
     func `what real threads cannot do is refused`(options: String, fragments: [String]) throws {
         try expectRefusal("train data --algorithm \(options)", in: workspace, fragments)

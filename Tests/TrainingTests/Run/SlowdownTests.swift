@@ -63,6 +63,61 @@ import Testing
         }
     }
 
+    @Test func `padding comes before the factor, and counts for each minibatch`() {
+        withLog { log in
+            let slowdown = Slowdown(log, paddedSeconds: 2e-3) { _ in 3 }
+            slowdown.stall(step: 0, minibatches: 2)
+            #expect(log.computingSeconds > 12e-3)
+            let tally = slowdown.tally
+            #expect(tally.minibatches == 2 && tally.factors == 6 && tally.usualSeconds >= 4e-3)
+            #expect(tally.seconds >= 3 * tally.usualSeconds - 1e-9)
+        }
+    }
+
+    private func paddedOptions(_ algorithm: String, batchSize: Int = 1) throws -> TrainingOptions {
+        var options = TrainingOptions(try Algorithm(parsing: algorithm))
+        options.epochs = 1
+        options.batchSize = batchSize
+        options.clock.computeSeconds = 1e-4
+        return options
+    }
+
+    @Test(arguments: [
+        ("hogwild", 1), ("hogwild", 4), ("hogwild:layout=per-core", 4), ("asgd", 1), ("gradient-aggregation", 4),
+        ("local-sgd:period=4", 2), ("fedavg:period=4", 2), ("backup-workers:take=2", 4),
+    ])
+    func `real threads pad each gradient once`(algorithm: String, batchSize: Int) throws {
+        let problem = LinearProblem(objective: LinearObjective(), train: try classificationRows(256), test: nil)
+        let run = try trainingRun(problem, workers: 2, paddedOptions(algorithm, batchSize: batchSize))
+        let record = try run.run().record
+        let gradients = Double(record.samples) / Double(batchSize)
+        #expect(record.seconds >= 0.9 * gradients / 2 * 1e-4)
+        let padded: Double? = record.figures["paddedGradientSeconds"]
+        #expect(padded ?? 0 > 0.99e-4)
+        if let trainer = (run.runner as? InPlaceRunner)?.trainer as? RowStepTrainer {
+            #expect(trainer.workers.allSatisfy { $0.slowdown?.count == $0.updates })
+        } else {
+            // A worker of `asgd` may compute one more gradient than the run needs.
+            let workers = try #require(run.runner as? RankRunner).group.local.computing
+            #expect(
+                (gradients...gradients + 2).contains(workers.reduce(0) { $0 + ($1.slowdown?.tally.minibatches ?? 0) }))
+        }
+    }
+
+    @Test func `trials, pilots and twins are not padded`() throws {
+        let problem = LinearProblem(objective: LinearObjective(), train: try classificationRows(256), test: nil)
+        var options = try paddedOptions("hogwild")
+        #expect(options.forTuningTrial(on: problem).clock.paddedSeconds == nil)
+        #expect(try options.forPilot(mostEpochs: 1, sendsMessages: false).clock.paddedSeconds == nil)
+        options.stepRule.clipNorm = 1
+        let run = RunPlan(problem: problem, workers: 2, options: options)
+        let twin = try run.makeTwin(team: team(2), stop: StopRequest()).twin
+        let trainer = try #require(twin as? InPlaceTwin).trainer
+        #expect(trainer.workers.allSatisfy { $0.slowdown == nil })
+        options.clock = clockOptions("virtual")
+        #expect(options.forTuningTrial(on: problem).clock.computeSeconds == 1e-6)
+    }
+
     @Test func `a stall of days ends with the run, or with a message`() {
         withLog { log in
             var (asked, interrupted) = (0, false)

@@ -4,8 +4,9 @@ internal import Kernels
 internal import Platform
 internal import Synchronization
 
-/// One worker's SGD step on a whole minibatch, for a model that other workers change, too. It sums the changes of parameters that many rows have in common, and
-/// writes them once. Row by row, their cache lines would move between the cores for each row.
+/// One worker's SGD step on a whole minibatch, for a model that other workers change, too. It sums the changes of
+/// parameters that many rows have in common, and writes them once. Row by row, their cache lines would move between the
+/// cores for each row.
 ///
 /// Up to rounding, the step is that of the worker's `RowStep` on each row, with its share of the penalty. It leaves
 /// the rows' derivatives in `SharedWorker.batchDerivatives`.
@@ -83,9 +84,8 @@ struct BatchSetup {
 
 /// Does the work between `readBatch` and `applyBatch`.
 @inline(__always) func computeBatch(_ worker: SharedWorker, stepSize: Float) {
-    guard let batchStep = worker.batchStep else { return }
-    if !batchStep.compute(rowStepSize: stepSize / worker.fullBatch) { worker.sawNonFinite = true }
-    worker.slowdown?.stall(step: worker.updates)
+    if worker.batchStep?.compute(rowStepSize: stepSize / worker.fullBatch) == false { worker.sawNonFinite = true }
+    if !worker.stallsInStep { worker.slowdown?.stall(step: worker.updates) }
 }
 
 /// Applies x -= (stepSize / B) * the sum of the batch's gradients.

@@ -54,7 +54,7 @@ final class StalenessSampler {
         updatesPerEpoch = (rows + batch - 1) / batch
         rowsPerUpdate = batch
         let maxLogBytes = options.comparesStalenessMethods ? 8 * maxLogBytes : maxLogBytes
-        let seconds = Double(batch) * (2e-8 + 3e-9 * problem.parametersPerRow)
+        let seconds = max(Double(batch) * (2e-8 + 3e-9 * problem.parametersPerRow), options.clock.paddedSeconds ?? 0)
         let share = min(1, Double(workers.count) / Double(options.attached.maxComparedWorkers))
         period = Self.samplingPeriod(
             options, updates: share * Double(updatesPerEpoch) * Double(options.epochs), seconds: seconds)

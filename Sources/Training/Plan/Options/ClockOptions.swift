@@ -9,14 +9,14 @@ internal import SwitchModel
 /// The clock of a run, and the times that a modelled clock charges.
 public struct ClockOptions: Sendable {
     public var kind: FabricClock = .native
-    /// Seconds that a worker takes for one minibatch on a modelled clock; nil to measure them on this machine before
-    /// the run.
+    /// Seconds that a worker takes for one minibatch. With nil, a modelled clock measures them on this machine before
+    /// the run. On the native clock, a busy loop pads each gradient to this time.
     public var computeSeconds: Double?
     /// Whether `computeSeconds` was measured by an earlier run.
     public var computeWasMeasured = false
     /// Which workers are slow. The native clock ignores straggler models that would speed a computation up.
     public var straggler: Straggler = .none
-    /// Whether unsupported stragglers or timelines cause an error. Otherwise they are ignored.
+    /// Whether unsupported padding, stragglers or timelines cause an error. Otherwise they are ignored.
     package var isStrict = false
     /// The time that a modelled clock charges for encoding and decoding.
     public var codecTime: CodecTime = .none
@@ -43,7 +43,13 @@ public struct ClockOptions: Sendable {
     /// The value of `--clock`.
     var name: String { processes == nil ? kind.name : "mpi" }
 
+    /// The time to which real threads pad each gradient; nil if they do not.
+    var paddedSeconds: Double? { sendsMessages || computeSeconds == 0 ? nil : computeSeconds }
+
     public init() {}
+
+    /// Lets real threads compute at full speed. This suits runs that only need their loss.
+    package mutating func removePadding() { if !sendsMessages { computeSeconds = nil } }
 
     /// Makes the clock charge messages and their coding as if the model had `priced` floats instead of `parameters`.
     /// The time for message headers is scaled, too.

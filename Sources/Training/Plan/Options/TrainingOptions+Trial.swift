@@ -10,10 +10,11 @@ extension TrainingOptions {
     /// whether the loss ever rose.
     private var evaluationsOfTrial: Int { hasTarget ? 24 : 6 }
 
-    /// The options for a tuning trial: no stop rules, and enough evaluations of the training loss to show its curve. If
-    /// the user asked for more evaluations, they are kept.
+    /// The options for a tuning trial: no stop rules, no padding, and enough evaluations of the training loss to show
+    /// its curve. If the user asked for more evaluations, they are kept.
     package func forTuningTrial(on problem: any MinibatchProblem) -> TrainingOptions {
         var trial = self
+        trial.clock.removePadding()
         trial.attached.probing = hasTarget ? .forTrial : .off
         trial.targetLoss = nil
         trial.targetAccuracy = nil

@@ -34,6 +34,8 @@ package struct WorkerCountTrial {
         place: @escaping (Int) throws(InputError) -> Placement
     ) throws(InputError) {
         guard cores > 1, options.algorithm.type is any SharedAlgorithm.Type else { return nil }
+        // With slow gradients, each further worker is a gain.
+        guard options.clock.paddedSeconds == nil else { return nil }
         var options = options
         options.attached.chosenLayout = nil
         let plan = try RunPlan.checked(problem, workers: 1, options)

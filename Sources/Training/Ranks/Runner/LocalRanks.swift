@@ -158,6 +158,19 @@ final class LocalRanks: RankGroup {
         if let threads, !plan.clock.sendsWindows { result.places = threads.placement.workers }
         result.computeTrace = computing.map(\.minibatches.seconds)
         result.timeline = fabric.timeline
+        result.figures += RealDelays(paddedSeconds: plan.run.paddedSeconds, workers: delays).figures
+    }
+
+    /// Only ranks with a `Slowdown` time their computations, because that would slow the others down. But if workers
+    /// never wait for each other, their numbers of steps show how fast they were.
+    private var delays: [RealDelays.Worker] {
+        let neverWait = plan.gradientServer != nil && plan.algorithm.largestStaleness == nil
+        let countsSteps = neverWait && plan.run.paddedSeconds == nil
+        return computing.map { worker in
+            var delay = RealDelays.Worker(worker.slowdown)
+            if countsSteps && worker.begun > 0 { delay.time = 1 / Double(worker.begun) }
+            return delay
+        }
     }
 
     func follow() { preconditionFailure("the run has only one process") }

@@ -9,7 +9,8 @@ extension RankWorker {
     /// If `body` returns false, a result was not finite, and the run ends as diverged.
     func compute(steps: Int, share: (Int) -> Double, body: () -> Bool) throws {
         let seconds = schedule.computeSeconds ?? 0
-        try note(finite: run.communicator.compute(steps: steps, seconds: { seconds * share($0) }, body))
+        let isFinite = try run.communicator.compute(steps: steps, seconds: { seconds * share($0) }, body)
+        note(finite: isFinite, minibatches: (0..<steps).reduce(0) { $0 + share($1) })
     }
 
     /// Like `computeGradient`, for a computation that overlaps with an exchange and so began `lead` seconds ago.

@@ -64,7 +64,7 @@ public final class RankWorker: @unchecked Sendable {
     /// Converts this worker's steps into positions of the step size schedule; nil if the schedule follows t directly.
     private var pace: WorkerPace?
     /// Steps that this rank has begun, and how many of these it has ended.
-    private var begun: UInt64 = 0
+    private(set) var begun: UInt64 = 0
     var ended: UInt64 = 0
     /// The `StepHorizon` as this rank last saw it.
     private var horizon: UInt64 = 0
@@ -90,7 +90,7 @@ public final class RankWorker: @unchecked Sendable {
     private var failure: (any Error)?
     /// Whether this rank logs its activities.
     private var isLogged = false
-    /// Slows this rank down; nil unless it is a straggler on the native clock.
+    /// Slows this rank down; nil unless it is padded or a straggler on the native clock.
     var slowdown: Slowdown?
 
     /// One step of a worker's loop.
@@ -228,7 +228,8 @@ public final class RankWorker: @unchecked Sendable {
             return try run.communicator.compute(seconds: 0) {}
         }
         if isStopped { return clearGradient() }
-        try note(finite: run.communicator.compute(seconds: computeSeconds, nextGradient))
+        let isFinite = try run.communicator.compute(seconds: computeSeconds, nextGradient)
+        note(finite: isFinite, minibatches: Double(minibatches.samplers.count))
     }
 
     @inline(__always) private func nextGradient() -> Bool {
@@ -247,7 +248,7 @@ public final class RankWorker: @unchecked Sendable {
             defer { slowdown?.stall(step: begun &- 1) { run.communicator.hasMessage(from: peer) } }
             return nextGradient()
         }
-        if let found { note(finite: found) }
+        if found == false { noteNotFinite() }
         return found != nil
     }
 
@@ -268,8 +269,10 @@ public final class RankWorker: @unchecked Sendable {
     @inline(__always) func computeTimed(_ body: () -> Bool) throws { try compute { minibatches.timed(body) } }
 
     /// Must follow each computation of a gradient. Ends the run as diverged if the gradient was not `finite`.
-    @inline(__always) func note(finite: Bool) {
-        if isLogged { slowdown?.stall(step: begun &- 1) }
+    ///
+    /// - `minibatches`: how long the computation counts, if gradients are padded.
+    @inline(__always) func note(finite: Bool, minibatches: @autoclosure () -> Double = 1) {
+        if isLogged { slowdown?.stall(step: begun &- 1, minibatches: minibatches()) }
         if !finite { noteNotFinite() }
     }
 

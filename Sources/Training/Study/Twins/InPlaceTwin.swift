@@ -10,7 +10,7 @@ internal import Platform
 final class InPlaceTwin: Twin, @unchecked Sendable {
     // Sendable: one thread at a time uses a twin, and starting or ending the team of threads orders the accesses.
 
-    private let trainer: RowStepTrainer
+    let trainer: RowStepTrainer
     private let beginEpoch: (SharedWorker) -> Void
     private let step: (SharedWorker, EpochStepSize) -> Bool
     /// For each worker, its current epoch and that epoch's step size. Nil before its first update.

@@ -1,4 +1,4 @@
-// Runs hogwild on a worker that is a straggler, that writes atomically, or that counts its writes. That worker's thread
+// Runs hogwild on a worker that is slowed down, that writes atomically, or that counts its writes. That worker's thread
 // uses this code.
 
 internal import Kernels
@@ -6,7 +6,7 @@ internal import Losses
 
 extension Hogwild: LoggedAlgorithm {
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, on step: ProblemStep) {
-        guard isAtomic || worker.slowdown != nil || worker.isCountingWrites else {
+        guard isAtomic || worker.stallsInStep || worker.isCountingWrites else {
             return runSpecialised(worker, blocks: blocks, stepSize: stepSize, on: step)
         }
         @inline(__always) func run(_ step: some SharedRowStep) {
@@ -44,7 +44,7 @@ extension GradientHogwild: LoggedAlgorithm {}
         self.step = step
         self.worker = worker
         self.isAtomic = isAtomic
-        stalls = worker.slowdown != nil
+        stalls = worker.stallsInStep
         unsafe ones = worker.ones
     }
 
@@ -62,7 +62,7 @@ extension GradientHogwild: LoggedAlgorithm {}
     }
 
     @inline(never) private static func stall(_ worker: SharedWorker) {
-        if let slowdown = worker.slowdown { slowdown.stall(step: slowdown.count / UInt64(worker.batchSize)) }
+        if let slowdown = worker.slowdown { slowdown.stall(step: slowdown.count) }
     }
 
     @inline(__always) func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {

@@ -72,7 +72,7 @@ public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
                     (step.t % period != 0 || snapshot.take(worker.x))
                         && snapshot.correctedGradient(at: worker.x, into: worker.gradient)
                 }
-                worker.note(finite: isFinite)
+                worker.note(finite: isFinite, minibatches: Self.minibatches)
             }
             worker.countPass()
             try state.mean.reduceGradient(worker, step, over: communicator)
