@@ -126,7 +126,9 @@ final class Race {
 
     private func timedRows(of index: Int) -> Double {
         if lines[index].isModelled { return search.rows[index] }
-        let seconds = min(Self.secondsOfTiming, search.ledger.budget / Double(60 * entrants.count))
+        // Every speed-up is divided by the speed of a single worker, so a quick study gives that more of its time.
+        let parts = lines[index].isQuick && lines[index].single == index ? 40 : 60 * entrants.count
+        let seconds = min(Self.secondsOfTiming, search.ledger.budget / Double(parts))
         let rows = seconds / search.ledger.secondsOfTraining(index, rows: 1)
         // A run that the budget has cut could be so short that it would time only its start.
         let least = min(search.rows[index], 64 * lines[index].fewestRows)
