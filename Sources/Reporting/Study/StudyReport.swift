@@ -94,10 +94,20 @@ package struct StudyReport {
 
     // MARK: The two tables
 
+    /// The remarks that a straggler or a padded gradient was not as slow as requested, at each algorithm's largest N.
+    private var onRealDelays: String {
+        let names = ["stragglerFactor", "stragglerIsInexact", "paddedGradientSeconds"]
+        let largest = series.filter { !$0.isRival && $0.runs[0].staleness.counts != .mergeDelay }.grouped(by: \.name)
+        return largest.compactMap(\.last).flatMap { one in
+            one.runs[0].allFigures.filter { $0.isRemark && names.contains($0.name) }.compactMap(\.text)
+                .map { "\(one.title): \(TrainingTables.text($0))\n" }
+        }.joined()
+    }
+
     private var onTau: String {
         let remarks = [
             TrainingTables.remarks(on: records.filter { $0.staleness.counts == .mergeDelay }),
-            StalenessRemarks.onTau(of: records), StalenessRemarks.batchSizes(of: records),
+            onRealDelays, StalenessRemarks.onTau(of: records), StalenessRemarks.batchSizes(of: records),
         ]
         return Self.paragraphs([
             Self.lines([TauTable.title, onData]), TauTable(series).text() + remarks.joined().wrapped(),

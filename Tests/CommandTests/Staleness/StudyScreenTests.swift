@@ -175,6 +175,12 @@ import Testing
         #expect(answer(runs).contains("\(own) 2 workers of Hogwild with private copies \(verb) better still"))
     }
 
+    @Test(arguments: [true, false]) func `a straggler that missed its factor is reported`(isOff: Bool) {
+        var runs = records([1, 2], rival: RaceResult())
+        runs[3].add(AlgorithmFigure("stragglerFactor", 9.4, text: "worker 0 had a factor of 9.4", isRemark: isOff))
+        #expect(answer(runs).contains("hogwild at N = 2: worker 0 had a factor of 9.4") == isOff)
+    }
+
     @Test func `an uncertain lead does not hide a clear one`() {
         var runs = records([1, 2], rival: race(speedUp: 3, noise: 3))
         runs[1].race = race(speedUp: 1.5)
