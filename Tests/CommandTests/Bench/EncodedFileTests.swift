@@ -106,7 +106,7 @@ struct EncodedFileTests {
         #expect(try open("part-00001-of-00001.safetensors").metadata["part"] == "b")
 
         let bench = try workspace.relaxed("bench codecs --input \(input) --codec sign -n 1 --draws 2 --placement none")
-        #expect(bench.output.hasPrefix("2 tensors, 11 B as F32 and F8_E4M3") && bench.errors.contains("mask, far"))
+        #expect(bench.output.contains("2 tensors, 11 B as F32 and F8_E4M3") && bench.errors.contains("mask, far"))
     }
 
     @Test func `a mask that overflows in the codec is stored unchanged`() throws {

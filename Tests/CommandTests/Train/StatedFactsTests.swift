@@ -64,7 +64,7 @@ struct StatedFactsTests {
         // The codec is so fast that only its error can rule it out.
         let output = try workspace.relaxed(line, on: .idle { _ in 1e-9 }).output
         let text = output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        #expect(text.contains("at most 20 for csgd and 1 for ec-sgd") && text.contains("0.1 csgd"), "\(text)")
+        #expect(text.contains("at most 20 for csgd and 1 for ec-sgd") && text.contains("0.1 for csgd"), "\(text)")
         let record = try JSONSerialization.jsonObject(with: workspace.bytes("r.json")) as? [String: Any]
         let choices = try #require(record?["choices"] as? [[String: Any]]).filter { $0["givenCodec"] != nil }
         #expect(choices.map { $0["algorithm"] as? String } == ["csgd", "csgd", "csgd"])
