@@ -27,7 +27,7 @@ import Testing
             for now in [1.0, 2] { line.show("status", now: now) }
         }
         #expect(text.ranges(of: preview).count == 1 && text.ranges(of: "status").count == 2)
-        #expect(text.hasSuffix("\u{1B}[J"))
+        #expect(text.hasSuffix("\u{1B}[J\r"))
     }
 
     @Test func `without a terminal, nothing is written or computed`() {

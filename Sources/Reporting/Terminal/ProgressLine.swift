@@ -106,8 +106,9 @@ public struct ProgressLine: ~Copyable {
     private var previewText: String { preview.map { "\n" + $0 }.joined() + "\u{1B}[\(preview.count)A" }
 
     private static let eraseLine = "\r\u{1B}[2K"
-    /// The sequence that erases the line and the preview.
-    private var erase: String { Self.eraseLine + (preview.isEmpty ? "" : "\u{1B}[J") }
+    /// The sequence that erases the line and the preview. It leaves the first column for that, because tmux copies a
+    /// screen into its history if it is erased from its corner.
+    private var erase: String { Self.eraseLine + (preview.isEmpty ? "" : "\u{1B}[C\u{1B}[J\r") }
 
     static func now() -> Double { Double(monotonicNanoseconds()) * 1e-9 }
 
