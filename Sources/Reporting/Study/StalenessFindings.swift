@@ -33,7 +33,7 @@ package struct StalenessFindings {
     /// All findings.
     package var sentences: [String] { bestSteps.map(\.text) + prices.map(\.text) + explanations + onRaces }
 
-    private var onRaces: [String] { races.flatMap(\.sentences) + omissions }
+    var onRaces: [String] { races.flatMap(\.sentences) + omissions }
 
     /// The answer to the study's question. It gives each algorithm's price only at its largest N, because the table has
     /// the others. A list of step sizes is summed up by the best ones.

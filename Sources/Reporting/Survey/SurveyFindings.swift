@@ -18,7 +18,7 @@ extension ReportFigures {
     /// The findings for which the record has measurements. They take their values from the series of the tables.
     var findings: [Finding] {
         let series = studiedSeries.filter { !$0.isRival }
-        let ofTraining = [meanStaleness(series), onNetwork, bestWorkers(series), spreadOfStaleness(series), causes]
+        let ofTraining = [meanStaleness(series), onNetwork, bestWorkers(series), spreadOfStaleness(series)] + answers
         return (ofTraining + [fastestAllReduce, payingCodecs, coreLatency]).compactMap(\.self)
     }
 
@@ -48,10 +48,12 @@ extension ReportFigures {
         return Finding(text: text, figures: networkFigures)
     }
 
-    private var causes: Finding? {
+    /// How much sooner the workers arrive, their price in loss, and where their time goes.
+    private var answers: [Finding?] {
         let findings = StalenessFindings(groups.flatMap(\.runs))
-        let sentences = findings.answer + findings.explanations
-        return sentences.isEmpty ? nil : Finding(text: sentences.joined(separator: " "), figures: [])
+        let onPrices = findings.answer.filter { !findings.onRaces.contains($0) }
+        return [findings.onRaces, onPrices, findings.explanations].filter { !$0.isEmpty }
+            .map { Finding(text: $0.joined(separator: " "), figures: []) }
     }
 
     /// The series of an algorithm with the most workers.
