@@ -7,5 +7,5 @@ request.algorithms = try Algorithm.list(parsing: "hogwild,asgd")
 request.workers = [1, 2]
 request.epochs = 1
 let study = try request.run()
-print(study)
+print(study, study.details, separator: "")
 for run in study.records { print(run.settings.algorithm, run.settings.workers, "mean tau:", run.staleness.all.mean) }
