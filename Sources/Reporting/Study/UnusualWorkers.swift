@@ -34,8 +34,8 @@ struct UnusualWorkers {
         let isLong = Self.lowerMedian(of: active.map(\.updates)) >= Self.fewestUpdates * Double(runs.count)
         let high = active.filter { Self.isFar($0.mean, above: typical) }.sorted { $0.mean > $1.mean }
         let low = active.filter { isLong && Self.isFar(typical, above: $0.mean) }.sorted { $0.mean < $1.mean }
-        // A sample can miss a worker.
-        let isCounted = isLong && runs.allSatisfy { $0.method == .exact }
+        // A sample can miss a worker, and so can a count of only the time in which all workers trained.
+        let isCounted = isLong && runs.allSatisfy { $0.method == .exact && $0.whileAllWork != true }
         self.typical = typical
         unusual = high.isEmpty ? low : high
         silent = workers.filter { isCounted && $0.updates == 0 }.map(\.id)

@@ -85,6 +85,13 @@ import Testing
         #expect(table([run]).onUnusualWorkers == sentence.map { ["In asgd at N = 16, " + $0] } ?? [])
     }
 
+    @Test func `a worker whose updates were not counted is not said to have made none`() {
+        var run = run("hogwild", workers: 4, [2: 100], [2: 100], [2: 100], [:])
+        #expect(table([run]).onUnusualWorkers.count == 1)
+        run.staleness.whileAllWork = true
+        #expect(table([run]).onUnusualWorkers.isEmpty)
+    }
+
     @Test func `the first updates of a short run do not make a worker stand out`() {
         #expect(table([run("asgd", workers: 64, (0..<64).map { [$0: 1] })]).onUnusualWorkers.isEmpty)
     }
