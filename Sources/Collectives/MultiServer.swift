@@ -75,9 +75,14 @@ extension Payload {
             _ = try post(sum, to: communicator.right(by: k))
         }
         try unpack(sum, as: .result)
+        // Each chunk ends where the one received before it begins, which saves a division. The fewer instructions lie
+        // between two messages, the more of their cache misses overlap.
+        var start = sum.range.lowerBound
         for k in 1..<max(1, count) {
             let server = communicator.left(by: k)
-            try receive(chunk(server, of: count), from: server, as: .result, releasing: true)
+            let end = server == count &- 1 ? elements : start
+            start = self.start(ofChunk: server, of: count)
+            try receive(Chunk(range: start..<end, site: server), from: server, as: .result, releasing: true)
         }
     }
 }

@@ -41,8 +41,10 @@ protocol Payload {
 
 extension Payload {
     func chunk(_ index: Int, of owners: Int) -> Chunk {
-        Chunk(range: elements * index / owners..<elements * (index + 1) / owners, site: index)
+        Chunk(range: start(ofChunk: index, of: owners)..<start(ofChunk: index + 1, of: owners), site: index)
     }
+
+    @inline(__always) func start(ofChunk index: Int, of owners: Int) -> Int { elements * index / owners }
 
     var whole: Chunk { Chunk(range: 0..<elements, site: 0) }
 }

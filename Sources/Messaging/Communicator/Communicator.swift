@@ -181,6 +181,11 @@ internal import SwitchModel
     /// Waits until this rank's send port is free, that is until its messages are on their way. Returns at once on the
     /// native clock.
     public func awaitSendPort() throws(FabricError) {
+        if native == nil || isLogged || signals.isOver { try awaitSendPortOfTransport() }
+    }
+
+    // This is not inlined, to keep the native clock's path short.
+    @inline(never) private func awaitSendPortOfTransport() throws(FabricError) {
         enter(.transfer)
         try call { () throws(FabricError) in try transport.awaitSendPort() }
     }

@@ -177,15 +177,17 @@ internal import Synchronization
 
     /// Returns the next message, which stays valid until `advance` and `release`. Requires `canReceive`.
     @inline(__always) func peek() -> Message {
-        let header = unsafe header(of: slot(readCount.pointee))
+        let number = unsafe readCount.pointee
+        let slot = unsafe slot(number)
+        let header = unsafe header(of: slot)
         let byteCount = unsafe header.pointee.byteCount
         // A slot usually holds the same address as last time. With this guess, the processor can begin to load the
         // data before the header has arrived from the sender's core.
-        let lastAddress = unsafe lastAddress(inSlotOf: readCount.pointee)
+        let lastAddress = unsafe lastAddress(inSlotOf: number)
         let address = unsafe relaxed_foreseen(header.pointee.address, UInt(lastAddress.pointee))
         unsafe lastAddress.pointee = UInt64(address)
         // Relaxed: `canReceive` has acquired this word.
-        let released = unsafe sequence(of: slot(readCount.pointee)).pointee.load(ordering: .relaxed) &>> 8
+        let released = unsafe sequence(of: slot).pointee.load(ordering: .relaxed) &>> 8
         return unsafe Message(
             bytes: UnsafeRawBufferPointer(start: UnsafeRawPointer(bitPattern: address), count: byteCount),
             tidings: Tidings(endsBefore: header.pointee.endsBefore, releasedCount: released))
