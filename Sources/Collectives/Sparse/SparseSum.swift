@@ -8,7 +8,7 @@ package import Messaging
 ///
 /// The lists follow the schedule of the dense collective: a message has the nonzeros of the same chunks, and its
 /// receiver adds them to its own.
-package final class SparseSum {
+@safe package final class SparseSum {
     /// The size that a modelled clock charges for a message. Other clocks count the bytes of the list.
     package enum Price {
         /// Four bytes for each element of the chunks.
@@ -24,6 +24,9 @@ package final class SparseSum {
     /// The entries of each of the collective's chunks. An entry belongs to the chunk of its index.
     private(set) var chunks: [SparseVector]
 
+    /// The lists with which `chunks` began, for `circulate`. Counting references to them would keep the cache misses of
+    /// receiving and of sending from overlapping.
+    private let circulated: [Unmanaged<SparseVector>]
     private let collective: SumCollective
     /// Whether lists are added by joining them. Otherwise they are sorted, and entries of equal index are merged.
     private let joins: Bool
@@ -53,6 +56,7 @@ package final class SparseSum {
         spare = SparseVector(width: sentWidth)
         let chunkCount = collective.cutsVector ? workers : 1
         chunks = (0..<chunkCount).map { _ in SparseVector(width: sentWidth) }
+        unsafe circulated = chunks.map { unsafe .passUnretained($0) }
         ends = (1...chunkCount).map { elements * $0 / chunkCount }
         places = ends
         // Merging takes longer than applying single floats one by one. But in recursive doubling, two ranks must get
@@ -159,17 +163,20 @@ package final class SparseSum {
     /// rank n. The last list to arrive is not passed on, so it is read in place.
     private func circulate(_ own: SparseVector, over communicator: Communicator, _ body: (SparseEntries) -> Void) throws
     {
-        var passed = own
+        var passed = unsafe own.entries
         for distance in 1..<communicator.count {
-            try unsafe communicator.post(passed.entries.bytes, to: communicator.right())
+            try unsafe communicator.post(passed.bytes, to: communicator.right())
             if distance == communicator.count - 1 { break }
-            passed = chunks[communicator.left(by: distance)]
-            passed.removeAll()
-            try unsafe communicator.receive(from: communicator.left()) {
-                unsafe passed.append(SparseEntries($0, width: own.width))
+            let list = unsafe circulated[communicator.left(by: distance)]
+            unsafe passed = try communicator.receive(from: communicator.left()) { bytes in
+                unsafe list._withUnsafeGuaranteedRef {
+                    $0.removeAll()
+                    unsafe $0.append(SparseEntries(bytes, width: own.width))
+                    return unsafe $0.entries
+                }
             }
         }
-        for rank in chunks.indices {
+        for rank in 0..<communicator.count {
             if rank == communicator.rank {
                 unsafe body(own.entries)
             } else if rank == communicator.right() {
@@ -177,7 +184,7 @@ package final class SparseSum {
                     unsafe body(SparseEntries($0, width: own.width))
                 }
             } else {
-                unsafe body(chunks[rank].entries)
+                unsafe body(circulated[rank]._withUnsafeGuaranteedRef { unsafe $0.entries })
             }
         }
         try communicator.completeAll()
