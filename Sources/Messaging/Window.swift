@@ -190,7 +190,13 @@ extension Communicator {
     public func beginPull(
         _ windows: [Window], _ read: (_ place: Int, _ x: Vector, _ version: UInt64) -> Void
     ) throws(FabricError) {
-        let stream = WindowStream(windows)
+        try beginPull(WindowStream(windows), read)
+    }
+
+    /// Like `beginPull` with a list of windows, but allocates nothing.
+    package func beginPull(
+        _ stream: WindowStream, _ read: (_ place: Int, _ x: Vector, _ version: UInt64) -> Void
+    ) throws(FabricError) {
         if stream.owner != rank { countPulled(stream.byteCount) }
         try call { () throws(FabricError) in
             try transport.beginPull(stream) { place in
@@ -220,25 +226,33 @@ extension Communicator {
     public func post(
         _ windows: [Window], _ apply: @escaping (_ place: Int, _ x: Vector, _ arrival: Window.Arrival) -> Void
     ) throws(FabricError) {
-        let stream = WindowStream(windows)
-        if stream.owner != rank { countPushed(stream.byteCount) }
+        try post(preparePush(to: WindowStream(windows), apply))
+    }
+
+    /// Returns a message that this rank can `post` again and again. `apply` is as in `post(_:_:)`.
+    package func preparePush(
+        to stream: WindowStream, _ apply: @escaping (_ place: Int, _ x: Vector, _ arrival: Window.Arrival) -> Void
+    ) -> StreamPush {
         let isOfThisThread = transport.appliesPostedInTurn
-        try call { () throws(FabricError) in
-            try transport.post(stream) { [self] place, seconds in
-                let window = stream.windows[place]
-                let version = window.version
-                if window.isClosed {
-                    if isOfThisThread { note(version: version, of: window) }
-                    return
-                }
-                window.advanceVersion(updatedBy: rank)
-                // Records the version before `apply`, because `apply` may pause the run. The wall clock skips this
-                // step: there, another rank's thread may run this closure, and that thread must not use this
-                // communicator.
-                if isOfThisThread { note(version: version + 1, of: window) }
-                apply(place, window.vector, Window.Arrival(version: version, seconds: seconds))
+        return StreamPush(stream: stream) { [self] place, seconds in
+            let window = stream.windows[place]
+            let version = window.version
+            if window.isClosed {
+                if isOfThisThread { note(version: version, of: window) }
+                return
             }
+            window.advanceVersion(updatedBy: rank)
+            // Records the version before `apply`, because `apply` may pause the run. The wall clock skips this step:
+            // there, another rank's thread may run this closure, and that thread must not use this communicator.
+            if isOfThisThread { note(version: version + 1, of: window) }
+            apply(place, window.vector, Window.Arrival(version: version, seconds: seconds))
         }
+    }
+
+    /// Like `post(_:_:)`, but allocates nothing on the native and the wall clock.
+    package func post(_ push: StreamPush) throws(FabricError) {
+        if push.stream.owner != rank { countPushed(push.stream.byteCount) }
+        try call { () throws(FabricError) in try transport.post(push.stream, push.apply) }
     }
 
     /// Waits until at most `count` of this rank's posted messages are in flight. The oldest arrives first.
@@ -249,12 +263,12 @@ extension Communicator {
 }
 
 /// Windows of one owner that travel in one message.
-struct WindowStream {
+package struct WindowStream {
     let windows: [WindowMemory]
     let owner: Int
     let byteCount: Int
 
-    init(_ windows: [Window]) {
+    package init(_ windows: [Window]) {
         self.windows = windows.map(\.memory)
         owner = windows[0].owner
         precondition(windows.allSatisfy { [owner] in $0.owner == owner }, "one message to several owners")
@@ -267,11 +281,19 @@ struct WindowStream {
     }
 }
 
+/// A message that updates the windows of a stream. `apply` gets a window's index and its part's time of arrival.
+package struct StreamPush {
+    let stream: WindowStream
+    let apply: (_ place: Int, _ seconds: Double) -> Void
+}
+
 /// A push in flight to a window.
 struct PostedPush {
     let seconds: Double
     let rank: Int
-    let apply: (_ seconds: Double) -> Void
+    /// The window's index in its stream.
+    let place: Int
+    let apply: (_ place: Int, _ seconds: Double) -> Void
 
     /// The order in which pushes to one window are merged.
     static func < (a: PostedPush, b: PostedPush) -> Bool { (a.seconds, a.rank) < (b.seconds, b.rank) }

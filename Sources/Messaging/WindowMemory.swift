@@ -146,7 +146,7 @@ internal import Synchronization
     func applyPostedPushes(until seconds: Double) {
         while let first = pendingPushes.first, first.seconds <= seconds {
             pendingPushes.removeFirst()
-            first.apply(first.seconds)
+            first.apply(first.place, first.seconds)
             changedSeconds = max(changedSeconds, first.seconds)
         }
     }

@@ -17,7 +17,7 @@ internal import Synchronization
     private var sendBuffers: [Int: SendBuffer] = [:]
 
     /// Posted pushes that `awaitPosted` has not applied yet.
-    private var pendingPushes: Deque<(stream: WindowStream, apply: (_ place: Int, _ seconds: Double) -> Void)> = []
+    private var pendingPushes: Deque<StreamPush> = []
 
     private final class SendBuffer {
         var bytes: PageBuffer<UInt8>
@@ -202,15 +202,15 @@ internal import Synchronization
     func awaitPulled() {}
 
     func post(_ stream: WindowStream, _ apply: @escaping (_ place: Int, _ seconds: Double) -> Void) {
-        pendingPushes.append((stream, apply))
+        pendingPushes.append(StreamPush(stream: stream, apply: apply))
     }
 
     func awaitPosted(atMost count: Int) {
         while pendingPushes.count > count {
-            let (stream, apply) = pendingPushes.removeFirst()
-            for (index, window) in stream.windows.enumerated() {
+            let first = pendingPushes.removeFirst()
+            for (index, window) in first.stream.windows.enumerated() {
                 push(window, byteCount: 0) {
-                    apply(index, now)
+                    first.apply(index, now)
                     return true
                 }
             }

@@ -370,7 +370,7 @@ final class WallTransport: Transport {
             let remainingTransfer = (1 - stream.share(until: index)) * transfer
             let seconds = max(due.seconds, arrival.seconds - remainingTransfer)
             window.withLock {
-                window.post(PostedPush(seconds: seconds, rank: rank, apply: { apply(index, $0) }))
+                window.post(PostedPush(seconds: seconds, rank: rank, place: index, apply: apply))
                 window.synchronize(endsBefore: &native.endsBefore)
             }
         }

@@ -45,7 +45,7 @@ final class DenseTraffic: RoundTraffic {
         let slot = Int(t % UInt64(models.count))
         for message in lent[slot] { try communicator.complete(message) }
         models[slot].copy(from: server.x)
-        lent[slot] = []
+        lent[slot].removeAll(keepingCapacity: true)
         for n in 0..<server.workers { lent[slot].append(try communicator.post(models[slot], to: n)) }
     }
 

@@ -4,83 +4,120 @@ internal import Messaging
 
 /// The link to several servers, or to one with several gradients in flight. It sends whole vectors.
 final class StreamLink: ServerLink {
+    /// Copies the chunks of the model to the worker, and remembers their versions and times.
+    private final class Reader {
+        private let worker: RankWorker
+        private let communicator: Communicator
+        private(set) var versions: [UInt64]
+        private(set) var seconds: [Double]
+        /// The number of chunks that the last push has read.
+        var count = 0
+
+        init(_ worker: RankWorker, over communicator: Communicator) {
+            self.worker = worker
+            self.communicator = communicator
+            versions = Array(repeating: 0, count: worker.chunks.count)
+            seconds = Array(repeating: 0, count: worker.chunks.count)
+        }
+
+        func take(_ chunk: Int, from x: Vector, version: UInt64) {
+            worker.x.copy(at: worker.chunks[chunk].range.lowerBound, from: x)
+            versions[chunk] = version
+            seconds[chunk] = communicator.lastReadSeconds
+            count += 1
+        }
+    }
+
+    /// A gradient in flight, with all that its update needs to know. On a modelled clock, another rank's thread may
+    /// apply the update, and it must not use the worker's state. The worker reuses this object after the update.
+    private final class Flight {
+        let gradient: Vector
+        var minibatch: UInt64 = 0
+        /// The version and the time at which each chunk was read.
+        var reads: [(version: UInt64, seconds: Double)]
+
+        init(gradient: Vector, chunks: Int) {
+            self.gradient = gradient
+            reads = Array(repeating: (0, 0), count: chunks)
+        }
+    }
+
     private let communicator: Communicator
     /// The windows of each server, in the order in which all workers visit them.
-    private var servers: [[(chunk: Int, window: Window)]]
+    private let servers: [[(chunk: Int, window: Window)]]
+    /// The same windows, as one message for each server.
+    private let streams: [WindowStream]
     private let pipelined: Int
-    private var readVersions: [UInt64]
-    private var readSeconds: [Double]
+    private let reader: Reader
+    /// Each gradient that can be in flight, and its message to each server. They are made once, so that a step
+    /// allocates nothing.
+    private var flights: [(flight: Flight, pushes: [StreamPush])] = []
     private var minibatch: UInt64 = 0
-    private let inFlight: [Vector]
-    /// The number of chunks that the last push has read.
-    private var chunksRead = 0
 
     override init(
         _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ gradients: OutgoingGradients,
         over communicator: Communicator
     ) {
         self.communicator = communicator
-        inFlight = gradients.inFlight
         pipelined = algorithm.layout.pipelined
-        readVersions = Array(repeating: 0, count: worker.chunks.count)
-        readSeconds = Array(repeating: 0, count: worker.chunks.count)
-        servers = Array(repeating: [], count: algorithm.layout.servers)
+        reader = Reader(worker, over: communicator)
+        var servers = [[(chunk: Int, window: Window)]](repeating: [], count: algorithm.layout.servers)
         for (index, chunk) in worker.chunks.enumerated() {
             let window = communicator.window(.parameters(chunk: index), on: worker.owner(of: chunk))
             servers[chunk.server].append((index, window))
         }
+        self.servers = servers
+        streams = servers.map { WindowStream($0.map(\.window)) }
         super.init(algorithm, worker, gradients, over: communicator)
+        if communicator.spansProcesses { return }
+        // Gradients in flight must not change, so each has a buffer of its own if the worker continues meanwhile.
+        flights = (pipelined > 1 ? gradients.inFlight : [worker.gradient]).map { gradient in
+            let flight = Flight(gradient: gradient, chunks: worker.chunks.count)
+            return (flight, servers.indices.map { preparePush(of: flight, to: $0) })
+        }
+    }
+
+    /// The message that applies a server's part of a gradient.
+    private func preparePush(of flight: Flight, to server: Int) -> StreamPush {
+        let chunks = servers[server].map(\.chunk)
+        let schedule = worker.schedule
+        let optimizer = algorithm.optimizer
+        let reader = readsAhead ? reader : nil
+        return communicator.preparePush(to: streams[server]) { [worker, delayed] place, x, arrival in
+            let chunk = chunks[place]
+            let read = flight.reads[chunk]
+            let size = delayed.size(schedule.stepSize(ofUpdate: arrival.version), tau: arrival.version - read.version)
+            optimizer.descend(x, chunk: chunk, along: flight.gradient, size)
+            worker.recordUpdate(
+                chunk: chunk, minibatch: flight.minibatch, read: read.version, readSeconds: read.seconds,
+                t: arrival.version, seconds: arrival.seconds)
+            reader?.take(chunk, from: x, version: arrival.version + 1)
+        }
     }
 
     /// Pulls the servers' chunks one right after the other.
     override func pull(beforePorts: Bool) throws {
-        if chunksRead < readVersions.count {
-            for parts in servers {
-                try communicator.beginPull(parts.map(\.window)) { take(parts[$0].chunk, from: $1, version: $2) }
+        if reader.count < reader.versions.count {
+            for (parts, stream) in zip(servers, streams) {
+                try communicator.beginPull(stream) { reader.take(parts[$0].chunk, from: $1, version: $2) }
             }
             try communicator.awaitPulled()
         }
-        chunksRead = 0
-        if readVersions.count > 1 { worker.recordRead(readVersions) }
-    }
-
-    private func take(_ chunk: Int, from x: Vector, version: UInt64) {
-        worker.x.copy(at: worker.chunks[chunk].range.lowerBound, from: x)
-        readVersions[chunk] = version
-        readSeconds[chunk] = communicator.lastReadSeconds
-        chunksRead += 1
+        reader.count = 0
+        if reader.versions.count > 1 { worker.recordRead(reader.versions) }
     }
 
     /// Pushes the parts of the gradient one right after the other. With several gradients in flight, the worker
     /// continues before they have arrived.
     override func push(below bound: UInt64) throws {
         if communicator.spansProcesses { return try sendParts() }
-        var gradient = worker.gradient
-        if pipelined > 1 {
-            // Gradients in flight must not change, so each has a buffer of its own.
-            gradient = inFlight[Int(minibatch) % pipelined]
-            gradient.copy(from: worker.gradient)
-        }
-        for (server, parts) in servers.enumerated() {
+        let (flight, pushes) = flights[Int(minibatch) % pipelined]
+        if pipelined > 1 { flight.gradient.copy(from: worker.gradient) }
+        flight.minibatch = minibatch
+        for chunk in flight.reads.indices { flight.reads[chunk] = (reader.versions[chunk], reader.seconds[chunk]) }
+        for (server, push) in pushes.enumerated() {
             if server > 0 && pipelined == 1 { try communicator.awaitSendPort() }
-            // Capture these values now. On a modelled clock, another rank's thread may apply the update, and it must
-            // not use this worker's state.
-            let schedule = worker.schedule
-            let delayed = delayed
-            let worker = worker
-            let reader = readsAhead ? self : nil
-            let optimizer = algorithm.optimizer
-            try communicator.post(parts.map(\.window)) {
-                [readVersions, readSeconds, minibatch, gradient] place, x, arrival in
-                let chunk = parts[place].chunk
-                let size = schedule.stepSize(ofUpdate: arrival.version)
-                optimizer.descend(
-                    x, chunk: chunk, along: gradient, delayed.size(size, tau: arrival.version - readVersions[chunk]))
-                worker.recordUpdate(
-                    chunk: chunk, minibatch: minibatch, read: readVersions[chunk], readSeconds: readSeconds[chunk],
-                    t: arrival.version, seconds: arrival.seconds)
-                reader?.take(chunk, from: x, version: arrival.version + 1)
-            }
+            try communicator.post(push)
         }
         minibatch += 1
         try communicator.awaitPosted(atMost: (pipelined - 1) * servers.count)
@@ -91,7 +128,7 @@ final class StreamLink: ServerLink {
         for (chunk, window) in servers.joined() {
             let worker = worker
             let minibatch = minibatch
-            let readVersion = readVersions[chunk]
+            let readVersion = reader.versions[chunk]
             window.send(worker.gradient, from: worker.chunks[chunk].range.lowerBound, read: readVersion) { receipt in
                 guard let t = receipt?.t else { return }
                 worker.recordUpdate(
@@ -99,7 +136,7 @@ final class StreamLink: ServerLink {
             }
         }
         minibatch += 1
-        try communicator.awaitPosted(atMost: (pipelined - 1) * readVersions.count)
+        try communicator.awaitPosted(atMost: (pipelined - 1) * reader.versions.count)
     }
 
     /// Waits until all pushes have arrived. Even if a limit or a signal ends the run, an update that has reached one

@@ -58,11 +58,14 @@ final class GradientCode: @unchecked Sendable {
     /// The workers whose gradients worker `n` computes: k + 1, or up to 2 k + 1 in a group with workers that were left
     /// over.
     func partitions(of n: Int) -> [Int] {
-        if n < repeated {
-            let first = group(of: n) * (tolerated + 1)
-            return Array(first..<(cyclic == 0 && group(of: n) == groups - 1 ? workers : first + tolerated + 1))
-        }
+        if n < repeated { return Array(members(ofGroup: group(of: n))) }
         return (0...tolerated).map { repeated + (n - repeated + $0) % cyclic }
+    }
+
+    /// The workers of a group. Each computes the gradients of all of them.
+    func members(ofGroup group: Int) -> Range<Int> {
+        let first = group * (tolerated + 1)
+        return first..<(cyclic == 0 && group == groups - 1 ? workers : first + tolerated + 1)
     }
 
     /// B_nj for each of `partitions(of: n)`.

@@ -100,8 +100,9 @@ public struct GradientCoding: StatefulAlgorithm {
         let sums = state.sums
         /// The groups that have delivered a sum.
         var groups: Set<Int> = []
-        /// The workers whose sums await decoding.
+        /// The workers whose sums await decoding, in ascending order, and the index of each one's sum in `sums`.
         var owners: [Int] = []
+        var places: [Int] = []
         /// Counts of the answers in this step, of the partitions that `sum` covers, and of the partitions that all
         /// steps so far covered.
         var answers = 0
@@ -114,29 +115,31 @@ public struct GradientCoding: StatefulAlgorithm {
             if n < code.repeated {
                 if groups.insert(code.group(of: n)).inserted {
                     sum.add(times: gradient)
-                    covered += code.partitions(of: n).count
+                    covered += code.members(ofGroup: code.group(of: n)).count
                 }
             } else if owners.count < waiting {
                 let own = sums[owners.count]
                 own.fill(with: 0)
                 own.add(times: gradient)
-                owners.append(n)
+                let position = owners.firstIndex { $0 > n } ?? owners.count
+                places.insert(owners.count, at: position)
+                owners.insert(n, at: position)
             }
             answers += 1
             return groups.count == code.groups && owners.count == waiting || answers == take
         } step: { step in
-            let order = owners.indices.sorted { owners[$0] < owners[$1] }
             if !owners.isEmpty {
-                guard let numbers = code.decoding(of: order.map { owners[$0] }) else {
+                guard let numbers = code.decoding(of: owners) else {
                     preconditionFailure("workers \(owners) of \(plan.workers) are not enough")
                 }
-                for (i, number) in zip(order, numbers) { sum.add(Float(number), times: sums[i]) }
+                for (i, number) in zip(places, numbers) { sum.add(Float(number), times: sums[i]) }
             }
             worker.descend(step.size, share: 1 / Float(covered))
             total += covered
             if take != nil { state.coveredShare = Double(total) / (Double(step.t + 1) * Double(plan.workers)) }
-            groups = []
-            owners = []
+            groups.removeAll(keepingCapacity: true)
+            owners.removeAll(keepingCapacity: true)
+            places.removeAll(keepingCapacity: true)
             answers = 0
             covered = code.cyclic
         }
