@@ -13,7 +13,11 @@ extension DefaultsVersion {
         let isUnnamed = purpose == .staleness && names.contains(nil)
         let named = Release.allCases.first { names.contains($0.rawValue) } ?? (isUnnamed ? .v06 : nil)
         self.init(stored.contains { $0.defaults == nil } ? .v03 : named)
-        resemblesVersion04 = isAtMost(.v04) || Self.resembleVersion04(stored)
+        // Version 0.5 put its own name on the sweeps that it resumed, so only their runs show these two defaults.
+        if Self.resembleVersion04(stored) {
+            training.turnsDecayIntoPenalty = false
+            training.pilotsSavedModels = false
+        }
     }
 
     private static func resembleVersion04(_ stored: [RunRecord]) -> Bool {

@@ -119,7 +119,7 @@ package struct VariantData {
     var automatic: AutomaticDefaults? {
         let choice = request.algorithms
         guard choice.named == nil, choice.purpose == .training, request.problem == nil,
-            !request.data.defaults.isAtMost(.v03)
+            request.data.defaults.training.isAutomatic
         else {
             return nil
         }
@@ -133,7 +133,7 @@ package struct VariantData {
 
     var hasPilot: Bool {
         if case .pilot = request.stepSizeChoice { return true }
-        if start != nil && request.data.defaults.resemblesVersion04 { return false }
+        if start != nil && !request.data.defaults.training.pilotsSavedModels { return false }
         return request.stepSizeChoice == nil && automatic != nil && request.tuning == nil && request.parts.isEmpty
     }
 
@@ -181,7 +181,7 @@ package struct VariantData {
             options.maxSeconds = options.maxSeconds ?? shortening?.maxSeconds
             options.derived.epochParts = algorithm.facts.takesRounds ? nil : shortening?.epochParts
             // A round can be longer than a part of an epoch, so its length is given in steps.
-            if let shortening, algorithm.facts.takesRounds, !request.data.defaults.isAtMost(.v07) {
+            if let shortening, algorithm.facts.takesRounds, request.data.defaults.study.shortensRounds {
                 let length = shortening.epochs * rows.rowCount / max(1, shortening.epochParts ?? 1)
                 options.steps = max(1, length / (workers * options.batchSize))
             }
@@ -212,13 +212,13 @@ package struct VariantData {
         }
     }
 
-    /// The batch size that replaces a default of 1 in a study of a neural network. Single rows take up to ten times as
-    /// long, and each would write all dense layers of a shared model.
+    /// The batch size that replaces a default of 1 in a study of a neural network.
     private var batchSizeOfStudy: Int? {
         let isNetwork = rows.networkRecord?.hidden.isEmpty == false || rows.problem is SparseNetworkProblem
-        let tookSingleRows = request.data.defaults.isAtMost(kind == .dense ? .v07 : .v08)
+        let defaults = request.data.defaults.study
         let isOpen = request.batchSize == nil && request.stepSizeChoice == nil
-        return isNetwork && isOpen && request.algorithms.purpose == .staleness && !tookSingleRows ? 32 : nil
+        guard isNetwork && isOpen && request.algorithms.purpose == .staleness else { return nil }
+        return kind == .dense ? defaults.batchSizeOfDenseNetworks : defaults.batchSizeOfSparseNetworks
     }
 
     /// The same rows and settings for the preview of a study.
@@ -335,7 +335,7 @@ package struct VariantData {
         run.origin.modelIn = start?.path
         run.origin.network = rows.networkRecord
         run.origin.dataName = rowsByProcess == nil ? nil : request.data.path
-        if request.data.defaults.isAtMost(.v03) { return }
+        guard request.data.defaults.training.recordsDefaults else { return }
         run.origin.defaults = ChosenDefaults(
             cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, hasAutomaticAlgorithm: automatic != nil,
             version: request.data.defaults.release?.rawValue ?? RunEnvironment.version,

@@ -117,7 +117,9 @@ package struct VariantRequest {
     /// Weight decay changes all parameters in every step. For plain SGD it is equivalent to the L2 penalty, which
     /// `hogwild` applies only to the features of a row.
     var withWeightDecayAsPenalty: VariantRequest? {
-        guard algorithms.onlyWeightDecayExcludesHogwild, purpose == .training, !data.defaults.resemblesVersion04 else {
+        guard algorithms.onlyWeightDecayExcludesHogwild, purpose == .training,
+            data.defaults.training.turnsDecayIntoPenalty
+        else {
             return nil
         }
         var request = self
@@ -136,8 +138,9 @@ package struct VariantRequest {
 
     func defaults(on kind: RowKind) -> RunDefaults {
         var compared = algorithms.compared(on: kind)
-        // Up to version 0.4, the first data-parallel algorithm decided the batch size of all.
-        if data.defaults.isAtMost(.v04) { compared = Array(compared.filter(\.facts.isDataParallel).prefix(1)) }
+        if data.defaults.training.takesBatchSizeOfFirst {
+            compared = Array(compared.filter(\.facts.isDataParallel).prefix(1))
+        }
         var defaults = RunDefaults(on: kind, comparing: compared)
         defaults.batchSize = batchSize
         defaults.epochs = epochs

@@ -35,8 +35,10 @@ extension VariantData {
     /// result.
     var cores: Int {
         listedCPUs
-            ?? (request.clock == .virtual && !request.data.defaults.isAtMost(.v03) ? WorkerCount.usual : basis.cores)
+            ?? (request.clock == .virtual && !hasWorkerPerCore ? WorkerCount.usual : basis.cores)
     }
+
+    private var hasWorkerPerCore: Bool { request.data.defaults.training.hasWorkerPerCore }
 
     /// False if the defaults follow a resumed record from a machine with another number of cores.
     var hasCoresOfThisMachine: Bool { basis.cores == machine.defaultWorkerCount }
@@ -57,7 +59,7 @@ extension VariantData {
             && !request.requestsStalenessRecording && !request.hasStragglers && !request.usesTheoreticalStepSize
         guard isUnconstrained else { return nil }
         return limitedByRows(
-            request.problem == nil || request.data.defaults.isAtMost(.v03) ? cores : min(cores, WorkerCount.usual))
+            request.problem == nil || hasWorkerPerCore ? cores : min(cores, WorkerCount.usual))
     }
 
     /// The default N, with the reason for it. The first rule that applies decides.
@@ -65,7 +67,7 @@ extension VariantData {
         if let listedCPUs { return WorkerCount(count: listedCPUs, reason: "one for each CPU of the placement") }
         var preferred = WorkerCount(
             count: cores, reason: hasCoresOfThisMachine ? "one for each core" : "as in the record")
-        if request.data.defaults.isAtMost(.v03) {
+        if hasWorkerPerCore {
             preferred.reason = "as in the record"
         } else if request.ranksOfNetwork > min(cores, WorkerCount.usual) {
             return WorkerCount(count: request.ranksOfNetwork, reason: "the ranks that the network names")
@@ -121,7 +123,7 @@ extension VariantData {
         let others =
             Array(stride(from: min(preferred - 1, WorkerCount.usual), through: 2, by: -1))
             + Array(stride(from: preferred + 1, through: needsMore ? most : 0, by: 1))
-        return (request.data.defaults.isAtMost(.v03) ? [cores] : others + [limitedByRows(basis.cores), basis.cores])
+        return (hasWorkerPerCore ? [cores] : others + [limitedByRows(basis.cores), basis.cores])
             .filter {
                 $0 != preferred
             }

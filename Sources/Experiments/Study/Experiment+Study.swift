@@ -1,7 +1,7 @@
 // Lets an experiment make its runs as a study. The main thread uses this code.
 
 import Losses
-import Measurement
+package import Measurement
 import Messaging
 import Platform
 import Reporting
@@ -13,14 +13,15 @@ package struct StudyPlan {
     package var entries: [StudyEntry]
     let budget: Double
     let clock: BudgetClock
-    /// Whether the study has the defaults of an earlier version.
-    let isOfEarlierVersion: Bool
+    let defaults: DefaultsVersion.Study
 
-    package init(_ entries: [StudyEntry], budget: Double, on clock: @escaping BudgetClock, isOfEarlierVersion: Bool) {
+    package init(
+        _ entries: [StudyEntry], budget: Double, on clock: @escaping BudgetClock, defaults: DefaultsVersion.Study
+    ) {
         self.entries = entries
         self.budget = budget
         self.clock = clock
-        self.isOfEarlierVersion = isOfEarlierVersion
+        self.defaults = defaults
     }
 }
 
@@ -71,7 +72,7 @@ extension Experiment {
         // The closures of the call refer to this experiment.
         defer { study = nil }
         trials.call = call
-        if plan.isOfEarlierVersion { trials.closedRuns = Set(records.indices.filter { records[$0] != nil }) }
+        if !plan.defaults.extendsStoredRuns { trials.closedRuns = Set(records.indices.filter { records[$0] != nil }) }
         for index in runs.indices { scheduler.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.onOverrun) } }
         try owner.make()
         // A host that is not told of runs knows only the state of the latest, such as the statistics of batch

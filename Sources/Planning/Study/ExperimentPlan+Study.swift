@@ -97,7 +97,7 @@ extension ExperimentPlan {
         let points = Set(series.map(\.loaded.request.names.swept)).count
         return StudyPlan(
             entries, budget: request.budget ?? request.usualBudget * Double(points), on: request.now,
-            isOfEarlierVersion: request.data.defaults.isAtMost(.v07))
+            defaults: request.data.defaults.study)
     }
 
     private mutating func entry(ofSeries index: Int, resuming stored: [RunRecord]) throws -> StudyEntry {
@@ -109,14 +109,13 @@ extension ExperimentPlan {
         var entry = StudyEntry(runs, role: .run)
         entry.entersRace =
             loaded.mayCompare(run, counts: counts) && isCompared && request.pairs != 0
-            && !request.data.defaults.isAtMost(.v06)
+            && request.data.defaults.study.findsRowsNeeded
         entry.hasGivenStep = request.hasGivenStep
         entry.hasGivenPairs = request.pairs != nil
         entry.isQuick = request.isQuick
         entry.scope = loaded.studyScope(of: run, counts: counts)
         try checkMemory(of: &entry, series: index, freeBytes: request.freeBytes())
-        // Earlier versions gave all lines one length.
-        let same = request.data.defaults.isAtMost(.v07) ? stored : stored.filter(run.isOfSameLine)
+        let same = request.data.defaults.study.shortensEachLine ? stored.filter(run.isOfSameLine) : stored
         entry.stored = same.first.map {
             $0.defaults ?? ChosenDefaults(cores: nil, hasAutomaticAlgorithm: false, version: "")
         }
@@ -156,7 +155,7 @@ extension ExperimentPlan {
         let loaded = series[lines[0]].loaded
         let parallel = lines.reversed().filter { entries[$0].entersRace && entries[$0].runs[0].workers > 1 }
         let fitting = parallel.filter { entries[$0].runs[0].placement.oversubscription <= 1 }
-        guard loaded.request.algorithms.named == nil, !loaded.request.data.defaults.isAtMost(.v07),
+        guard loaded.request.algorithms.named == nil, loaded.request.data.defaults.study.hasRival,
             let line = fitting.max(by: { entries[$0].runs[0].workers < entries[$1].runs[0].workers })
         else { return }
         let run = entries[line].runs[0]

@@ -25,7 +25,7 @@ public struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
     let listedRows: (any ListsGradients)?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let fewestBackups = run.options.derived.version.isAtMost(.v04) ? 0 : 1
+        let fewestBackups = run.options.derived.version.training.fewestBackupWorkers
         let standard = max(1, run.workers - max(fewestBackups, run.workers / 10))
         take = try settings.integer("take", default: standard, in: 1...run.workers)
         fastest = FastestWorkers(run)
