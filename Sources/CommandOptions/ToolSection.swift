@@ -134,15 +134,15 @@ public final class ToolSection: OptionSection {
             soughtAs: ["max-seconds", "timeout", "time"],
             help: [
                 .staleness:
-                    "The time to plan for. Default epochs, searches and pairs are reduced to fit. Default: 1min per point of a sweep."
+                    "The time to plan for. Default epochs, searches and repeats are reduced to fit. Default: 1min per point of a sweep."
             ]), in: 1e-3...1e6)
     public let quick = flag(
         "quick", "Measure only tau and the speeds, in a few seconds: with short runs, and without tuning.",
         [.staleness], OptionTraits(soughtAs: ["fast", "preview", "short"]))
-    public let pairs = count(
-        "pairs", in: 0...1_000,
+    public let repeats = count(
+        "repeats", in: 0...1_000,
         "Measure the price of N workers with this many repeats of each run. 0 also turns off the search for the rows needed. Default: 3 to 16.",
-        [.staleness], OptionTraits(rare: true, soughtAs: ["twins", "repeats"]))
+        [.staleness], OptionTraits(rare: true, otherNames: ["pairs"], soughtAs: ["twins"]))
     package let defaultsOf = file(
         "defaults-of", "Use the defaults with which the study in this record was made, as --resume does.", [.staleness],
         OptionTraits(rare: true))

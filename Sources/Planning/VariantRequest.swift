@@ -41,9 +41,9 @@ package struct VariantRequest {
     package var hasGivenOptimizer = false
     package var batchSize, epochs: Int?
     package var order: RowOrder?
-    /// For a staleness study: the seconds to plan for, and the number of pairs of a run and its twin.
+    /// For a staleness study: the seconds to plan for, and the number of repeats.
     package var budget: Double?
-    package var pairs: Int?
+    package var repeats: Int?
     /// Whether a staleness study measures only tau and the speeds.
     package var isQuick = false
     /// The clock of the budget, and the memory that the process can still use. Tests supply their own.

@@ -40,7 +40,7 @@ import Training
         let speedUpOverFastest: RunRecord.SpeedUp?
         let gradientError: RunRecord.GradientError?
         let controls: RunRecord.Controls?
-        let pairs: [RunRecord.Pair]?
+        let pairs: [RunRecord.Repeat]?
         let undisturbedRowsPerSecond, loadOfOthers: Double?
         let paddedGradientSeconds, stragglerFactor: Double?
         let stragglerIsInexact: Bool?

@@ -128,7 +128,7 @@ def for_rows_needed() -> list[tuple[Study, float]]:
         *((separable, n, 0.2) for n in (16, 128)),
     ]
     return [
-        (Study(rows, n, options=f"--epochs 2 --pairs 2 --target-loss {loss}"), loss)
+        (Study(rows, n, options=f"--epochs 2 --repeats 2 --target-loss {loss}"), loss)
         for rows, n, loss in cases
     ]
 
@@ -137,7 +137,7 @@ def never_sooner() -> list[Study]:
     """Studies whose second worker is so slow that it adds next to nothing."""
     regression, separable, noisy, _ = all_rows()
     cases = (regression, None), (regression, 0.01), (separable, None), (noisy, None)
-    options = "--epochs 1 --pairs 2"
+    options = "--epochs 1 --repeats 2"
     return [
         Study(rows, 2, step, slowdown=1000, options=options) for rows, step in cases
     ]

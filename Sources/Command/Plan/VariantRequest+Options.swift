@@ -30,7 +30,7 @@ extension VariantRequest {
         epochs = given.epochs
         budget = given.budget
         now = console.budgetClock
-        pairs = given.pairs
+        repeats = given.repeats
         isQuick = given.quick != nil
         jobs = given.jobs
         needsDetails = output.isDetailed || given.json != nil || console.host != nil

@@ -79,7 +79,7 @@ extension Experiment {
         // normalisation. So the last run must come after all trials.
         let last = runs.count - 1
         guard unguidedHost != nil, !call.stop.isRequested, let studied = records[last],
-            plan.entries.contains(where: { $0.entersRace || $0.scope.pairCount > 0 })
+            plan.entries.contains(where: { $0.entersRace || $0.scope.repeatCount > 0 })
         else { return }
         scheduler.records[last] = nil
         try scheduler.run(call)
@@ -107,8 +107,8 @@ extension RunRecord {
         race = other.race
         rival = other.rival
         lossTables = other.lossTables
-        pairs = other.pairs
+        repeats = other.repeats
         notes = other.notes
-        if !pairs.isEmpty { addDelays(ofRepeats: [other.delaysOfRepeats]) }
+        if !repeats.isEmpty { addDelays(ofRepeats: [other.delaysOfRepeats]) }
     }
 }

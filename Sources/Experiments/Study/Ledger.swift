@@ -86,10 +86,10 @@ final class Ledger {
         paceOfRuns(line).secondsPerRun + secondsOfTraining(line, rows: rows)
     }
 
-    /// A pair repeats each run, and trains one worker about twice.
-    func seconds(ofPairs count: Int, of line: Int, rows: Double) -> Double {
-        let pair = secondsOfRun(line, rows: rows) + 2.2 * secondsOfRun(lines[line].single, rows: rows)
-        return Double(count * lines[line].runCount) * pair
+    /// A repeat repeats each run, and trains one worker about twice.
+    func seconds(ofRepeats count: Int, of line: Int, rows: Double) -> Double {
+        let one = secondsOfRun(line, rows: rows) + 2.2 * secondsOfRun(lines[line].single, rows: rows)
+        return Double(count * lines[line].runCount) * one
     }
 
     private func paceOfRuns(_ line: Int) -> Pace {
@@ -133,7 +133,7 @@ final class Ledger {
         while true {
             rows = min(mostRows, growth * rows)
             guard var last = try? time(rows) else { return (0, 0) }
-            for repeats in 0..<4 where isEnough(last.seconds) && (repeats == 0 || last.seconds < Self.secondsOfWait) {
+            for retry in 0..<4 where isEnough(last.seconds) && (retry == 0 || last.seconds < Self.secondsOfWait) {
                 if let again = try? time(rows) { last.seconds = min(last.seconds, again.seconds) }
             }
             if isEnough(last.seconds) {

@@ -13,7 +13,7 @@ struct RunLengths {
     private(set) var untuned: Set<Int> = []
     /// Whether the runs as planned would have taken more than their share.
     private(set) var wereTooLong = false
-    /// The expected time of the runs that are still to be made, with their tuning and any given pairs.
+    /// The expected time of the runs that are still to be made, with their tuning and any given repeats.
     private(set) var seconds = 0.0
     /// The part of `seconds` that the runs themselves take.
     private(set) var secondsOfRuns = 0.0
@@ -61,7 +61,7 @@ struct RunLengths {
         let line = lines[index]
         let rows = lengths[index].rows
         var seconds = seconds(ofRunsOf: index, lines, ledger)
-        if line.hasGivenPairs { seconds += ledger.seconds(ofPairs: line.pairCount, of: index, rows: rows) }
+        if line.hasGivenRepeats { seconds += ledger.seconds(ofRepeats: line.repeatCount, of: index, rows: rows) }
         if line.isTuned && !untuned.contains(index) {
             let sharing = lines.indices.count {
                 lines[$0].identity == line.identity && lengths[$0].rows == rows && lines[$0].runCount > 0

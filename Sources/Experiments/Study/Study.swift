@@ -53,12 +53,12 @@ final class Study {
             try attempt { try race.time(rounds: 6, withSlowLines: true) }
             if ledger.hasRefused { lacking.append("trials") }
 
-            try makePairs(upTo: 2, areGiven: false)
+            try makeRepeats(upTo: 2, areGiven: false)
             try makeControls()
-            for count in [4, 8, 16] { try makePairs(upTo: count, areGiven: false) }
+            for count in [4, 8, 16] { try makeRepeats(upTo: count, areGiven: false) }
             if ledger.hasRefused { lacking.append("repeats") }
         }
-        try makePairs(upTo: .max, areGiven: true)
+        try makeRepeats(upTo: .max, areGiven: true)
     }
 
     /// Makes the runs without tuning, and times the lines in turns.
@@ -107,9 +107,9 @@ final class Study {
         return tunings
     }
 
-    /// Sets the time for all that follows the long runs, apart from given pairs.
+    /// Sets the time for all that follows the long runs, apart from given repeats.
     private func chargeRuns() {
-        let given = lines.indices.filter { lines[$0].hasGivenPairs }.map { seconds(ofPairs: .max, of: $0) }
+        let given = lines.indices.filter { lines[$0].hasGivenRepeats }.map { seconds(ofRepeats: .max, of: $0) }
         let least = lengths.wereTooLong ? RunLengths.shareOfBudget * ledger.budget : 0
         let charged = max(least, given.reduce(ledger.secondsUsed, +))
         ledger.secondsLeft = max(ledger.budget - charged, Self.leastShare * ledger.budget)
@@ -139,34 +139,34 @@ final class Study {
 
     // MARK: Prices and controls
 
-    /// The pairs that a line lacks. One that the budget has left untuned gets none: its price would be unfair.
-    private func missingPairs(upTo count: Int, of line: Int) -> Int {
+    /// The repeats that a line lacks. One that the budget has left untuned gets none: its price would be unfair.
+    private func missingRepeats(upTo count: Int, of line: Int) -> Int {
         let progress = trials.progress(of: line)
-        guard let made = progress.pairCount, progress.isTuned || !lines[line].isTuned else { return 0 }
-        return max(0, min(count, lines[line].pairCount) - made)
+        guard let made = progress.repeatCount, progress.isTuned || !lines[line].isTuned else { return 0 }
+        return max(0, min(count, lines[line].repeatCount) - made)
     }
 
-    private func seconds(ofPairs count: Int, of line: Int) -> Double {
-        let missing = missingPairs(upTo: count, of: line)
-        return missing == 0 ? 0 : ledger.seconds(ofPairs: missing, of: line, rows: search.rows[line])
+    private func seconds(ofRepeats count: Int, of line: Int) -> Double {
+        let missing = missingRepeats(upTo: count, of: line)
+        return missing == 0 ? 0 : ledger.seconds(ofRepeats: missing, of: line, rows: search.rows[line])
     }
 
-    /// The number of pairs never depends on their results. Repeats that stop when their spread happens to be small give
+    /// The number of repeats never depends on their results. Repeats that stop when their spread happens to be small give
     /// intervals that are too narrow.
-    private func makePairs(upTo count: Int, areGiven: Bool) throws {
+    private func makeRepeats(upTo count: Int, areGiven: Bool) throws {
         var orders: [(line: Int, count: Int, stepSize: Double?)] = []
         for (index, line) in lines.enumerated()
-        where line.hasGivenPairs == areGiven && missingPairs(upTo: count, of: index) > 0 {
+        where line.hasGivenRepeats == areGiven && missingRepeats(upTo: count, of: index) > 0 {
             try attempt {
                 let isAsLong = RunRecord.areEquallyLong(search.rows[index], search.rows[line.single])
                 let rows = search.rows[isAsLong ? line.single : index]
                 let tuned =
                     line.isTuned && lines[line.single].isTuned ? try search.tuning(of: line.single, rows: rows) : nil
-                try ledger.allow((orders.map(\.line) + [index]).reduce(0) { $0 + seconds(ofPairs: count, of: $1) })
-                orders.append((index, min(count, line.pairCount), tuned?.tuning.stepSize))
+                try ledger.allow((orders.map(\.line) + [index]).reduce(0) { $0 + seconds(ofRepeats: count, of: $1) })
+                orders.append((index, min(count, line.repeatCount), tuned?.tuning.stepSize))
             }
         }
-        try attempt { try trials.makePairs(orders) }
+        try attempt { try trials.makeRepeats(orders) }
     }
 
     private func makeControls() throws {

@@ -29,7 +29,7 @@ package struct StudyEntry {
     package var single: Int?
     package var entersRace = false
     package var hasGivenStep = false
-    package var hasGivenPairs = false
+    package var hasGivenRepeats = false
     package var isQuick = false
     package var mayBeTimedFirst = false
     package var scope = StudyScope()
@@ -73,8 +73,8 @@ package struct StudyEntry {
         line.automaticStep = run.needs.stepSize
         line.hasGivenStep = entry.hasGivenStep
         line.isTuned = run.isTuned && !entry.hasGivenStep
-        line.pairCount = entry.scope.pairCount
-        line.hasGivenPairs = entry.hasGivenPairs && line.pairCount > 0
+        line.repeatCount = entry.scope.repeatCount
+        line.hasGivenRepeats = entry.hasGivenRepeats && line.repeatCount > 0
         line.hasControls = entry.scope.explainsRun
         line.isModelled = clock.kind.isModel
         line.mayBeTimedFirst = entry.mayBeTimedFirst

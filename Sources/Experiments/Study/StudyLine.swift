@@ -32,9 +32,9 @@ struct StudyLine {
     var hasGivenStep = false
     /// Whether the study finds the step size of the long runs.
     var isTuned = false
-    /// The pairs of each long run.
-    var pairCount = 0
-    var hasGivenPairs = false
+    /// The repeats of each long run.
+    var repeatCount = 0
+    var hasGivenRepeats = false
     var hasControls = false
     /// Whether the study only measures the line's tau and speed.
     var isQuick = false
@@ -61,8 +61,8 @@ struct StudyLine {
     var constantLoss: Double?
     var continuesModel = false
 
-    /// On a modelled clock, the budget must not change a run. Given pairs need their tuned baseline.
-    var mustBeTuned: Bool { isTuned && (isModelled || hasGivenPairs) }
+    /// On a modelled clock, the budget must not change a run. Given repeats need their tuned baseline.
+    var mustBeTuned: Bool { isTuned && (isModelled || hasGivenRepeats) }
 }
 
 /// What the long runs of a line have so far.
@@ -75,8 +75,8 @@ struct LineProgress {
     var rowsPerSecond: Double?
     /// The counted work of passes over the whole model, divided by that of the rows.
     var passOverRows = 0.0
-    /// The fewest pairs of a run that can get more; nil if there is no such run.
-    var pairCount: Int?
+    /// The fewest repeats of a run that can get more; nil if there is no such run.
+    var repeatCount: Int?
     var lacksControls = false
 }
 
@@ -102,8 +102,8 @@ protocol StudyTrials: AnyObject {
     func watchingDistance(during round: () -> Void) -> LineSpan?
     /// Makes the missing long runs of all lines.
     func makeRuns(tunings: [Int: StepSizeTuning]) throws
-    /// Completes the pairs of each line to `count`. Their baselines take `stepSize`, if the study has tuned it.
-    func makePairs(_ orders: [(line: Int, count: Int, stepSize: Double?)]) throws
+    /// Completes the repeats of each line to `count`. Their baselines take `stepSize`, if the study has tuned it.
+    func makeRepeats(_ orders: [(line: Int, count: Int, stepSize: Double?)]) throws
     func makeControls(of line: Int, seconds: Double) throws
 
     /// Adds the results so far to the records. The arrays have an element for each line.

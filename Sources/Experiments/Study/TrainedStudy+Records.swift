@@ -37,7 +37,7 @@ extension TrainedStudy {
         progress.awaitsStep = records.isEmpty && !table.skipped.isSuperset(of: runs(of: line))
         progress.isTuned = records.first?.tuning != nil
         progress.isRacedElsewhere = role == .single || table.skipped.contains(holder(of: line))
-        progress.pairCount = repeatableRuns(of: line).map(\.record.pairs.count).min()
+        progress.repeatCount = repeatableRuns(of: line).map(\.record.repeats.count).min()
         progress.lacksControls = repeatableRuns(of: line).contains { $1.gradientError == nil && $1.controls == nil }
         if case .rival = role { return progress }
         progress.passOverRows = held?.exchange?.figures["passOverRows"] ?? 0

@@ -150,10 +150,10 @@ final class TrainedStudy: StudyTrials {
         try? explain(disturbed.filter { $1.identity?[.straggler] != nil }.map { ($0.index, StudyScope()) })
     }
 
-    func makePairs(_ orders: [(line: Int, count: Int, stepSize: Double?)]) throws {
+    func makeRepeats(_ orders: [(line: Int, count: Int, stepSize: Double?)]) throws {
         let jobs = try orders.flatMap { line, count, stepSize in
             var scope = entries[line].scope
-            scope.pairCount = count
+            scope.repeatCount = count
             scope.explainsRun = false
             if entries[line].runs[0].searchesStepSize {
                 var single = try run(of: entries[line].single ?? line, isSearched: true).options
@@ -196,7 +196,7 @@ final class TrainedStudy: StudyTrials {
             }
             for (job, record) in zip(some, records) {
                 table.records[job.index] = record
-                if record.pairs.count < job.scope.pairCount { closedRuns.insert(job.index) }
+                if record.repeats.count < job.scope.repeatCount { closedRuns.insert(job.index) }
             }
         }
     }

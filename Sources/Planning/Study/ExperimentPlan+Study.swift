@@ -15,10 +15,10 @@ extension VariantData {
 
     /// The notes on what a study leaves out.
     var studyNotes: [String] {
-        let isSteered = maySteerRuns && request.pairs == nil && !request.isQuick
+        let isSteered = maySteerRuns && request.repeats == nil && !request.isQuick
         let notes = [
             isSteered
-                ? "a callback may steer the runs, so they are not repeated; with \(Setting("pairs")), repeats run without it"
+                ? "a callback may steer the runs, so they are not repeated; with \(Setting("repeats")), repeats run without it"
                 : nil,
             request.clock == .mpi && !request.hasGivenStep && !request.isQuick
                 ? "over MPI, the step size is not tuned; tune it on the virtual clock, and give \(Setting.stepSize)"
@@ -34,7 +34,7 @@ extension VariantData {
     /// so it runs alone only if the user asks for that.
     func mayCompare(_ run: PreparedRun, counts: [Int]) -> Bool {
         run.needs.mayBeRepeated && (!run.options.algorithm.isHosted || counts.contains(1))
-            && !(maySteerRuns && request.pairs == nil)
+            && !(maySteerRuns && request.repeats == nil)
     }
 
     /// The extra runs that follow `run`. `counts` are the study's numbers of workers.
@@ -47,19 +47,19 @@ extension VariantData {
             isLargest && run.options.needsStaleness && run.needs.comparesGradients && request.needsDetails
         let hasPrice = algorithm.facts.isSerial ? run.needs.hasTwin : run.workers > 1
         // On a modelled clock, the repeats also give the speed-up its error.
-        let servesOnlyDetails = findsBestSteps && request.pairs == nil && request.clock == .native && run.workers > 1
+        let servesOnlyDetails = findsBestSteps && request.repeats == nil && request.clock == .native && run.workers > 1
         guard hasPrice, mayCompare(run, counts: counts), request.needsDetails || !servesOnlyDetails else {
             return scope
         }
-        // The pairs of all seeds are pooled.
+        // The repeats of all seeds are pooled.
         let seeds = request.seeds.count
-        scope.pairCount = ((request.pairs ?? Self.usualPairs(of: run)) + seeds - 1) / seeds
+        scope.repeatCount = ((request.repeats ?? Self.usualRepeats(of: run)) + seeds - 1) / seeds
         scope.callsHost = run.callsHost
         return scope
     }
 
-    /// The default number of pairs. It depends on the work alone: three for long runs, and more where they cost little.
-    private static func usualPairs(of run: PreparedRun) -> Int {
+    /// The default number of repeats. It depends on the work alone: three for long runs, and more where they cost little.
+    private static func usualRepeats(of run: PreparedRun) -> Int {
         let work = run.usualRows * max(1, run.problem.operationsPerRow / 100)
         let most = run.options.clock.kind.isVirtual && !run.callsHost ? 16.0 : 8
         return Int(min(most, max(3, 2e6 / work)))
@@ -71,22 +71,22 @@ extension ExperimentPlan {
     mutating func planStudy(resuming stored: [RunRecord]) throws -> StudyPlan {
         let request = series[0].loaded.request
         var entries = try series.indices.map { try entry(ofSeries: $0, resuming: stored) }
-        let hasPairs = entries.contains { $0.scope.pairCount > 0 }
-        if request.pairs ?? 0 > 0 && !hasPairs {
+        let hasRepeats = entries.contains { $0.scope.repeatCount > 0 }
+        if request.repeats ?? 0 > 0 && !hasRepeats {
             throw InputError(
-                at: Setting("pairs"),
+                at: Setting("repeats"),
                 "needs delayed-sgd or at least 2 workers, in one process; your own algorithm also needs a run with 1")
         }
-        let needsBudget = hasPairs || entries.contains { $0.entersRace || $0.shortened != nil }
+        let needsBudget = hasRepeats || entries.contains { $0.entersRace || $0.shortened != nil }
         if request.budget != nil && !needsBudget {
             throw InputError(
                 at: Setting("budget"),
-                "can shorten nothing here: it needs pairs, or runs of default length on the native clock")
+                "can shorten nothing here: it needs repeats, or runs of default length on the native clock")
         }
         for (index, (loaded, runs)) in series.enumerated() {
             entries[index].mayBeTimedFirst = runs[0].mayBeTimed && (needsBudget || request.problem == nil)
             let mayBeReplayed = runs[0].isTuned && runs[0].needs.isPlainSGDWithDelays
-            guard entries[index].entersRace || entries[index].scope.pairCount > 0 || mayBeReplayed else { continue }
+            guard entries[index].entersRace || entries[index].scope.repeatCount > 0 || mayBeReplayed else { continue }
             try addSingle(of: index, loaded, to: &entries)
         }
         if series.allSatisfy({ $0.loaded.request.algorithms.purpose == .staleness }) {
@@ -108,10 +108,10 @@ extension ExperimentPlan {
         let isCompared = counts.contains { $0 > 1 } || loaded.algorithms.contains(where: \.facts.isSerial)
         var entry = StudyEntry(runs, role: .run)
         entry.entersRace =
-            loaded.mayCompare(run, counts: counts) && isCompared && request.pairs != 0
+            loaded.mayCompare(run, counts: counts) && isCompared && request.repeats != 0
             && request.data.defaults.study.findsRowsNeeded
         entry.hasGivenStep = request.hasGivenStep
-        entry.hasGivenPairs = request.pairs != nil
+        entry.hasGivenRepeats = request.repeats != nil
         entry.isQuick = request.isQuick
         entry.scope = loaded.studyScope(of: run, counts: counts)
         try checkMemory(of: &entry, series: index, freeBytes: request.freeBytes())
@@ -177,10 +177,10 @@ extension ExperimentPlan {
     }
 
     /// Throws if the extra runs do not fit. Twins keep the order of all updates, in at most half of the memory that the
-    /// run leaves. If that is too little, they are left out, and the pairs compare the run with one worker alone.
+    /// run leaves. If that is too little, they are left out, and the repeats compare the run with one worker alone.
     private mutating func checkMemory(of entry: inout StudyEntry, series index: Int, freeBytes: Int?) throws {
         let run = entry.runs[0]
-        guard entry.scope.explainsRun || entry.scope.pairCount > 0 else { return }
+        guard entry.scope.explainsRun || entry.scope.repeatCount > 0 else { return }
         var memory = MemoryEstimate(run.memoryBytes)
         // A pass for the gradient error holds two gradients, and the finished run's model.
         memory.add(
@@ -188,7 +188,7 @@ extension ExperimentPlan {
         try memory.requireFit(
             at: run.problem.summary.train.name, "a study of \(run.options.algorithm.name) at N = \(run.workers)")
         entry.peakBytes = memory.peakBytes
-        guard run.needs.hasTwin, entry.scope.pairCount > 0 else { return }
+        guard run.needs.hasTwin, entry.scope.repeatCount > 0 else { return }
         let spare = max(0, (freeBytes ?? .max) - run.memoryBytes) / 2
         let updates = run.usualRows / Double(run.options.rowsPerUpdate)
         let bytes = Int(min(1e18, updates * Double(run.needs.orderBytesPerUpdate)))

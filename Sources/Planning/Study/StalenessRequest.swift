@@ -34,7 +34,7 @@ public struct StalenessRequest: Sendable {
     public var stepSize: StepSize?
     public var order: RowOrder?
     /// The number of repeats at each N. Each compares the run with one worker, and with its twins. With 0, the study does not search for the rows needed either.
-    public var pairs: Int?
+    public var repeats: Int?
     /// Whether to measure only tau and the speeds, with short runs and without tuning, as `--quick` does.
     public var isQuick = false
     /// The time to plan for, in seconds.
@@ -145,7 +145,7 @@ public struct StalenessRequest: Sendable {
             workers?.isEmpty != true && workers?.allSatisfy { $0 > 0 } != false, "workers", "needs positive numbers")
         try require(epochs ?? 1 > 0, "epochs", "needs a positive number")
         try require(batchSize ?? 1 > 0, "batchSize", "needs a positive number")
-        try require(pairs ?? 0 >= 0, "pairs", "needs a number of at least 0")
+        try require(repeats ?? 0 >= 0, "repeats", "needs a number of at least 0")
         try require(budgetSeconds.map { $0 > 0 && $0 <= 1e9 } ?? true, "budgetSeconds", "needs a positive number")
         try require(ranksPerProcess ?? 1 > 0, "ranksPerProcess", "needs a positive number")
         try require(ranksPerProcess == nil || !options.clock.kind.isModel, "ranksPerProcess", "needs the native clock")
@@ -159,7 +159,7 @@ public struct StalenessRequest: Sendable {
         request.epochs = epochs
         request.batchSize = batchSize
         request.stepSizeChoice = stepSize.map { .given($0) }
-        request.pairs = pairs
+        request.repeats = repeats
         request.isQuick = isQuick
         request.budget = budgetSeconds
         request.now = now

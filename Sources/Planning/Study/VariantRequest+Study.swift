@@ -74,7 +74,7 @@ extension VariantRequest {
         func refuse(_ other: String, if isAsked: Bool) throws(InputError) {
             if isAsked { throw InputError(at: Setting("quick"), "cannot be combined with \(other)") }
         }
-        try refuse("\(Setting("pairs"))", if: pairs ?? 0 > 0)
+        try refuse("\(Setting("repeats"))", if: repeats ?? 0 > 0)
         try refuse("\(Setting("tune"))", if: tuning != nil)
         if case .pilot = stepSizeChoice { try refuse("\(Setting.stepSize) pilot", if: true) }
     }
@@ -85,7 +85,7 @@ extension VariantRequest {
         quick.isQuick = true
         quick.budget = budget.map { min($0 / 5, quick.usualBudget) }
         quick.seeds = [seeds[0]]
-        quick.pairs = nil
+        quick.repeats = nil
         quick.tuning = nil
         quick.stepSizeChoice = stepSizeChoice.map { _ in .given(schedule ?? StepSize(nil)) }
         quick.epochs = nil

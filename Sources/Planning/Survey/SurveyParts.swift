@@ -73,7 +73,7 @@ struct SurveyParts {
     private func training(within seconds: Double, round: Int) throws -> Job {
         let counts = WorkerCount.doubling(upTo: workers)
         let budget = workers > 1 ? rounded(seconds, atLeast: 1e-3) : nil
-        // A round has three runs per worker count. Its control runs and fewest pairs take as long as twelve more runs.
+        // A round has three runs per worker count. Its control runs and fewest repeats take as long as twelve more runs.
         // The divisor is twice that total, which leaves half of the time for evaluations.
         let limit = rounded(seconds / Double(6 * counts.count + 24))
         var study = StalenessRequest(request.data)

@@ -393,7 +393,7 @@ class Runs(Sequence[Run]):
         if not studies:
             raise ValueError(
                 "study: found no speed-up or price, expected the runs of staleness"
-                " with pairs, or with one worker among them"
+                " with repeats, or with one worker among them"
             )
         blank = dict.fromkeys(COLUMNS)
         return [

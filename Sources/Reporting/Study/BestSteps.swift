@@ -13,7 +13,7 @@ struct BestSteps {
     /// The series in order of their step sizes. There are at least two.
     let series: [StudiedSeries]
 
-    /// One for each algorithm and N whose pairs were made with several step sizes.
+    /// One for each algorithm and N whose repeats were made with several step sizes.
     static func all(of series: [StudiedSeries]) -> [BestSteps] {
         let swept = series.filter { $0.hasBaselines && $0.runs[0].varied?[Setting.stepSize.name] != nil }
         return swept.grouped { "\($0.nameWithoutStepSize) \($0.workers)" }.filter { $0.count > 1 }.map { own in
@@ -23,9 +23,9 @@ struct BestSteps {
 
     var workers: Int { series[0].workers }
 
-    /// Whether the pairs of all step sizes trained on equally many rows. A stop rule can give each its own length.
+    /// Whether the repeats of all step sizes trained on equally many rows. A stop rule can give each its own length.
     private var areEquallyLong: Bool {
-        let epochs = series.flatMap(\.pairs).filter { !$0.stale.hasDiverged }.compactMap(\.stale.epochs)
+        let epochs = series.flatMap(\.repeats).filter { !$0.stale.hasDiverged }.compactMap(\.stale.epochs)
         return epochs.allSatisfy { RunRecord.areEquallyLong($0, epochs[0]) }
     }
 
@@ -39,14 +39,14 @@ struct BestSteps {
     /// The series in which N workers end at the lowest loss; nil if they diverged with every step size, or if the
     /// losses cannot be compared.
     var best: StudiedSeries? { lowest(\.stale.loss) }
-    /// The series in whose pairs one worker ends at the lowest loss.
+    /// The series in whose repeats one worker ends at the lowest loss.
     var bestOfOneWorker: StudiedSeries? { lowest(\.baseline?.loss) }
 
-    private func lowest(_ loss: (RunRecord.Pair) -> Double?) -> StudiedSeries? {
+    private func lowest(_ loss: (RunRecord.Repeat) -> Double?) -> StudiedSeries? {
         guard areEquallyLong else { return nil }
         let means = series.compactMap { own -> (series: StudiedSeries, loss: Double)? in
-            let losses = own.pairs.compactMap(loss)
-            guard losses.count == own.pairs.count else { return nil }
+            let losses = own.repeats.compactMap(loss)
+            guard losses.count == own.repeats.count else { return nil }
             return (own, MeanRatio(losses)?.value ?? .mean(of: losses))
         }
         return means.min { $0.loss < $1.loss }?.series
@@ -55,7 +55,7 @@ struct BestSteps {
     /// The loss of N workers at their best step size, over that of one worker at its best.
     var price: LossChange? {
         guard let best, let bestOfOneWorker else { return nil }
-        let losses = zip(best.pairs, bestOfOneWorker.pairs).map { ($0.stale.loss, $1.baseline?.loss) }
+        let losses = zip(best.repeats, bestOfOneWorker.repeats).map { ($0.stale.loss, $1.baseline?.loss) }
         // A loss of 0 has no percentage.
         return losses.contains { ($0 == 0) != ($1 == 0) } ? nil : LossChange(losses)
     }
@@ -102,7 +102,7 @@ struct BestSteps {
     }
 
     private var onStaleness: String? {
-        guard areOrdered, series[0].pairs[0].twin != nil else { return nil }
+        guard areOrdered, series[0].repeats[0].twin != nil else { return nil }
         let limit = LossPercent.percent(Self.harmlessCost)
         if let largestHarmless {
             let next = series[harmlessCount]

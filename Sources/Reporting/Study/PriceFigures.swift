@@ -4,15 +4,15 @@ import Measurement
 import Platform
 import Writers
 
-/// A ratio of losses that pairs measure.
+/// A ratio of losses that repeats measure.
 private struct LossMeasure {
     let title: String
     /// The run whose loss is the denominator.
     let reference: String
     /// The label of an axis in percent.
     let label: String
-    let change: @Sendable ([RunRecord.Pair]) -> LossChange?
-    let isMeasured: @Sendable (RunRecord.Pair) -> Bool
+    let change: @Sendable ([RunRecord.Repeat]) -> LossChange?
+    let isMeasured: @Sendable (RunRecord.Repeat) -> Bool
 
     static let price = LossMeasure(
         title: "The price", reference: "one worker without delays", label: "extra loss over one worker (%)",
@@ -55,7 +55,7 @@ extension ReportFigures {
         let (x, positions) = setting?.axis ?? (Figure.Axis("step size"), [])
         let key = setting?.name ?? Setting.stepSize.name
         let measured = groups.filter {
-            setting?.index(of: $0) != nil && $0.runs.flatMap(\.pairs).contains(where: measure.isMeasured)
+            setting?.index(of: $0) != nil && $0.runs.flatMap(\.repeats).contains(where: measure.isMeasured)
         }
         // The column of the step size has had this name in released versions.
         let column = [Setting.stepSize.name: "stepSize", Setting.workers.name: "value"][key] ?? key.asField
@@ -66,10 +66,10 @@ extension ReportFigures {
             let placed = own.groups.compactMap { group in setting?.index(of: group).map { ($0, group) } }
             for (index, group) in placed.sorted(by: { $0.0 < $1.0 }) {
                 let series = StudiedSeries(group.runs)
-                let point = measure.change(series.pairs).map { Self.point(at: positions[index], $0.ratio) }
+                let point = measure.change(series.repeats).map { Self.point(at: positions[index], $0.ratio) }
                 if let point { points.append(point) } else { divergedAt.append(positions[index]) }
                 let names = [own.name.asField, "\(group.workers)", (setting?.values[index] ?? "").asField]
-                let counts = ["\(series.pairs.count)", "\(series.divergedRuns)", "\(series.lackedCores)"]
+                let counts = ["\(series.repeats.count)", "\(series.divergedRuns)", "\(series.lackedCores)"]
                 let numbers = [point?.y, point?.low, point?.high].map { $0.map { NumberText.exact($0) } ?? "" }
                 table += (names + counts + numbers).joined(separator: ",") + "\n"
             }

@@ -9,16 +9,16 @@ struct PriceVerdict {
 
     /// Nil if the series was not compared with anything.
     init?(_ series: StudiedSeries) {
-        if series.pairs.isEmpty && series.price == nil || series.runs[0].lacksTuning { return nil }
+        if series.repeats.isEmpty && series.price == nil || series.runs[0].lacksTuning { return nil }
         self.series = series
     }
 
-    private var pairs: [RunRecord.Pair] { series.pairs }
-    private var hasTwins: Bool { pairs.contains { $0.twin != nil } }
-    private var repeats: String { Quantity.plural(series.repeats, "repeat") }
+    private var repeats: [RunRecord.Repeat] { series.repeats }
+    private var hasTwins: Bool { repeats.contains { $0.twin != nil } }
+    private var repeatsText: String { Quantity.plural(series.repeatCount, "repeat") }
 
     /// Orders verdicts from harmless to harmful.
-    var severity: Double { series.divergedRuns > 0 ? .infinity : (series.price ?? pairs.cost)?.ratio.value ?? 0 }
+    var severity: Double { series.divergedRuns > 0 ? .infinity : (series.price ?? repeats.cost)?.ratio.value ?? 0 }
 
     /// A few sentences.
     var text: String {
@@ -33,7 +33,7 @@ struct PriceVerdict {
         let reference = series.workers > 1 ? "its own single worker's" : "that without delays"
         let price = "The price of \(series.title): its \(series.lossName) \(onLoss(against: reference))."
         guard !series.hasZeroLoss else { return price }
-        let hasCost = if let cost = pairs.cost, case .difference = LossPercent(cost.ratio) { true } else { false }
+        let hasCost = if let cost = repeats.cost, case .difference = LossPercent(cost.ratio) { true } else { false }
         return [price, onOtherParts, hasCost ? onStaleness : nil].compactMap(\.self).joined(separator: " ")
     }
 
@@ -71,10 +71,10 @@ struct PriceVerdict {
     }
 
     private var whyPriceIsUnknown: String {
-        let diverged = pairs.count { $0.baseline?.hasDiverged == true }
-        if diverged > 0 { return "one worker diverged in \(diverged) of \(pairs.count) repeats" }
+        let diverged = repeats.count { $0.baseline?.hasDiverged == true }
+        if diverged > 0 { return "one worker diverged in \(diverged) of \(repeats.count) repeats" }
         if series.hasZeroLoss { return "some runs reach a loss of 0, which has no percentage" }
-        let losses = pairs.flatMap { [$0.stale.loss, $0.baseline?.loss] }.compactMap(\.self)
+        let losses = repeats.flatMap { [$0.stale.loss, $0.baseline?.loss] }.compactMap(\.self)
         return losses.contains { $0 < 0 }
             ? "a negative loss has no percentage" : "no single worker trained on equally many rows"
     }
@@ -85,7 +85,7 @@ struct PriceVerdict {
     private var onOtherParts: String? {
         let cause = series.workers > 1 ? "\(series.workers) workers" : "the delays"
         let steps = series.runs[0].isTuned ? "the step size that \(cause) need" : "shortening the steps"
-        let parts = [(steps, pairs.effectOfSteps), ("the order of the rows", pairs.effectOfOrder)]
+        let parts = [(steps, repeats.effectOfSteps), ("the order of the rows", repeats.effectOfOrder)]
         let clauses = parts.compactMap { name, change -> String? in
             guard let change, case .difference(let ratio, _) = LossPercent(change.ratio) else { return nil }
             return "\(name) \(Self.changes(by: ratio))"
@@ -107,8 +107,8 @@ struct PriceVerdict {
 
     private var onStaleness: String? {
         guard hasTwins else { return nil }
-        guard let cost = pairs.cost else {
-            let hasDiverged = pairs.contains { $0.twin?.hasDiverged == true }
+        guard let cost = repeats.cost else {
+            let hasDiverged = repeats.contains { $0.twin?.hasDiverged == true }
             return hasDiverged ? "The cost of staleness is unknown, because a twin diverged." : nil
         }
         switch LossPercent(cost.ratio) {
@@ -123,29 +123,29 @@ struct PriceVerdict {
     }
 
     private var advice: String? {
-        let isUndecided = [pairs.price, pairs.cost].contains { change in
+        let isUndecided = [repeats.price, repeats.cost].contains { change in
             if let change, case .undecided = LossPercent(change.ratio) { true } else { false }
         }
-        return isUndecided ? "\(repeats) leave this undecided; raise \(Setting("pairs"))." : nil
+        return isUndecided ? "\(repeatsText) leave this undecided; raise \(Setting("repeats"))." : nil
     }
 
     // MARK: Divergence
 
     /// Whether these runs have all lowered the loss. An absent run has not failed.
-    private func trainsWell(_ results: [RunRecord.Pair.Result?]) -> Bool {
+    private func trainsWell(_ results: [RunRecord.Repeat.Result?]) -> Bool {
         let first = series.runs.map { $0.points[0].loss }.max() ?? 0
         return results.compactMap(\.self).allSatisfy { !$0.hasDiverged && $0.loss ?? first <= first }
     }
 
     /// Whether runs have diverged although the same steps work with fresh gradients.
     var divergesFromStaleness: Bool {
-        series.divergedRuns > 0 && hasTwins && trainsWell(pairs.map(\.twin) + pairs.map(\.oneWorker))
+        series.divergedRuns > 0 && hasTwins && trainsWell(repeats.map(\.twin) + repeats.map(\.oneWorker))
     }
 
     private var onDivergence: String {
-        let fact = "\(subject) diverged in \(series.divergedRuns) of \(repeats)"
+        let fact = "\(subject) diverged in \(series.divergedRuns) of \(repeatsText)"
         if divergesFromStaleness { return "\(fact). \(cause) is the cause: no twin with fresh gradients diverged." }
         if hasTwins { return "\(fact), but training fails without staleness, too." }
-        return fact + (trainsWell(pairs.map(\.baseline)) ? "; one worker did not." : ", but one worker fails, too.")
+        return fact + (trainsWell(repeats.map(\.baseline)) ? "; one worker did not." : ", but one worker fails, too.")
     }
 }

@@ -40,6 +40,7 @@ package struct SeriesCost: Codable {
 
     let algorithm: String
     let workers: Int
+    /// The number of repeats, under its released key.
     let pairs: Int
     let divergedRuns: Int
     let divergedTwins: Int
@@ -48,14 +49,14 @@ package struct SeriesCost: Codable {
 
     /// Nil if the series has no twins.
     init?(_ series: StudiedSeries) {
-        guard series.pairs.contains(where: { $0.twin != nil }) else { return nil }
+        guard series.repeats.contains(where: { $0.twin != nil }) else { return nil }
         algorithm = series.name
         workers = series.workers
-        pairs = series.pairs.count
-        divergedRuns = series.pairs.count(where: \.stale.hasDiverged)
-        divergedTwins = series.pairs.count { $0.twin?.hasDiverged == true }
-        staleness = series.pairs.cost.map(Change.init)
-        order = series.pairs.effectOfOrder.map(Change.init)
+        pairs = series.repeats.count
+        divergedRuns = series.repeats.count(where: \.stale.hasDiverged)
+        divergedTwins = series.repeats.count { $0.twin?.hasDiverged == true }
+        staleness = series.repeats.cost.map(Change.init)
+        order = series.repeats.effectOfOrder.map(Change.init)
     }
 }
 

@@ -43,7 +43,7 @@ package struct StalenessFindings {
     /// answers only if no race does.
     var onLoss: [String] {
         let highest = largestPrices.max { $0.severity < $1.severity }
-        let isOnlyAnswer = races.allSatisfy(\.answer.isEmpty) && highest?.series.pairs.isEmpty == false
+        let isOnlyAnswer = races.allSatisfy(\.answer.isEmpty) && highest?.series.repeats.isEmpty == false
         let isNeeded = isOnlyAnswer || highest?.series.divergedRuns ?? 0 > 0
         return bestSteps.map(\.text) + [isNeeded ? highest?.brief : nil].compactMap(\.self)
     }
@@ -100,5 +100,5 @@ package struct StalenessFindings {
 
 extension [RunRecord] {
     /// Whether `relaxed staleness` has compared these runs with one worker.
-    var areOfStudy: Bool { contains { $0.speedUp != nil || !$0.pairs.isEmpty || $0.race != nil } }
+    var areOfStudy: Bool { contains { $0.speedUp != nil || !$0.repeats.isEmpty || $0.race != nil } }
 }

@@ -82,7 +82,7 @@ struct Standing {
         }
         let remedy =
             if series.runs[0].isSimulated {
-                "More \(Setting("pairs")) would decide it"
+                "More \(Setting("repeats")) would decide it"
             } else if lacksTrials && !series.lackedCores {
                 larger
             } else {

@@ -7,14 +7,14 @@ import Platform
 struct StudiedSeries {
     /// Never empty.
     let runs: [RunRecord]
-    /// The pairs of all seeds.
-    let pairs: [RunRecord.Pair]
+    /// The repeats of all seeds.
+    let repeats: [RunRecord.Repeat]
     /// The runs of the same algorithm with one worker.
     private var singles: [RunRecord] = []
     /// The rows per second that the series of these runs shows.
     private var speedOfSingles: MeanRatio?
-    /// The pairs of the same algorithm with the most workers. Their baselines repeat the run of one worker.
-    private var pairsOfMostWorkers: [RunRecord.Pair] = []
+    /// The repeats of the same algorithm with the most workers. Their baselines repeat the run of one worker.
+    private var repeatsOfMostWorkers: [RunRecord.Repeat] = []
 
     /// What the search for the rows to the target has found.
     let race: RaceResult?
@@ -32,11 +32,11 @@ struct StudiedSeries {
     init(_ runs: [RunRecord]) {
         self.runs = runs
         race = runs.lazy.compactMap(\.race).first
-        // An algorithm that is listed twice gives the same pairs twice, which are no further evidence.
+        // An algorithm that is listed twice gives the same repeats twice, which are no further evidence.
         let bySeed = runs.grouped(by: \.settings.seed).map { same in
-            same.map(\.pairs).reduce(into: [[RunRecord.Pair]]()) { if !$0.contains($1) { $0.append($1) } }
+            same.map(\.repeats).reduce(into: [[RunRecord.Repeat]]()) { if !$0.contains($1) { $0.append($1) } }
         }
-        pairs = Array(bySeed.joined().joined())
+        repeats = Array(bySeed.joined().joined())
     }
 
     /// The series in order of their names' first appearance, and then of N.
@@ -73,7 +73,7 @@ struct StudiedSeries {
         var all = runs.grouped(by: \.settings.workers).map(StudiedSeries.init).sorted { $0.workers < $1.workers }
         for index in all.indices {
             all[index].singles = all[0].workers == 1 ? all[0].runs : []
-            all[index].pairsOfMostWorkers = all[all.count - 1].pairs
+            all[index].repeatsOfMostWorkers = all[all.count - 1].repeats
             all[index].speedOfSingles = all[0].workers == 1 ? all[0].rowsPerSecondAlone : nil
         }
         return all
@@ -114,10 +114,10 @@ struct StudiedSeries {
     // MARK: The loss
 
     /// The number of independent runs behind the price.
-    var repeats: Int { pairs.isEmpty ? runs.count : pairs.count }
+    var repeatCount: Int { repeats.isEmpty ? runs.count : repeats.count }
 
     var divergedRuns: Int {
-        pairs.isEmpty ? runs.count { !isRival && $0.status == .diverged } : pairs.count(where: \.stale.hasDiverged)
+        repeats.isEmpty ? runs.count { !isRival && $0.status == .diverged } : repeats.count(where: \.stale.hasDiverged)
     }
 
     /// Whether a stop rule has ended a run, so that it is not as long as its repeats.
@@ -126,9 +126,9 @@ struct StudiedSeries {
     /// The final losses of the repeats; empty if there are none, or if they are not as long as the runs.
     var repeatedLosses: [Double] {
         if hasStopped { return [] }
-        if !pairs.isEmpty { return pairs.compactMap(\.stale.loss) }
+        if !repeats.isEmpty { return repeats.compactMap(\.stale.loss) }
         // Under faults or with delays of its own, the run of one worker is not the baseline.
-        let baselines = pairsOfMostWorkers.compactMap(\.baseline?.loss)
+        let baselines = repeatsOfMostWorkers.compactMap(\.baseline?.loss)
         let isBaseline = workers == 1 && baselines.contains { abs($0 - runs[0].kept.loss) <= 1e-5 * $0 }
         return isBaseline ? baselines : []
     }
@@ -141,19 +141,19 @@ struct StudiedSeries {
         return MeanRatio(losses)?.value ?? SampleMean(losses)?.value
     }
 
-    /// Released versions made pairs without a baseline. A pair also has none if one worker cannot use as many rows.
-    var hasBaselines: Bool { pairs.contains { $0.baseline != nil } }
+    /// Released versions made repeats without a baseline. A repeat also has none if one worker cannot use as many rows.
+    var hasBaselines: Bool { repeats.contains { $0.baseline != nil } }
 
-    /// Whether only some runs of a pair have reached a loss of exactly 0, so that their ratio means nothing.
+    /// Whether only some runs of a repeat have reached a loss of exactly 0, so that their ratio means nothing.
     var hasZeroLoss: Bool {
-        pairs.contains { pair in
-            let losses = [pair.stale, pair.twin, pair.baseline].compactMap { $0?.loss }
+        repeats.contains { one in
+            let losses = [one.stale, one.twin, one.baseline].compactMap { $0?.loss }
             return losses.contains(0) && losses.contains { $0 > 0 }
         }
     }
 
     /// The loss over that of the twins.
-    var cost: LossChange? { hasZeroLoss ? nil : pairs.cost }
+    var cost: LossChange? { hasZeroLoss ? nil : repeats.cost }
 
     /// Whether the study's run of one worker has used fewer rows than this series, as with a length in steps.
     var outlastsSingles: Bool {
@@ -163,10 +163,10 @@ struct StudiedSeries {
         return hasBaselines && runs[0].status == .completed && own > 1.5 * (single.points.last?.epoch ?? own)
     }
 
-    /// The loss over that of one worker. Without pairs that have a baseline, it compares the runs themselves.
+    /// The loss over that of one worker. Without repeats that have a baseline, it compares the runs themselves.
     var price: LossChange? {
         if runs.contains(where: \.lacksTuning) { return nil }
-        if hasBaselines { return hasZeroLoss ? nil : pairs.price }
+        if hasBaselines { return hasZeroLoss ? nil : repeats.price }
         guard workers > 1 else { return nil }
         return LossChange(
             runs.map { run in
@@ -220,21 +220,21 @@ struct StudiedSeries {
     /// One for each repeat.
     var speedUps: [Double] { timings.map { zip($0.own, $0.single).map(/) } ?? speedUpsOfRuns }
 
-    /// If the first pair has not timed one worker, the study's run of one worker takes its place.
+    /// If the first repeat has not timed one worker, the study's run of one worker takes its place.
     private var speedUpsOfRuns: [Double] {
         runs.flatMap { run -> [Double] in
-            let ofPairs = run.pairs.map { pair in
-                pair.stale.rowsPerSecond.flatMap { own in pair.oneWorker?.rowsPerSecond.map { own / $0 } }
+            let ofRepeats = run.repeats.map { one in
+                one.stale.rowsPerSecond.flatMap { own in one.oneWorker?.rowsPerSecond.map { own / $0 } }
             }
-            let first = ofPairs.first.flatMap(\.self) ?? run.speedUp?.inRowsPerSecond
-            return ([first] + ofPairs.dropFirst()).compactMap(\.self)
+            let first = ofRepeats.first.flatMap(\.self) ?? run.speedUp?.inRowsPerSecond
+            return ([first] + ofRepeats.dropFirst()).compactMap(\.self)
         }
     }
 
     /// The mean rows per second of one undisturbed worker of the same algorithm.
     var rowsPerSecondAlone: MeanRatio? {
         if let timings { return MeanRatio(timings.single) }
-        return MeanRatio((pairs.isEmpty ? pairsOfMostWorkers : pairs).compactMap(\.oneWorker?.rowsPerSecond))
+        return MeanRatio((repeats.isEmpty ? repeatsOfMostWorkers : repeats).compactMap(\.oneWorker?.rowsPerSecond))
             ?? MeanRatio(singles.map { $0.undisturbedRowsPerSecond ?? $0.appliedRowsPerSecond })
     }
 

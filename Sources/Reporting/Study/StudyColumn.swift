@@ -93,7 +93,7 @@ struct StudyColumn {
         let single = "worker of the same algorithm"
         guard series.contains(where: { $0.runs[0].identity?[.straggler] != nil }) else { return "one \(single)" }
         let singles = series.filter { $0.workers == 1 }.flatMap(\.runs)
-        let hasTimedAlone = series.contains { $0.pairs.first?.oneWorker?.rowsPerSecond != nil || $0.timings != nil }
+        let hasTimedAlone = series.contains { $0.repeats.first?.oneWorker?.rowsPerSecond != nil || $0.timings != nil }
         let isUndisturbed = hasTimedAlone || singles.allSatisfy { $0.undisturbedRowsPerSecond != nil }
         return isUndisturbed ? "one undisturbed \(single)" : "one \(single), which \(Setting.straggler) slows, too"
     }
@@ -148,8 +148,8 @@ struct StudyColumn {
             let first = series.runs[0]
             if series.isRival { return nil }
             if first.lacksTuning && first.status != .interrupted { return "untuned" }
-            if series.divergedRuns == series.repeats { return "diverged" }
-            if series.divergedRuns > 0 { return "\(series.divergedRuns)/\(series.repeats) diverged" }
+            if series.divergedRuns == series.repeatCount { return "diverged" }
+            if series.divergedRuns > 0 { return "\(series.divergedRuns)/\(series.repeatCount) diverged" }
             guard let loss = series.loss, !series.repeatedLosses.isEmpty else {
                 return RunSummary(ofAll: series.runs).text(of: .loss(of: first), \.mean)
             }

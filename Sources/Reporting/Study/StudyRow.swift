@@ -76,10 +76,11 @@ public struct StudyRow: Codable, Sendable {
         algorithm = run.settings.algorithm
         workers = series.workers
         varied = run.varied
-        repeats = series.isRival ? 0 : max(series.repeats, series.repeatedLosses.count)
+        repeats = series.isRival ? 0 : max(series.repeatCount, series.repeatedLosses.count)
         divergedRuns = series.divergedRuns
         epochs =
-            series.isRival ? nil : SampleMean(series.pairs.compactMap(\.stale.epochs))?.value ?? run.points.last?.epoch
+            series.isRival
+            ? nil : SampleMean(series.repeats.compactMap(\.stale.epochs))?.value ?? run.points.last?.epoch
         updatesPerSecond = series.updatesPerSecond
         rowsPerSecond = series.rowsPerSecond
         speedOverBaseline = series.speedOverBaseline?.value
@@ -108,8 +109,8 @@ public struct StudyRow: Codable, Sendable {
         pricePercent = percent(price?.value)
         priceLowPercent = percent(price?.interval?.lowerBound)
         priceHighPercent = percent(price?.interval?.upperBound)
-        shorterStepsPercent = percent(series.pairs.effectOfSteps?.ratio.value)
-        rowOrderPercent = percent(series.pairs.effectOfOrder?.ratio.value)
+        shorterStepsPercent = percent(series.repeats.effectOfSteps?.ratio.value)
+        rowOrderPercent = percent(series.repeats.effectOfOrder?.ratio.value)
         stalenessCostPercent = percent(cost?.value)
         stalenessCostLowPercent = percent(cost?.interval?.lowerBound)
         stalenessCostHighPercent = percent(cost?.interval?.upperBound)

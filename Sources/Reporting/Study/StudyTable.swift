@@ -21,9 +21,9 @@ struct StudyTable {
     /// The final losses, and what N workers pay in loss.
     init(pricesOf series: [StudiedSeries]) {
         let first = series[0].runs[0]
-        let counts = series.map(\.repeats).filter { $0 > 1 }.sorted()
-        let repeats = (counts.prefix(1) + counts.suffix(1)).map { "\($0)" }.distinct.joined(separator: " to ")
-        let errors = counts.isEmpty ? nil : "± is the standard error of \(repeats) repeats"
+        let counts = series.map(\.repeatCount).filter { $0 > 1 }.sorted()
+        let range = (counts.prefix(1) + counts.suffix(1)).map { "\($0)" }.distinct.joined(separator: " to ")
+        let errors = counts.isEmpty ? nil : "± is the standard error of \(range) repeats"
         self.init(
             series, [.loss(like: first)] + StudyColumn.ofPrice(like: first),
             remarks: [errors] + Self.remarks(onPricesOf: series))
@@ -54,7 +54,7 @@ struct StudyTable {
         let outlasts = series.contains(where: \.outlastsSingles)
         let onBaseline = outlasts ? "the price compares with a longer run than the line for N = 1 shows" : nil
         // If a stop rule has ended runs, the price does not belong to the losses in the table.
-        let repeats = series.filter(\.hasStopped).flatMap(\.pairs).filter { !$0.stale.hasDiverged }
+        let repeats = series.filter(\.hasStopped).flatMap(\.repeats).filter { !$0.stale.hasDiverged }
         let epochs = repeats.compactMap(\.stale.epochs)
         guard let least = epochs.min(), let most = epochs.max() else { return [onBaseline] }
         let range = [least, most].map { Quantity.shortest($0, digits: 2) }.distinct.joined(separator: " to ")

@@ -1,4 +1,4 @@
-// Explains a finished run with extra runs: pairs for the price of N workers, a pass for the gradient error, and control
+// Explains a finished run with extra runs: repeats for the price of N workers, a pass for the gradient error, and control
 // runs for the speed. Runs on the coordinator's thread.
 
 internal import DataRows
@@ -38,7 +38,7 @@ package final class RunExplainer {
         if scope.explainsRun && plan.comparesGradients && record.staleness.counts == .staleness {
             try? addControls(of: asLong(run, as: record), to: &record, seconds: scope.secondsOfControls)
         }
-        return record.pairs.count < scope.pairCount ? addPairs(of: run, to: &record, scope) : []
+        return record.repeats.count < scope.repeatCount ? addRepeats(of: run, to: &record, scope) : []
     }
 
     /// The original run without its outputs and its rules on the loss.
@@ -54,14 +54,14 @@ package final class RunExplainer {
         return hasStopped && record.seconds > 0 ? run.changing { $0.maxSeconds = record.seconds } : run
     }
 
-    private func addPairs(of run: RunPlan, to record: inout RunRecord, _ scope: StudyScope) -> [Note] {
+    private func addRepeats(of run: RunPlan, to record: inout RunRecord, _ scope: StudyScope) -> [Note] {
         let name = options.algorithm.name
         do {
-            let maker = try PairMaker(run, repeating: plan, record, scope, passes: passes)
-            while case let count = record.pairs.count, count < scope.pairCount {
-                let pairs = try maker.make(count..<min(scope.pairCount, count + maker.mostAtOnce))
-                record.pairs += pairs
-                record.addDelays(ofRepeats: maker.histograms.suffix(pairs.count))
+            let maker = try RepeatMaker(run, repeating: plan, record, scope, passes: passes)
+            while case let count = record.repeats.count, count < scope.repeatCount {
+                let repeats = try maker.make(count..<min(scope.repeatCount, count + maker.mostAtOnce))
+                record.repeats += repeats
+                record.addDelays(ofRepeats: maker.histograms.suffix(repeats.count))
             }
             return []
         } catch {

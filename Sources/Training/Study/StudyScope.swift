@@ -2,8 +2,8 @@
 
 /// The extra runs that `RunExplainer` makes for one run, as far as they apply to its algorithm.
 package struct StudyScope: Sendable {
-    /// The number of pairs that the record is to have.
-    package var pairCount = 0
+    /// The number of repeats that the record is to have.
+    package var repeatCount = 0
     /// Whether to measure the gradient error, and to time the control runs.
     package var explainsRun = false
     /// About the time that these two may take.
@@ -12,7 +12,7 @@ package struct StudyScope: Sendable {
     package var searchedWithOneWorker: TrainingOptions?
     /// Whether the runs call the code of a host program, which can serve only one run at a time.
     package var callsHost = false
-    /// The most updates whose order twins can keep in memory. With 0, pairs have no twins.
+    /// The most updates whose order twins can keep in memory. With 0, repeats have no twins.
     package var mostOrderedUpdates = Int.max
 
     package init() {}

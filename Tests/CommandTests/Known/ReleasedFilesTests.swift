@@ -17,7 +17,7 @@ struct ReleasedFilesTests {
 
     private static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
         .appendingPathComponent("../../Shared/Released").standardizedFileURL
-    private static let virtualStudy = "--algorithm asgd --workers 1,4 --pairs 2 --clock virtual --compute 1ms"
+    private static let virtualStudy = "--algorithm asgd --workers 1,4 --repeats 2 --clock virtual --compute 1ms"
 
     /// A workspace with copies of these files, without their folders.
     private func workspace(with files: String...) throws -> Workspace {
@@ -153,7 +153,7 @@ struct ReleasedFilesTests {
         // A new study would hold out rows, and take minibatches.
         (
             "12dbf1ba",
-            "--hidden 4 --algorithm asgd --workers 1,2 --steps 400 --pairs 2 --clock virtual --compute 1ms --latency 0 --bandwidth 100000Gbps",
+            "--hidden 4 --algorithm asgd --workers 1,2 --steps 400 --repeats 2 --clock virtual --compute 1ms --latency 0 --bandwidth 100000Gbps",
             2
         ),
     ])

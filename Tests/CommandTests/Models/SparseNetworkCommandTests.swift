@@ -171,7 +171,7 @@ import Testing
     @Test func `the study tunes with a smaller step for the dense part, and counts tau`() throws {
         try workspace.write("data", words(400, first: 40_000))
         let runs = try workspace.runs(
-            "staleness data --hidden 4 --algorithm asgd --workers 1,4 --pairs 0 --clock virtual --compute 1ms --latency 0"
+            "staleness data --hidden 4 --algorithm asgd --workers 1,4 --repeats 0 --clock virtual --compute 1ms --latency 0"
         )
         #expect(runs.map { $0["denseShare"] } == [0.0625, 0.0625])
         #expect(runs.map { $0["staleness.p50"] } == [0, 3])

@@ -43,7 +43,7 @@ import Testing
 
     @Test func `staleness in virtual time has fixed counts, without those that cannot run`() throws {
         func counts(_ algorithm: String) throws -> [Int?] {
-            try workspace.runs("staleness rows \(clock) --batch-size 8 --pairs 0 --algorithm \(algorithm)").map {
+            try workspace.runs("staleness rows \(clock) --batch-size 8 --repeats 0 --algorithm \(algorithm)").map {
                 $0["settings.workers"]
             }
         }

@@ -5,7 +5,7 @@ import Testing
 @Suite struct FlightsStudyTests {
     private let workspace = try! Workspace()
     private let study =
-        "staleness --algorithm asgd --workers 1 --steps 4 --pairs 0 --clock virtual --compute 1ms --json record"
+        "staleness --algorithm asgd --workers 1 --steps 4 --repeats 0 --clock virtual --compute 1ms --json record"
 
     @Test(arguments: [
         ("", true), ("--target-loss 0.6", false), ("--target-accuracy 0.5", false), ("--step-size 0.1", false),

@@ -34,10 +34,10 @@ import Training
     func `a program and the command find the same`(algorithms: String, seed: UInt64) throws {
         var request = try request(algorithms)
         request.seeds = [seed]
-        request.pairs = 3
+        request.repeats = 3
         let study = try request.run()
         let outcome = try workspace.relaxed(
-            "staleness data --algorithm \(algorithms) --workers 1,4 --epochs 2 --pairs 3 --seed \(seed) \(virtual) --json -"
+            "staleness data --algorithm \(algorithms) --workers 1,4 --epochs 2 --repeats 3 --seed \(seed) \(virtual) --json -"
         )
         struct File: Decodable {
             let runs: [RunRecord]
@@ -55,9 +55,9 @@ import Training
         var request = StalenessRequest(DataPlan(path: workspace.folder.path + "/data"))
         request.workers = [1, 2]
         request.epochs = 1
-        request.pairs = 0
+        request.repeats = 0
         let note = try #require(try request.run().notes.first { $0.contains("barely overlap") })
-        #expect(try workspace.relaxed("staleness data --workers 1,2 --epochs 1 --pairs 0").errors.contains(note))
+        #expect(try workspace.relaxed("staleness data --workers 1,2 --epochs 1 --repeats 0").errors.contains(note))
     }
 
     // MARK: Endings
@@ -65,7 +65,7 @@ import Training
     @Test(arguments: [
         ("train data --algorithm sgd --epochs 1", "loss"),
         ("train data --algorithm sgd,dsgd --workers 2 --epochs 1", "dsgd"),
-        ("staleness data --algorithm asgd --workers 1,2 --epochs 1 --pairs 2 --step-size 0.1", "Staleness tau"),
+        ("staleness data --algorithm asgd --workers 1,2 --epochs 1 --repeats 2 --step-size 0.1", "Staleness tau"),
         ("survey data --workers 2 --budget 1ms", "tau"),
     ])
     func `a full disk loses no results`(line: String, result: String) throws {
@@ -74,7 +74,7 @@ import Training
         #expect(outcome.output.contains(result), "\(outcome.output)")
     }
 
-    @Test(arguments: ["train data --algorithm sgd", "staleness data --algorithm asgd --workers 1,2 --pairs 0"])
+    @Test(arguments: ["train data --algorithm sgd", "staleness data --algorithm asgd --workers 1,2 --repeats 0"])
     func `a file that cannot be written loses no other file`(line: String) throws {
         for (full, other) in [("--json", "--csv"), ("--csv", "--json")] {
             #expect(try workspace.relaxed("\(line) --epochs 1 \(full) /dev/full \(other) saved").code != 0)
@@ -103,7 +103,7 @@ import Training
         readings: Int
     ) throws {
         var request = try request("asgd")
-        request.pairs = 3
+        request.repeats = 3
         let whole = try request.run()
         let stop = StopRequest()
         let ticks = steppingClock(by: 1e-3)
@@ -115,10 +115,11 @@ import Training
         try request.run(stop: stop).write(to: workspace.folder.path + "/record")
         try #require(stop.isRequested)
         let outcome = try workspace.relaxed(
-            "staleness data --algorithm asgd --workers 1,4 --epochs 2 --pairs 3 \(virtual) --json record --resume")
+            "staleness data --algorithm asgd --workers 1,4 --epochs 2 --repeats 3 \(virtual) --json record --resume")
         try #require(outcome.code == 0, "\(outcome.errors)")
         let resumed = try RunRecords.runs(in: workspace.folder.path + "/record")
-        #expect(resumed.map(\.race) == whole.records.map(\.race) && resumed.map(\.pairs) == whole.records.map(\.pairs))
+        #expect(
+            resumed.map(\.race) == whole.records.map(\.race) && resumed.map(\.repeats) == whole.records.map(\.repeats))
         #expect(resumed.map(\.lossTables) == whole.records.map(\.lossTables) && !outcome.output.contains("interrupted"))
     }
 
@@ -156,7 +157,7 @@ import Training
 
     @Test func `a study that cannot keep its budget says so before its first run`() throws {
         var request = try request("asgd")
-        request.pairs = 2
+        request.repeats = 2
         request.budgetSeconds = 1e-4
         request.now = steppingClock(by: 1)
         var notes: [String] = []
@@ -166,7 +167,7 @@ import Training
 
     @Test(arguments: ["asgd", "ssp"]) func `twins that do not fit into memory are left out`(algorithm: String) throws {
         var request = try request(algorithm)
-        request.pairs = 2
+        request.repeats = 2
         #expect(try request.run().rows[1].stalenessCostPercent != nil)
         request.freeBytes = { 1_000 }
         let study = try request.run()

@@ -45,18 +45,18 @@ import Training
         #expect(
             study.rows.count == 4
                 && study.rows.allSatisfy { $0.speedUp != nil && $0.meanTau != nil && $0.sooner == nil })
-        request.pairs = 2
+        request.repeats = 2
         #expect(throws: InputError.self) { try request.run() }
     }
 
-    @Test(arguments: ["--pairs 2", "--tune step-size", "--step-size pilot"])
+    @Test(arguments: ["--repeats 2", "--tune step-size", "--step-size pilot"])
     func `options that ask for more are refused`(option: String) throws {
         try expectRefusal("staleness data --quick \(option)", in: workspace, ["--quick", String(option.prefix(6))])
     }
 
     @Test func `a terminal shows a preview, which changes no result`() throws {
         let line =
-            "\"$RELAXED\" staleness data --algorithm asgd --workers 1,4 --epochs 1 --pairs 1 --budget 1000s \(virtual)"
+            "\"$RELAXED\" staleness data --algorithm asgd --workers 1,4 --epochs 1 --repeats 1 --budget 1000s \(virtual)"
         try #require(try workspace.shell("\(line) --json plain").code == 0)
         let screen = try workspace.shell("TERM=xterm script -qec '\(line) --json watched' /dev/null").output
         let preview = try #require(screen.firstRange(of: "A preview from short runs"), "\(screen)")

@@ -28,7 +28,7 @@ import Testing
     /// With a step size that is this small, a delay changes next to nothing.
     @Test(arguments: [1, 2]) func `harmless delays need the same rows`(seed: Int) throws {
         let (text, rows) = try study(
-            "data --algorithm asgd --workers 1,4 --epochs 4 --step-size 0.02 --pairs 2 --seed \(seed)")
+            "data --algorithm asgd --workers 1,4 --epochs 4 --step-size 0.02 --repeats 2 --seed \(seed)")
         #expect(rows[0].rowsNeeded == 1 && rows[0].sooner == 1)
         #expect(abs((rows[1].rowsNeeded ?? 0) - 1) < 0.1 && abs((rows[1].sooner ?? 0) - 4) < 0.4)
         #expect(text.contains("4 workers of asgd reach the target first"))
@@ -36,7 +36,7 @@ import Testing
     }
 
     @Test func `sooner is the speed-up over the rows needed, and delays cost rows`() throws {
-        let (text, rows) = try study("data --algorithm asgd --workers 1,4,256 --epochs 4 --pairs 2")
+        let (text, rows) = try study("data --algorithm asgd --workers 1,4,256 --epochs 4 --repeats 2")
         for row in rows {
             let expected = try #require(row.speedUp) / #require(row.rowsNeeded)
             #expect(abs(try #require(row.sooner) / expected - 1) < 1e-9)
@@ -49,10 +49,10 @@ import Testing
     }
 
     @Test(arguments: [
-        ("backup-workers --workers 1,8 --pairs 0", 7.0), ("backup-workers:take=2 --workers 8 --pairs 2", 2),
-        ("local-sgd:participants=0.5 --workers 1,8 --pairs 2", 4),
+        ("backup-workers --workers 1,8 --repeats 0", 7.0), ("backup-workers:take=2 --workers 8 --repeats 2", 2),
+        ("local-sgd:participants=0.5 --workers 1,8 --repeats 2", 4),
     ]) func `the speed-up counts only the gradients that a step takes`(options: String, taken: Double) throws {
-        // Without pairs, a budget is refused.
+        // Without repeats, a budget is refused.
         let clock = virtual.replacing(" --budget 1000s", with: "")
         let line = "data --algorithm \(options) --batch-size 1 --epochs 2 --step-size 0.02"
         let rows = try study(line, clock: clock).rows
@@ -64,7 +64,7 @@ import Testing
         try workspace.write("line", String(repeating: "1.1 1:1\n0.9 1:1\n-1 2:1\n", count: 64))
         let options = "--objective squared --no-intercept --algorithm asgd --workers 1,64 --epochs 2 --step-size 0.5"
         // The exit code says that the 64 workers diverged.
-        let text = try workspace.relaxed("staleness line \(options) --pairs 2 \(virtual) --json record").output
+        let text = try workspace.relaxed("staleness line \(options) --repeats 2 \(virtual) --json record").output
         let rows = try decode(File.self, workspace.text("record")).study
         #expect(rows[1].rowsNeeded == nil && rows[1].sooner == nil && rows[1].rowsNeededAtLeast ?? 0 > 1)
         #expect(text.contains(" over ") && !text.contains("64 workers of asgd reach"), "\(text)")
@@ -74,7 +74,7 @@ import Testing
     @Test(arguments: 1...3) func `the order of the file does not change the rows needed`(seed: Int) throws {
         let stripes = String(repeating: "1 1:1\n", count: 8) + String(repeating: "-1 2:1\n", count: 8)
         try workspace.write("stripes", String(repeating: stripes, count: 64))
-        let options = "--algorithm asgd --workers 1,2 --straggler constant:0:20 --step-size 0.05 --epochs 2 --pairs 1"
+        let options = "--algorithm asgd --workers 1,2 --straggler constant:0:20 --step-size 0.05 --epochs 2 --repeats 1"
         let rows = try study("stripes \(options) --seed \(seed)").rows
         #expect(abs(try #require(rows[1].rowsNeeded) - 1) < 0.1)
     }
@@ -86,7 +86,7 @@ import Testing
     }
 
     @Test func `all algorithms of a table have one baseline and one target`() throws {
-        let (text, rows) = try study("data --algorithm asgd,gradient-aggregation --workers 8 --epochs 2 --pairs 2")
+        let (text, rows) = try study("data --algorithm asgd,gradient-aggregation --workers 8 --epochs 2 --repeats 2")
         #expect(rows.count == 2 && Set(rows.map(\.baseline)).count == 1 && Set(rows.map(\.targetLoss)).count == 1)
         #expect(text.contains("The best single worker (\(try #require(rows[0].baseline)))"))
         let ratios = rows.map { ($0.rowsToTarget ?? 0) / ($0.rowsNeeded ?? .nan) }
@@ -95,7 +95,7 @@ import Testing
 
     @Test(arguments: ["", "--algorithm asgd,gradient-aggregation,dsgd,local-sgd"])
     func `single workers that make the same steps share their trials`(algorithms: String) throws {
-        let rows = try study("data \(algorithms) --workers 1,2 --epochs 2 --batch-size 4 --pairs 1").rows
+        let rows = try study("data \(algorithms) --workers 1,2 --epochs 2 --batch-size 4 --repeats 1").rows
         let singles = rows.filter { $0.workers == 1 }
         #expect(singles.allSatisfy { $0.rowsNeeded == 1 })
         // Each line of two workers has its own table, and so has the rival.
@@ -104,7 +104,7 @@ import Testing
     }
 
     @Test func `the target lies 95 percent of the way to the best single worker`() throws {
-        let rows = try study("data --algorithm asgd --workers 1,2 --epochs 2 --pairs 2").rows
+        let rows = try study("data --algorithm asgd --workers 1,2 --epochs 2 --repeats 2").rows
         let trials = try #require(try runs()[0]["tuning.trials", as: [[String: Any]].self])
         let best = try #require(trials.compactMap { $0["objective"] as? Double }.min())
         let share = Double(sampleRows(1_024).split(separator: "\n").count { $0.hasPrefix("+") }) / 1_024
@@ -115,7 +115,7 @@ import Testing
     }
 
     @Test func `a given target is the target`() throws {
-        let (text, rows) = try study("data --algorithm asgd --workers 1,2 --epochs 4 --pairs 2 --target-loss 0.6")
+        let (text, rows) = try study("data --algorithm asgd --workers 1,2 --epochs 4 --repeats 2 --target-loss 0.6")
         #expect(rows.map(\.targetLoss) == [0.6, 0.6] && rows[1].sooner != nil)
         #expect(try runs().allSatisfy { $0.text("status") == "targetReached" })
         // The long runs stop later than the shortest run that reaches the target, which must not look like a second answer.
@@ -126,26 +126,26 @@ import Testing
 
     @Test func `without a gain there is no sooner`() throws {
         try workspace.write("noise", String(repeating: "1 1:1\n-1 1:1\n", count: 100))
-        let (text, rows) = try study("noise --algorithm asgd --workers 1,2 --epochs 1 --pairs 2")
+        let (text, rows) = try study("noise --algorithm asgd --workers 1,2 --epochs 1 --repeats 2")
         #expect(rows.allSatisfy { $0.sooner == nil } && text.contains("one worker hardly beats a constant"), "\(text)")
     }
 
-    @Test func `no pairs turn the search off`() throws {
-        let rows = try study("data --algorithm asgd --workers 1,2 --epochs 1 --pairs 0", clock: "").rows
+    @Test func `no repeats turn the search off`() throws {
+        let rows = try study("data --algorithm asgd --workers 1,2 --epochs 1 --repeats 0", clock: "").rows
         #expect(try rows.allSatisfy { $0.sooner == nil } && runs().allSatisfy { $0.json["race"] == nil })
     }
 
     @Test func `the tolerated tau is where the rows needed double`() throws {
-        let first = try study("data --algorithm asgd --workers 1,2 --epochs 4 --pairs 2")
+        let first = try study("data --algorithm asgd --workers 1,2 --epochs 4 --repeats 2")
         let tau = try #require(first.rows[0].toleratedTau)
         #expect(first.text.contains("At batch size 1, simulated delays") && !first.text.contains("has that tau"))
         let counts = [Int(tau / 3), Int(3 * tau)].map { "\($0 + 1)" }.joined(separator: ",")
-        let rows = try study("data --algorithm asgd --workers \(counts) --epochs 4 --pairs 2").rows
+        let rows = try study("data --algorithm asgd --workers \(counts) --epochs 4 --repeats 2").rows
         #expect(try #require(rows[0].rowsNeeded) < 2 && #require(rows[1].rowsNeeded ?? rows[1].rowsNeededAtLeast) > 2)
     }
 
     @Test func `each batch size has its own tolerated tau`() throws {
-        let (text, rows) = try study("data --algorithm asgd --workers 1,32 --batch-size 1,8 --epochs 4 --pairs 1")
+        let (text, rows) = try study("data --algorithm asgd --workers 1,32 --batch-size 1,8 --epochs 4 --repeats 1")
         let taus = try [1, 3].map { try #require(rows[$0].toleratedTau) }
         #expect(taus[0] > 3 * taus[1])
         #expect([1, 8].allSatisfy { text.contains("At batch size \($0), simulated delays") }, "\(text)")
@@ -153,7 +153,7 @@ import Testing
 
     @Test func `the test rows judge, and train repeats what the details give`() throws {
         try workspace.write("test", sampleRows(300))
-        let (text, rows) = try study("data --test test --algorithm asgd --workers 1,16 --pairs 1 --details")
+        let (text, rows) = try study("data --test test --algorithm asgd --workers 1,16 --repeats 1 --details")
         let target = try #require(rows[0].targetLoss)
         for (row, run) in zip(rows, try runs()) {
             let length = Int(try #require(row.rowsToTarget).rounded())
@@ -176,15 +176,15 @@ import Testing
     }
 
     @Test func `a rival has a line, unless the algorithms are named`() throws {
-        let (text, rows) = try study("data --workers 1,2,4 --epochs 1 --batch-size 2 --pairs 1")
+        let (text, rows) = try study("data --workers 1,2,4 --epochs 1 --batch-size 2 --repeats 1")
         let rival = try #require(try decode(File.self, workspace.text("record")).rivals?.first)
         #expect(try rows.map(\.algorithm) == ["asgd", "asgd", "asgd"] && runs().count == 3)
         #expect(rival.workers == 4 && abs((rival.speedUp ?? 0) - 4) < 0.01 && rival.sooner != nil)
         #expect(rival.meanTau == nil && rival.loss == nil && text.contains("synchronous SGD 4 4.00x"))
         #expect(rival.baseline == "asgd" && rows[0].sooner == 1)
-        _ = try study("data --workers 1,2,4,6 --epochs 1 --batch-size 2 --pairs 1 --resume")
+        _ = try study("data --workers 1,2,4,6 --epochs 1 --batch-size 2 --repeats 1 --resume")
         #expect(try decode(File.self, workspace.text("record")).rivals?.map(\.workers) == [6])
-        #expect(try !study("data --algorithm asgd --workers 1,4 --epochs 1 --pairs 1").text.contains("synchronous"))
+        #expect(try !study("data --algorithm asgd --workers 1,4 --epochs 1 --repeats 1").text.contains("synchronous"))
     }
 
     @Test(arguments: [("", 32), ("--step-size 0.1", 1), ("--batch-size 4", 4)])
@@ -196,7 +196,7 @@ import Testing
 
     /// This network is so slow that nearly all workers wait, and tau stays small.
     @Test(arguments: [16, 128]) func `the step size suits the delays that occur`(workers: Int) throws {
-        let line = "data --algorithm asgd --workers 1,\(workers) --epochs 1 --pairs 2"
+        let line = "data --algorithm asgd --workers 1,\(workers) --epochs 1 --repeats 2"
         let rows = try study(line, clock: "--clock virtual --compute 10us").rows
         let steps = try runs().map { $0["tuning.stepSize"] ?? 0.0 }
         #expect(try #require(rows[1].meanTau) < 4 && steps[1] >= steps[0] / 2 && steps[0] > 0)
@@ -205,13 +205,13 @@ import Testing
     @Test func `unscaled features get a good model`() throws {
         try workspace.write("table.csv", tableRows(600))
         let data = "table.csv --label price --ignore class"
-        let loss = try #require(try study("\(data) --algorithm asgd --workers 1 --pairs 0", clock: "").rows[0].loss)
+        let loss = try #require(try study("\(data) --algorithm asgd --workers 1 --repeats 0", clock: "").rows[0].loss)
         let first = try #require((try runs()[0].json["points"] as? [[String: Any]])?.first?["loss"] as? Double)
         #expect(loss < 0.01 * first)
     }
 
     @Test(arguments: 1...4) func `the mean tau, its p99 and its maximum cover the runs of all seeds`(seed: Int) throws {
-        let options = "--algorithm asgd --workers 2 --epochs 1 --step-size 0.1 --pairs 3 --straggler lognormal:2"
+        let options = "--algorithm asgd --workers 2 --epochs 1 --step-size 0.1 --repeats 3 --straggler lognormal:2"
         let row = try study("data \(options) --seed \(seed) --seeds 3").rows[0]
         let histogram = try runs().flatMap { $0["staleness.histogram", as: [[Double]].self] ?? [] }
         let count = histogram.reduce(0) { $0 + $1[1] }
@@ -222,7 +222,7 @@ import Testing
     }
 
     @Test func `a study of an old version resumes with its own defaults`() throws {
-        let line = "data --algorithm asgd --workers 1,2 --epochs 1 --pairs 2"
+        let line = "data --algorithm asgd --workers 1,2 --epochs 1 --repeats 2"
         _ = try study("\(line) --step-size auto")
         let old = try workspace.text("record").replacing(#/"version" ?: "0\.9\.0"/#, with: #""version": "0.6.0""#)
         try workspace.write("old", old)

@@ -32,7 +32,7 @@ import Testing
 
     @Test func `a length in steps is not called an epoch`() throws {
         let output = try workspace.relaxed(
-            "staleness data --algorithm dsgd --workers 1,2 --steps 5 --pairs 0 --details"
+            "staleness data --algorithm dsgd --workers 1,2 --steps 5 --repeats 0 --details"
         ).output
         #expect(output.contains("5 steps") && !output.contains("epoch"), "\(output)")
     }
@@ -43,14 +43,14 @@ import Testing
         #expect(outcome.output.ranges(of: "untuned").count == 2 && !outcome.output.contains("price:"))
     }
 
-    @Test func `the user's epochs and pairs are not shortened`() throws {
-        let runs = try workspace.runs("\(study) --budget 1ms --epochs 3 --pairs 3")
+    @Test func `the user's epochs and repeats are not shortened`() throws {
+        let runs = try workspace.runs("\(study) --budget 1ms --epochs 3 --repeats 3")
         #expect(runs.map { $0["settings.epochs"] } == [3, 3] && runs.allSatisfy { $0.text("status") == "completed" })
         #expect((runs[1].json["pairs"] as? [Any])?.count == 3)
     }
 
     @Test func `missing repeats are announced, and a resumed study adds them`() throws {
-        for (options, count) in [("--budget 1ms", 0), ("--pairs 2", 2), ("", 8)] {
+        for (options, count) in [("--budget 1ms", 0), ("--repeats 2", 2), ("", 8)] {
             let outcome = try workspace.relaxed("\(study) \(options) --epochs 1 --json record --resume")
             let run = try StoredRun.all(in: workspace.text("record"))[1]
             #expect(((run.json["pairs"] as? [Any])?.count ?? 0) == count)

@@ -16,14 +16,14 @@ struct StalenessRequestTests {
         try workspace.write("rows", sampleRows(256))
         var request = StalenessRequest(DataPlan(path: workspace.folder.path + "/rows"))
         request.algorithms = try Algorithm.list(parsing: "asgd")
-        (request.workers, request.epochs, request.pairs, request.stepSize) = ([2, 1], 2, 2, StepSize(0.1))
+        (request.workers, request.epochs, request.repeats, request.stepSize) = ([2, 1], 2, 2, StepSize(0.1))
         request.now = steppingClock(by: 1e-3)
         let study = try request.run()
         let line = "staleness rows --algorithm asgd --workers 1 --epochs 2 --step-size 0.1 --json -"
         let alone = try decode(RecordList.self, workspace.relaxed(line).output).runs[0]
         #expect(study.records.map(\.settings.workers) == [1, 2])
         #expect(study.records[0].points.last?.loss == alone.points.last?.loss)
-        #expect(study.records[1].pairs.count == 2 && !study.verdicts.isEmpty)
+        #expect(study.records[1].repeats.count == 2 && !study.verdicts.isEmpty)
         request.seeds = [1, 1]
         #expect(throws: InputError.self) { try request.run() }
     }
@@ -55,7 +55,7 @@ struct StalenessRequestTests {
         request.algorithms = try Algorithm.list(parsing: "asgd,hogwild")
         request.workers = [2]
         request.epochs = 1
-        request.pairs = 2
+        request.repeats = 2
         request.stepSize = StepSize(1)
         request.now = steppingClock(by: 1e-3)
         let found = try request.run().rows

@@ -9,7 +9,7 @@ import Testing
     init() throws { try workspace.write("data", sampleRows(200)) }
 
     @Test func `the table has a line for each N that is named`() throws {
-        let line = "staleness data --algorithm asgd --workers 1,2,3,4,6,8 --pairs 0 \(virtual)"
+        let line = "staleness data --algorithm asgd --workers 1,2,3,4,6,8 --repeats 0 \(virtual)"
         let lines = try workspace.relaxed(line).output.components(separatedBy: "\n")
         let counts = lines.compactMap { $0.firstMatch(of: #/^(?:asgd)? +(\d)  /#).flatMap { Int($0.1) } }
         #expect(counts == [2, 3, 4, 6, 8] + [1, 2, 3, 4, 6, 8])
@@ -17,7 +17,7 @@ import Testing
 
     /// Worker 0 makes one update while each of the other three makes 40.
     @Test func `a straggler is named, although the percentiles hide it`() throws {
-        let line = "staleness data --algorithm asgd --workers 4 --pairs 0 --straggler constant:0:40 \(virtual)"
+        let line = "staleness data --algorithm asgd --workers 4 --repeats 0 --straggler constant:0:40 \(virtual)"
         let text = try workspace.relaxed(line).output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         #expect(
             text.contains(#/asgd 4 2.89 3 120 /#)
@@ -32,7 +32,7 @@ import Testing
     }
 
     @Test func `the details begin with the default output, and tau has one value`() throws {
-        let line = "staleness data --algorithm asgd --workers 1,4 --pairs 3 --straggler lognormal:1 \(virtual)"
+        let line = "staleness data --algorithm asgd --workers 1,4 --repeats 3 --straggler lognormal:1 \(virtual)"
         let short = try workspace.relaxed(line).output
         let long = try workspace.relaxed("\(line) --details --json record").output
         #expect(long.hasPrefix(short.prefix(upTo: try #require(short.firstRange(of: "--details")).lowerBound)))
@@ -53,7 +53,7 @@ import Testing
 
     @Test func `the details have the findings of the record`() throws {
         let outcome = try workspace.relaxed(
-            "staleness data --algorithm asgd,delayed-sgd:law=binomial:3:7 --workers 1,4 --pairs 3 \(virtual) "
+            "staleness data --algorithm asgd,delayed-sgd:law=binomial:3:7 --workers 1,4 --repeats 3 \(virtual) "
                 + "--details --json record")
         let record = try JSONSerialization.jsonObject(with: Data(workspace.text("record").utf8)) as? [String: Any]
         let findings = try #require(record?["findings"] as? [String])

@@ -29,7 +29,8 @@ import Testing
     /// A delay of 7 is stable for step sizes below 2 sin(pi / 30) = 0.209.
     @Test(arguments: ["asgd --workers 1,8", "delayed-sgd:law=constant:7"])
     func `a cost is found although it is tiny beside the fall of the loss`(algorithm: String) throws {
-        let line = "line --objective squared --no-intercept --epochs 2 --pairs 16 --algorithm \(algorithm) --step-size"
+        let line =
+            "line --objective squared --no-intercept --epochs 2 --repeats 16 --algorithm \(algorithm) --step-size"
         #expect(try study("\(line) 0.19").contains("Staleness raises the loss"))
         #expect(try entries("costs")[0]["staleness.ratio", as: Double.self] ?? 0 > 1.2)
         _ = try study("\(line) 0.01")
@@ -65,7 +66,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("", [2, 4]), ("--pairs 2", [2, 4]), ("--step-size 0.01,0.02", [2, 4, 2, 4]), ("--pairs 0", []),
+        ("", [2, 4]), ("--repeats 2", [2, 4]), ("--step-size 0.01,0.02", [2, 4, 2, 4]), ("--repeats 0", []),
     ])
     func `twins run at every N, unless they are switched off`(options: String, counts: [Int]) throws {
         _ = try study("data --algorithm asgd --workers 1,2,4 --epochs 1 \(options)")
@@ -88,23 +89,23 @@ import Testing
 
     @Test func `workers that a column defines are compared with one worker on all rows`() throws {
         try workspace.write("groups.csv", "g,x,y\n" + (0..<60).map { "\($0 % 3),\($0 % 7),\($0 % 2)\n" }.joined())
-        _ = try study("groups.csv --label y --algorithm asgd --partition by:g --epochs 1 --pairs 2")
+        _ = try study("groups.csv --label y --algorithm asgd --partition by:g --epochs 1 --repeats 2")
         #expect(try entries("costs").map { $0["pairs"] ?? 0 } == [2] && entries("speedUps").count == 1)
         #expect(try entries("study")[0]["pricePercent", as: Double.self] != nil)
     }
 
-    @Test func `an algorithm that is listed twice does not double its pairs`() throws {
-        _ = try study("data --algorithm asgd,asgd --workers 4 --epochs 1 --pairs 2")
+    @Test func `an algorithm that is listed twice does not double its repeats`() throws {
+        _ = try study("data --algorithm asgd,asgd --workers 4 --epochs 1 --repeats 2")
         #expect(try entries("costs").map { $0["pairs"] ?? 0 } == [2])
     }
 
-    @Test func `seeds share the pairs`() throws {
-        _ = try study("data --algorithm asgd --workers 4 --epochs 1 --seeds 3 --pairs 6")
+    @Test func `seeds share the repeats`() throws {
+        _ = try study("data --algorithm asgd --workers 4 --epochs 1 --seeds 3 --repeats 6")
         #expect(try entries("runs").map { ($0.json["pairs"] as? [Any])?.count } == [2, 2, 2])
     }
 
     @Test func `the figure of the cost has the numbers of the record`() throws {
-        _ = try study("data --algorithm asgd --workers 2,8 --epochs 1 --step-size 0.02,0.2 --pairs 3")
+        _ = try study("data --algorithm asgd --workers 2,8 --epochs 1 --step-size 0.02,0.2 --repeats 3")
         let outcome = try workspace.relaxed("report record --figure staleness-cost --out cost.csv")
         try #require(outcome.code == 0, "\(outcome.errors)")
         let drawn = try workspace.text("cost.csv").split(separator: "\n").dropFirst()
@@ -115,7 +116,7 @@ import Testing
 
     @Test func `a sweep has an answer for each of its values, and the details have all prices`() throws {
         let line =
-            "data --algorithm asgd --workers 8 --epochs 2 --pairs 2 --step-size 0.05 --sweep l2=0.007,0.008,0.009"
+            "data --algorithm asgd --workers 8 --epochs 2 --repeats 2 --step-size 0.05 --sweep l2=0.007,0.008,0.009"
         let short = try study(line, isDetailed: false)
         #expect(short.ranges(of: "The target is").count == 3 && !short.contains("price"), "\(short)")
         #expect(
@@ -128,10 +129,10 @@ import Testing
         let line = "line --objective squared --no-intercept --epochs 1 --tune step-size --algorithm"
         _ = try study("\(line) " + (algorithm.hasPrefix("asgd") ? "asgd --workers 1" : "delayed-sgd:law=constant:0"))
         let alone = try #require(try entries("runs")[0].lastPoint["loss"] as? Double)
-        _ = try study("\(line) \(algorithm) --pairs 2")
-        let pairs = try #require(try entries("runs").last?.json["pairs"] as? [[String: Any]]).map(StoredRun.init)
-        #expect(abs((pairs[0]["baseline.loss"] ?? 0.0) / alone - 1) < 1e-5)
-        #expect(abs((pairs[0]["twin.loss"] ?? 0.0) / alone - 1) > 1e-4)
+        _ = try study("\(line) \(algorithm) --repeats 2")
+        let repeats = try #require(try entries("runs").last?.json["pairs"] as? [[String: Any]]).map(StoredRun.init)
+        #expect(abs((repeats[0]["baseline.loss"] ?? 0.0) / alone - 1) < 1e-5)
+        #expect(abs((repeats[0]["twin.loss"] ?? 0.0) / alone - 1) > 1e-4)
     }
 
     @Test func `with a target, the table has the updates that each run needed`() throws {
@@ -148,7 +149,7 @@ import Testing
     ])
     func `the price can be drawn against anything that is swept`(setting: String, sweep: String, workers: String) throws
     {
-        _ = try study("data --algorithm asgd \(workers) --sweep \(sweep) --epochs 1 --step-size 0.05 --pairs 2")
+        _ = try study("data --algorithm asgd \(workers) --sweep \(sweep) --epochs 1 --step-size 0.05 --repeats 2")
         let outcome = try workspace.relaxed("report record --figure price-by-\(setting) --out price.csv")
         try #require(outcome.code == 0, "\(outcome.errors)")
         let drawn = try workspace.text("price.csv").split(separator: "\n").dropFirst()
@@ -167,7 +168,7 @@ import Testing
             try !study(line, isDetailed: false).contains("Gradient error") && study(line).contains("Gradient error"))
     }
 
-    @Test(arguments: ["staleness --pairs 0", "train"])
+    @Test(arguments: ["staleness --repeats 0", "train"])
     func `workers that outnumber the rows get a note`(verb: String) throws {
         let line = "\(verb) data --algorithm asgd --epochs 1 \(virtual) --workers"
         #expect(
@@ -195,7 +196,7 @@ import Testing
     @Test func `options and files that would mislead are refused`() throws {
         try workspace.write("shares.csv", "tau,share\n0,0.9\n1,0.1\n")
         try expectRefusal("staleness --log shares.csv", in: workspace, ["column count"])
-        try expectRefusal("staleness data --algorithm ssp --workers 1 --pairs 4", in: workspace, ["--pairs"])
+        try expectRefusal("staleness data --algorithm ssp --workers 1 --repeats 4", in: workspace, ["--repeats"])
         try expectRefusal(
             "staleness data --algorithm ssp --workers 1 --epochs 1 --budget 9s", in: workspace, ["--budget"])
     }

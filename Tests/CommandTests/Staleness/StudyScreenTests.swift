@@ -11,7 +11,7 @@ import Testing
     init() throws {
         let workspace = try Workspace()
         try workspace.write("data", sampleRows(64))
-        let options = "--algorithm asgd --workers 2 --epochs 1 --pairs 2 --clock virtual --compute 1ms"
+        let options = "--algorithm asgd --workers 2 --epochs 1 --repeats 2 --clock virtual --compute 1ms"
         _ = try workspace.relaxed("staleness data \(options) --json record")
         var run = try RunRecords.runs(in: workspace.folder.path + "/record")[0]
         run.exchange?.clock = "native"
@@ -39,7 +39,7 @@ import Testing
                 run.settings.algorithm = algorithm
                 run.settings.workers = workers
                 run.race = race(speedUp: workers == 1 ? 1 : 0.4)
-                if workers == 1 { run.pairs = [] }
+                if workers == 1 { run.repeats = [] }
                 if algorithm == "hogwild" { run.exchange = nil }
                 let recorder = StalenessRecorder()
                 recorder.record(UInt64(workers - 1), count: 80)
@@ -224,7 +224,7 @@ import Testing
         recorder.record(10, count: 10)
         var runs = records([1, 2], rival: RaceResult())
         for index in runs.indices {
-            runs[index].pairs = []
+            runs[index].repeats = []
             runs[index].figures = AlgorithmFigures()
             runs[index].race = race(speedUp: 1)
             runs[index].race?.toleratedDelay = ToleratedDelay(tau: 1, isLowerBound: false)

@@ -22,7 +22,7 @@ import Testing
 
     @Test func `four workers that never wait make four times the updates per second`() throws {
         try workspace.write("data", sampleRows(300))
-        let line = "staleness data --algorithm asgd --workers 4,1 --pairs 2 --epochs 2 \(clock)"
+        let line = "staleness data --algorithm asgd --workers 4,1 --repeats 2 --epochs 2 \(clock)"
         struct List: Decodable { let runs: [RunRecord] }
         let list: List = try decode(workspace.relaxed(line + " --json -").output)
         #expect(list.runs.map { ($0.speedUp?.inUpdatesPerSecond ?? 0).rounded() } == [1, 4])

@@ -79,7 +79,7 @@ import Testing
 
     @Test(arguments: [
         ("train", "adagrad", ["hogwild"]), ("train", "adam", ["gradient-aggregation"]),
-        ("staleness --pairs 0", "adagrad", ["asgd", "hogwild"]), ("staleness --pairs 0", "adam", ["asgd"]),
+        ("staleness --repeats 0", "adagrad", ["asgd", "hogwild"]), ("staleness --repeats 0", "adam", ["asgd"]),
     ]) func `plain SGD gets the algorithms of its rival in a sweep`(verb: String, rival: String, names: [String]) throws
     {
         let runs = try workspace.runs(

@@ -16,7 +16,7 @@ import Testing
                 names.insert("loss \(index)")
                 #expect(step == ScriptedTrials.bestStep(rows: length, tau: line.tau), comment)
             }
-            if record.pairs[index] != nil {
+            if record.repeats[index] != nil {
                 names.insert("price \(index)")
                 #expect(record.steps[index] != nil, comment)
                 #expect(record.baselineSteps[index] == ScriptedTrials.bestStep(rows: length, tau: 0), comment)
@@ -181,13 +181,13 @@ import Testing
         #expect(try answers(of: trials, "slower").contains { $0.hasPrefix("loss") })
     }
 
-    @Test(arguments: [false, true]) func `without time, only given pairs are made, and they are tuned`(areGiven: Bool)
+    @Test(arguments: [false, true]) func `without time, only given repeats are made, and they are tuned`(areGiven: Bool)
         throws
     {
         let trials = ScriptedTrials(cores: 2)
-        trials.lines[1].hasGivenPairs = areGiven
+        trials.lines[1].hasGivenRepeats = areGiven
         #expect(try trials.study(budget: 1e-3))
         #expect(try answers(of: trials, "no time") == (areGiven ? ["loss 1", "price 1"] : []))
-        #expect(trials.record.pairs[1] == (areGiven ? 4 : nil))
+        #expect(trials.record.repeats[1] == (areGiven ? 4 : nil))
     }
 }

@@ -23,7 +23,7 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     struct Record: Equatable {
         var lengths: [Int: Double] = [:]
         var steps: [Int: Double] = [:]
-        var pairs: [Int: Int] = [:]
+        var repeats: [Int: Int] = [:]
         var baselineSteps: [Int: Double] = [:]
         var controls: Set<Int> = []
         var races: [RaceResult?] = []
@@ -66,7 +66,7 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
                 line.fewestRows = Double(one.workers)
                 line.lengths = (0...6).map { (nil, 4 * Self.epochRows / exp2(Double($0))) }
                 line.isTuned = true
-                line.pairCount = one.workers > 1 ? 4 : 0
+                line.repeatCount = one.workers > 1 ? 4 : 0
                 line.hasControls = one.workers == own.last?.workers
                 line.hasDelays = one.workers > 1
                 line.longestDelay = one.passOverRows == 0 ? 1 << 20 : 0
@@ -127,7 +127,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         return LineProgress(
             awaitsStep: !hasRun, isTuned: record.steps[line] != nil,
             passOverRows: hasRun ? script[line].passOverRows : 0,
-            pairCount: hasRun ? record.pairs[line] ?? 0 : nil, lacksControls: hasRun && !record.controls.contains(line))
+            repeatCount: hasRun ? record.repeats[line] ?? 0 : nil,
+            lacksControls: hasRun && !record.controls.contains(line))
     }
 
     func make(_ trials: [Trial], of line: Int, delays: [[UInt64]]?) throws -> [(rows: Double, loss: Double)] {
@@ -165,12 +166,12 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         }
     }
 
-    func makePairs(_ orders: [(line: Int, count: Int, stepSize: Double?)]) throws {
+    func makeRepeats(_ orders: [(line: Int, count: Int, stepSize: Double?)]) throws {
         for (line, count, stepSize) in orders {
-            let added = Double(count - (record.pairs[line] ?? 0))
+            let added = Double(count - (record.repeats[line] ?? 0))
             let ofSingle = script[lines[line].single].secondsPerRow / script[line].secondsPerRow
             try spend("pairs", runs: added * (1 + 2 * ofSingle), of: line, rows: rows[line])
-            record.pairs[line] = count
+            record.repeats[line] = count
             record.baselineSteps[line] = stepSize
         }
     }

@@ -6,16 +6,16 @@ import Testing
 
 /// What a study says about the price of N workers and its parts.
 @Suite struct PriceVerdictTests {
-    private func run(_ pairs: [RunRecord.Pair], workers: Int = 8, step: String? = nil) throws -> RunRecord {
+    private func run(_ repeats: [RunRecord.Repeat], workers: Int = 8, step: String? = nil) throws -> RunRecord {
         var run = try studiedRun("asgd", workers: workers)
-        run.pairs = pairs
+        run.repeats = repeats
         run.varied = step.map { ["step-size": $0] }
         run.settings.stepSize = step ?? "0.1"
         return run
     }
 
-    private func verdict(_ pairs: [RunRecord.Pair]) throws -> String {
-        try StalenessFindings([run(pairs)]).sentences[0].replacing(
+    private func verdict(_ repeats: [RunRecord.Repeat]) throws -> String {
+        try StalenessFindings([run(repeats)]).sentences[0].replacing(
             "With 8 workers, asgd ends at a test loss that", with: "X")
     }
 
@@ -41,24 +41,24 @@ import Testing
         ),
         (
             [1.1, 1.2, 1.3], "differs from one worker's by -2.7% to +47% (95% interval)",
-            "changes the loss by -2.7% to +47% (95% interval). 3 repeats leave this undecided; raise --pairs."
+            "changes the loss by -2.7% to +47% (95% interval). 3 repeats leave this undecided; raise --repeats."
         ),
     ])
     func `a verdict is a difference, a bound or undecided`(losses: [Double], whole: String, cost: String) throws {
-        #expect(try verdict(losses.map { pair($0, twin: 1) }) == "X \(whole). Staleness \(cost)")
+        #expect(try verdict(losses.map { repeated($0, twin: 1) }) == "X \(whole). Staleness \(cost)")
     }
 
     @Test func `the whole price leads, and only clear parts follow`() throws {
-        let pairs = [0.11, 0.111, 0.109].map { pair(0.1, twin: $0, oneWorker: 0.11, baseline: 0.04) }
+        let repeats = [0.11, 0.111, 0.109].map { repeated(0.1, twin: $0, oneWorker: 0.11, baseline: 0.04) }
         #expect(
-            try verdict(pairs) == "X is 150% higher than one worker's. Shortening the steps raises the loss by 175%. "
+            try verdict(repeats) == "X is 150% higher than one worker's. Shortening the steps raises the loss by 175%. "
                 + "Staleness lowers the loss by 9.1% (95% interval 7% to 11%).")
-        let ordered = try verdict([pair(1, twin: 1, oneWorker: 0.5), pair(1, twin: 1, oneWorker: 0.5)])
+        let ordered = try verdict([repeated(1, twin: 1, oneWorker: 0.5), repeated(1, twin: 1, oneWorker: 0.5)])
         #expect(ordered.contains(". The order of the rows raises the loss by 100%. Staleness costs less"))
     }
 
     @Test func `the table, its row and the record pool the repeats of all seeds`() throws {
-        let seeds = try [[0.52, 0.54], [0.56, 0.58]].map { try run($0.map { pair($0, twin: 0.5, baseline: 0.25) }) }
+        let seeds = try [[0.52, 0.54], [0.56, 0.58]].map { try run($0.map { repeated($0, twin: 0.5, baseline: 0.25) }) }
         let series = StudiedSeries(seeds)
         #expect(cells(StudyTable(pricesOf: [series]).text).joined().contains("8|0.54955|+120% ± 5|+10% ± 3"))
         let row = StudyRow(series)
@@ -72,12 +72,12 @@ import Testing
         var single = try studiedRun("asgd", workers: 1, loss: 1)
         single.speedUp = RunRecord.SpeedUp(inUpdatesPerSecond: 1)
         single.speedUp?.inRowsPerSecond = 1
-        let pairs = [(93.0, 1.0), (60, 4)].map { speed, loss in
-            RunRecord.Pair(
+        let repeats = [(93.0, 1.0), (60, 4)].map { speed, loss in
+            RunRecord.Repeat(
                 stale: result(2 * loss, rowsPerSecond: speed), twin: nil, oneWorker: result(1, rowsPerSecond: 100),
                 baseline: result(loss))
         }
-        let rows = try StudyReport([single, run(pairs)]).rows
+        let rows = try StudyReport([single, run(repeats)]).rows
         #expect(rows.map { ($0.loss ?? 0).rounded() } == [2, 4] && abs((rows[1].pricePercent ?? 0) - 100) < 1e-6)
         let speedUp = (0.93 * 0.6).squareRoot()
         #expect(abs((rows[1].speedUp ?? 0) - speedUp) < 1e-9)
@@ -97,7 +97,9 @@ import Testing
     }
 
     @Test func `a negative loss has no price`() throws {
-        #expect(try verdict([pair(-1, twin: -2), pair(-1, twin: -2)]).hasSuffix("a negative loss has no percentage."))
+        #expect(
+            try verdict([repeated(-1, twin: -2), repeated(-1, twin: -2)]).hasSuffix(
+                "a negative loss has no percentage."))
     }
 
     @Test(arguments: [
@@ -109,12 +111,12 @@ import Testing
             isBlamed
             ? ". Staleness is the cause: no twin with fresh gradients diverged."
             : ", but training fails without staleness, too."
-        let text = try verdict([pair(.infinity, twin: twin, oneWorker: alone), pair(1, twin: 1)])
+        let text = try verdict([repeated(.infinity, twin: twin, oneWorker: alone), repeated(1, twin: 1)])
         #expect(text == "With 8 workers, asgd diverged in 1 of 2 repeats" + end)
     }
 
     @Test(arguments: [0.03, nil]) func `lost writes are named as part of the cost`(share: Double?) throws {
-        var run = try run([pair(1, twin: 1), pair(1, twin: 1)])
+        var run = try run([repeated(1, twin: 1), repeated(1, twin: 1)])
         run.staleness.lostUpdateRate = share
         run.staleness.lostUpdateSamples = share == nil ? 0 : 100
         #expect(StalenessFindings([run]).sentences[0].contains("Staleness, with lost writes, costs"))
@@ -127,7 +129,7 @@ import Testing
         ([3.3, 2.01, 4], "The list does not bracket the step size at which staleness costs 1%; add smaller ones."),
     ]) func `a list of step sizes compares the best with the best`(losses: [Double], limit: String) throws {
         let runs = try zip(["0.1", "0.2", "0.4"], zip(losses, [3.0, 2, 1])).reversed().map { step, both in
-            try run([pair(both.0, twin: both.1), pair(both.0, twin: both.1)], step: step)
+            try run([repeated(both.0, twin: both.1), repeated(both.0, twin: both.1)], step: step)
         }
         #expect(
             StalenessFindings(runs).answer == [
@@ -140,8 +142,8 @@ import Testing
         var runs = try [("0.1", 12.0), ("0.2", 1)].map { step, epochs in
             var stale = result(1 / epochs)
             stale.epochs = epochs
-            let pair = RunRecord.Pair(stale: stale, twin: stale, oneWorker: stale, baseline: stale)
-            return try run([pair, pair], step: step)
+            let repeated = RunRecord.Repeat(stale: stale, twin: stale, oneWorker: stale, baseline: stale)
+            return try run([repeated, repeated], step: step)
         }
         runs[0].updatesToTarget = 600
         runs[1].updatesToTarget = 50
@@ -155,34 +157,34 @@ import Testing
 
     @Test(arguments: [["0.1", "0.1*cosine"], ["auto", "pilot"]])
     func `steps with different schedules have no order`(steps: [String]) throws {
-        let runs = try steps.map { try run([pair(1, twin: 1), pair(1, twin: 1)], step: $0) }
+        let runs = try steps.map { try run([repeated(1, twin: 1), repeated(1, twin: 1)], step: $0) }
         let answer = StalenessFindings(runs).answer[0]
         #expect(answer.contains("does best at") && !answer.contains("tried") && !answer.contains("bracket"))
     }
 
     @Test func `a baseline that diverges gives no price, and its repeats are counted`() throws {
-        let pairs = [1, Double.infinity, 1].map { pair(1, twin: 1, baseline: $0) }
-        #expect(try verdict(pairs).contains("one worker diverged in 1 of 3 repeats."))
+        let repeats = [1, Double.infinity, 1].map { repeated(1, twin: 1, baseline: $0) }
+        #expect(try verdict(repeats).contains("one worker diverged in 1 of 3 repeats."))
     }
 
     @Test func `a loss of 0 gives no percentage`() throws {
-        let pairs = [pair(0.25, twin: 0), pair(0.25, twin: 0)]
-        #expect(try verdict(pairs).hasSuffix("some runs reach a loss of 0, which has no percentage."))
-        let row = try StudyReport([run(pairs)]).rows[0]
+        let repeats = [repeated(0.25, twin: 0), repeated(0.25, twin: 0)]
+        #expect(try verdict(repeats).hasSuffix("some runs reach a loss of 0, which has no percentage."))
+        let row = try StudyReport([run(repeats)]).rows[0]
         #expect(row.pricePercent == nil && row.stalenessCostPercent == nil)
 
-        let swept = try StalenessFindings(["0.1", "0.2"].map { try run(pairs, step: $0) })
+        let swept = try StalenessFindings(["0.1", "0.2"].map { try run(repeats, step: $0) })
         #expect(swept.bestSteps[0].price == nil && swept.answer[0].contains("cannot be compared"))
     }
 
     @Test func `a list whose steps are all harmless brackets nothing`() throws {
-        let runs = try ["0.1", "0.2"].map { try run([pair(1, twin: 1), pair(1, twin: 1)], step: $0) }
+        let runs = try ["0.1", "0.2"].map { try run([repeated(1, twin: 1), repeated(1, twin: 1)], step: $0) }
         #expect(StalenessFindings(runs).answer[0].hasSuffix("add larger ones."))
     }
 
     @Test func `the figure marks only the lines whose workers lacked cores`() throws {
         let runs = try [(2, "0.1"), (2, "0.2"), (8, "0.1"), (8, "0.2")].map { workers, step in
-            var run = try run([pair(1.1, twin: 1), pair(1.2, twin: 1)], workers: workers)
+            var run = try run([repeated(1.1, twin: 1), repeated(1.2, twin: 1)], workers: workers)
             run.settings.stepSize = step
             run.settings.options?["step-size"] = step
             run.settings.options?["workers"] = "\(workers)"

@@ -116,7 +116,7 @@ import Testing
 
     @Test func `any numbers in a record can be shown`() throws {
         var run = try hogwild([[1e308, -1, 0, 1e-300], [0, 0, 0, 1e308]]) { $0.remedy = remedy([1e308, 1e-308]) }
-        run.pairs = [pair(1e308, twin: 0), pair(0, twin: 1e308), pair(-1, twin: 1)]
+        run.repeats = [repeated(1e308, twin: 0), repeated(0, twin: 1e308), repeated(-1, twin: 1)]
         #expect(StalenessFindings([run]).sentences.count >= 2)
         #expect(RunRecord.CacheLines(perRow: 1e308, inCommon: 0, sampledRows: nil, hottest: []).text.contains("1e+308"))
     }

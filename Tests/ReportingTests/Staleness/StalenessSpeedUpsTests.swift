@@ -86,16 +86,16 @@ import Testing
         #expect(table(StalenessSpeedUps(runs)) == ["1|0.10", "8|7.00"])
     }
 
-    @Test func `an older first pair takes its speed-up from the run of one worker`() throws {
-        func result(_ rate: Double?) -> RunRecord.Pair.Result {
+    @Test func `an older first repeat takes its speed-up from the run of one worker`() throws {
+        func result(_ rate: Double?) -> RunRecord.Repeat.Result {
             .init(loss: 1, hasDiverged: false, rowsPerSecond: rate)
         }
-        let pairs = [(200.0, nil), (400, 50.0)].map {
-            RunRecord.Pair(stale: result($0), twin: result(nil), oneWorker: result($1), baseline: nil)
+        let repeats = [(200.0, nil), (400, 50.0)].map {
+            RunRecord.Repeat(stale: result($0), twin: result(nil), oneWorker: result($1), baseline: nil)
         }
         let runs = try StalenessSpeedUps([
             run(1, rate: 100, seconds: 8, [1.5, 1.2, 1]),
-            run(8, rate: 200, seconds: 2, [1.5, 1.2, 1]) { $0.pairs = pairs },
+            run(8, rate: 200, seconds: 2, [1.5, 1.2, 1]) { $0.repeats = repeats },
         ]).runs
         #expect(StudiedSeries([runs[1]]).speedUps == [2, 8])
     }

@@ -18,13 +18,13 @@ func studiedRun(_ algorithm: String, workers: Int, loss: Double = 1, error: Doub
     }
 }
 
-/// A pair with these final losses. Infinity stands for a divergence. By default, each run ends like the one before it.
-func pair(_ stale: Double, twin: Double, oneWorker: Double? = nil, baseline: Double? = nil) -> RunRecord.Pair {
+/// A repeat with these final losses. Infinity stands for a divergence. By default, each run ends like the one before it.
+func repeated(_ stale: Double, twin: Double, oneWorker: Double? = nil, baseline: Double? = nil) -> RunRecord.Repeat {
     let alone = oneWorker ?? twin
-    return RunRecord.Pair(
+    return RunRecord.Repeat(
         stale: result(stale), twin: result(twin), oneWorker: result(alone), baseline: result(baseline ?? alone))
 }
 
-func result(_ loss: Double, rowsPerSecond: Double? = nil) -> RunRecord.Pair.Result {
+func result(_ loss: Double, rowsPerSecond: Double? = nil) -> RunRecord.Repeat.Result {
     .init(loss: loss, hasDiverged: loss.isInfinite, rowsPerSecond: rowsPerSecond)
 }

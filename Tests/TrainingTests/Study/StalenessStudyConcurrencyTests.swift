@@ -116,19 +116,19 @@ import Testing
     @Test(arguments: ["hogwild", "hogwild:atomic=yes", "asgd"], [1, 3])
     func `staleness costs threads nothing on rows that share no feature`(algorithm: String, batchSize: Int) throws {
         let problem = LinearProblem(objective: LinearObjective(intercept: false), train: try disjointRows(576))
-        let pairs = try studiedPairs(problem, algorithm, workers: 3, count: 3) { $0.batchSize = batchSize }
-        #expect(pairs.count == 3)
-        for pair in pairs {
-            let (stale, twin) = (try #require(pair.stale.loss), try #require(pair.twin?.loss))
+        let repeats = try studiedRepeats(problem, algorithm, workers: 3, count: 3) { $0.batchSize = batchSize }
+        #expect(repeats.count == 3)
+        for repeated in repeats {
+            let (stale, twin) = (try #require(repeated.stale.loss), try #require(repeated.twin?.loss))
             #expect(stale < 0.69 && abs(stale - twin) < 1e-6)
         }
     }
 
     @Test(arguments: ["hogwild", "asgd"]) func `every built-in model has twins on threads`(algorithm: String) throws {
         for problem in try builtInProblems() {
-            let pairs = try studiedPairs(problem, algorithm, workers: 2) { $0.stepSize = StepSize(0.01) }
-            let ratio = try #require(pairs.cost?.ratio.value, "\(problem.summary.objective)")
-            #expect(pairs.count == 2 && (0.5...2).contains(ratio))
+            let repeats = try studiedRepeats(problem, algorithm, workers: 2) { $0.stepSize = StepSize(0.01) }
+            let ratio = try #require(repeats.cost?.ratio.value, "\(problem.summary.objective)")
+            #expect(repeats.count == 2 && (0.5...2).contains(ratio))
         }
     }
 }

@@ -18,14 +18,14 @@ func studiedError(
     return try studied(problem, algorithm, workers: workers, scope, change).gradientError
 }
 
-/// The `count` pairs that the study makes for a run.
-func studiedPairs(
+/// The `count` repeats that the study makes for a run.
+func studiedRepeats(
     _ problem: any MinibatchProblem, _ algorithm: String, workers: Int = 1, count: Int = 2,
     _ change: (inout TrainingOptions) throws -> Void = { _ in }
-) throws -> [RunRecord.Pair] {
+) throws -> [RunRecord.Repeat] {
     var scope = StudyScope()
-    scope.pairCount = count
-    return try studied(problem, algorithm, workers: workers, scope, change).pairs
+    scope.repeatCount = count
+    return try studied(problem, algorithm, workers: workers, scope, change).repeats
 }
 
 /// The record of a run of two epochs, after its study.

@@ -33,11 +33,11 @@ import Testing
     func `rows that share no feature have a cost only through the intercept`(algorithm: String, workers: Int) throws {
         func cost(intercept: Bool) throws -> Double {
             let problem = LinearProblem(objective: LinearObjective(intercept: intercept), train: try disjointRows(80))
-            let pairs = try studiedPairs(problem, algorithm, workers: workers) {
+            let repeats = try studiedRepeats(problem, algorithm, workers: workers) {
                 try $0.useFreeNetwork()
                 $0.epochs = 1
             }
-            return abs(try #require(pairs.cost).difference.value)
+            return abs(try #require(repeats.cost).difference.value)
         }
         #expect(try cost(intercept: false) < 1e-7 && cost(intercept: true) > 1e-5)
     }
@@ -58,33 +58,34 @@ import Testing
             let residuals = model.rows.indices.map { model.lossGradient($0, models[models.count - 1])[model.features] }
             return .mean(of: residuals.map { $0 * $0 / 2 })
         }
-        let pairs = try studiedPairs(model.problem, "delayed-sgd:law=\(law)", count: 1) {
+        let repeats = try studiedRepeats(model.problem, "delayed-sgd:law=\(law)", count: 1) {
             $0.batchSize = batchSize
             $0.stepSize = StepSize(0.05)
         }
         let expected = try loss(isDelayed: true) - loss(isDelayed: false)
-        #expect(try abs(expected) > 1e-4 && abs(try #require(pairs.cost).difference.value - expected) < 1e-6)
+        #expect(try abs(expected) > 1e-4 && abs(try #require(repeats.cost).difference.value - expected) < 1e-6)
     }
 
-    @Test func `each pair has its own seed, and the first has the run itself`() throws {
+    @Test func `each repeat has its own seed, and the first has the run itself`() throws {
         var scope = StudyScope()
-        scope.pairCount = 3
+        scope.repeatCount = 3
         let record = try studied(PlainLinearModel(.logistic).problem, "asgd", workers: 4, scope) {
             try $0.useFreeNetwork()
         }
-        #expect(record.pairs[0].stale.loss == record.points.last?.loss)
-        #expect(Set(record.pairs.map(\.twin?.loss)).count == 3)
+        #expect(record.repeats[0].stale.loss == record.points.last?.loss)
+        #expect(Set(record.repeats.map(\.twin?.loss)).count == 3)
     }
 
-    @Test(arguments: [0.001, 0.3]) func `the number of pairs does not depend on their results`(stepSize: Double) throws
+    @Test(arguments: [0.001, 0.3]) func `the number of repeats does not depend on their results`(stepSize: Double)
+        throws
     {
         var scope = StudyScope()
-        scope.pairCount = 8
+        scope.repeatCount = 8
         let problem = try PlainLinearModel(.logistic, rows: 60, l2: 0).problem
         let record = try studied(problem, "delayed-sgd:law=constant:9", workers: 1, scope) {
             $0.stepSize = StepSize(stepSize)
         }
-        #expect(record.pairs.count == 8 && record.delaysOfRepeats.last == [9, 8 * (120 - 9)])
+        #expect(record.repeats.count == 8 && record.delaysOfRepeats.last == [9, 8 * (120 - 9)])
     }
 
     /// A gradient that the twin took from the wrong minibatch would change other weights than the run's.
@@ -92,7 +93,7 @@ import Testing
     func `the twins of remedies use the rows that their runs applied`(algorithm: String, batchSize: Int) throws {
         let problem = LinearProblem(objective: LinearObjective(intercept: false), train: try disjointRows(240))
         var scope = StudyScope()
-        scope.pairCount = 2
+        scope.repeatCount = 2
         let record = try studied(problem, algorithm, workers: 4, scope) {
             try $0.useFreeNetwork()
             $0.clock.straggler = try Straggler(parsing: "lognormal:0.7", ranks: 5, seed: 1)
@@ -100,6 +101,6 @@ import Testing
             $0.stepSize = StepSize(0.5, power: .inverseSquareRoot, growth: 0.1)
         }
         #expect((record.exchange?.droppedGradients ?? 0 > 0) == algorithm.hasPrefix("ringmaster"))
-        #expect(try abs(#require(record.pairs.cost).ratio.value - 1) < 1e-5)
+        #expect(try abs(#require(record.repeats.cost).ratio.value - 1) < 1e-5)
     }
 }

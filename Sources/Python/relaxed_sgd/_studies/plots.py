@@ -26,7 +26,7 @@ def sooner(records: Sequence[Record], ax: Any) -> Any:
             curves[", ".join(words)].append(row)
     if not any(row.get("sooner") for rows in curves.values() for row in rows):
         raise ValueError(
-            'x: found no "sooner" in these runs, expected a staleness study with pairs, and with enough budget'
+            'x: found no "sooner" in these runs, expected a staleness study with repeats, and with enough budget'
         )
     ax = _comparison.axes(ax)
     for name, rows in curves.items():

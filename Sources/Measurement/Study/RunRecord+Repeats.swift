@@ -3,7 +3,7 @@
 extension RunRecord {
     /// One repeat of a run, with the runs that explain its loss. All have the same seed, and train on equally many
     /// rows. Each of `baseline`, `oneWorker`, `twin` and `stale` differs from the one before it in one respect.
-    package struct Pair: Codable, Sendable, Equatable {
+    package struct Repeat: Codable, Sendable, Equatable {
         package struct Result: Codable, Sendable, Equatable {
             /// The final loss; nil if the training diverged, or if it was not needed.
             package let loss: Double?
@@ -42,14 +42,14 @@ extension RunRecord {
         }
     }
 
-    /// The pairs that `relaxed staleness` made for this run. The first has the run's own seed, unless a stop rule could
-    /// end the run.
-    package var pairs: [Pair] {
+    /// The repeats that `relaxed staleness` made for this run. The first has the run's own seed, unless a stop rule could
+    /// end the run. Records keep them under their released key, `pairs`.
+    package var repeats: [Repeat] {
         get { figures["pairs"] ?? [] }
         set { figures["pairs"] = newValue.isEmpty ? nil : newValue }
     }
 
-    /// Pairs of a tau and its count, over the runs of all `pairs`. Without pairs, it is the run's own histogram.
+    /// Pairs of a tau and its count, over the runs of all `repeats`. Without repeats, it is the run's own histogram.
     package var delaysOfRepeats: [[UInt64]] { figures["delaysOfRepeats"] ?? staleness.all.histogram }
 
     package mutating func addDelays(ofRepeats histograms: ArraySlice<[[UInt64]]>) {
@@ -73,9 +73,9 @@ extension RunRecord {
     }
 }
 
-/// The price and its three factors. Each is nil if there are no pairs, or if one of its runs has diverged or is
+/// The price and its three factors. Each is nil if there are no repeats, or if one of its runs has diverged or is
 /// missing.
-extension [RunRecord.Pair] {
+extension [RunRecord.Repeat] {
     /// The loss of the run over that of one worker: the product of `effectOfSteps`, `effectOfOrder` and `cost`.
     package var price: LossChange? { LossChange(map { ($0.stale.loss, $0.baseline?.loss) }) }
 
@@ -84,7 +84,7 @@ extension [RunRecord.Pair] {
 
     /// What the workers' order of the rows did to the loss, compared with the order of one worker.
     package var effectOfOrder: LossChange? {
-        // Earlier versions did not test the order in every pair.
+        // Earlier versions did not test the order in every repeat.
         let tested = filter { $0.oneWorker?.loss != nil || $0.oneWorker?.hasDiverged == true }
         return LossChange(tested.map { ($0.twin?.loss, $0.oneWorker?.loss) })
     }

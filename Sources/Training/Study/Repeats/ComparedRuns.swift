@@ -1,4 +1,4 @@
-// Derives the options of the runs that a pair compares. Runs on the coordinator's thread.
+// Derives the options of the runs that a repeat compares. Runs on the coordinator's thread.
 
 internal import Platform
 
@@ -63,7 +63,7 @@ struct ComparedRuns {
         let manySteps = 100_000
         inSteps.rounds = nil
         inSteps.steps = manySteps
-        // An algorithm that trains one worker in place cannot count steps. The pairs compare the rows that it has used.
+        // An algorithm that trains one worker in place cannot count steps. The repeats compare the rows that it has used.
         guard let long = try? RunParts.check(problem, workers: 1, inSteps) else { return single }
         inSteps.steps = Int(min(1e9, max(1, (Double(manySteps) * plan.plannedRows / long.plannedRows).rounded())))
         return inSteps

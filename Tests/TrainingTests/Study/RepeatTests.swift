@@ -9,7 +9,7 @@ import Testing
 @testable import Training
 
 /// The price of N workers, in virtual time.
-@Suite struct PairTests {
+@Suite struct RepeatTests {
     private func finalLoss(
         _ problem: any MinibatchProblem, _ algorithm: String, _ change: (inout TrainingOptions) throws -> Void
     ) throws -> Double {
@@ -23,32 +23,34 @@ import Testing
             try options.useFreeNetwork()
             options.stepSize = StepSize(nil, decay: 0.5)
         }
-        let pairs = try studiedPairs(problem, algorithm, workers: 30, count: 3, change)
+        let repeats = try studiedRepeats(problem, algorithm, workers: 30, count: 3, change)
         let alone = try finalLoss(problem, "asgd", change)
-        #expect(try abs(#require(pairs[0].baseline?.loss) / alone - 1) < 1e-6)
-        let parts = try [pairs.effectOfSteps, pairs.effectOfOrder, pairs.cost].map { try #require($0).ratio.value }
+        #expect(try abs(#require(repeats[0].baseline?.loss) / alone - 1) < 1e-6)
+        let parts = try [repeats.effectOfSteps, repeats.effectOfOrder, repeats.cost].map {
+            try #require($0).ratio.value
+        }
         #expect(abs(parts[0] - 1) > 1e-3)
-        #expect(try abs(parts.reduce(1, *) / #require(pairs.price).ratio.value - 1) < 1e-9)
+        #expect(try abs(parts.reduce(1, *) / #require(repeats.price).ratio.value - 1) < 1e-9)
     }
 
     @Test func `prescribed delays are compared with no delay, at the step that it allows`() throws {
         let problem = try PlainLinearModel(.squared, rows: 120, l2: 0).problem
-        let pairs = try studiedPairs(problem, "delayed-sgd:law=constant:40") { $0.stepSize = StepSize(nil) }
+        let repeats = try studiedRepeats(problem, "delayed-sgd:law=constant:40") { $0.stepSize = StepSize(nil) }
         let alone = try finalLoss(problem, "delayed-sgd:law=constant:0") { $0.stepSize = StepSize(nil) }
-        #expect(try pairs[0].baseline?.loss == alone && abs(#require(pairs.effectOfSteps).ratio.value - 1) > 1e-3)
+        #expect(try repeats[0].baseline?.loss == alone && abs(#require(repeats.effectOfSteps).ratio.value - 1) > 1e-3)
     }
 
     @Test func `every algorithm that sends messages has a price on equally many rows`() throws {
         let problem = try PlainLinearModel(.logistic, rows: 240).problem
         let algorithms = Algorithm.builtIn.map { $0.facts }.filter { $0.options.contains(.clock) && !$0.isSerial }
         for facts in algorithms {
-            let pairs = try studiedPairs(problem, facts.name, workers: 4) {
+            let repeats = try studiedRepeats(problem, facts.name, workers: 4) {
                 try $0.useFreeNetwork()
                 $0.batchSize = 2
                 $0.stepSize = StepSize(0.01)
                 if facts.takesRounds { $0.rounds = 8 }
             }
-            #expect(pairs.count == 2 && pairs.price != nil, "\(facts.name)")
+            #expect(repeats.count == 2 && repeats.price != nil, "\(facts.name)")
         }
         #expect(algorithms.count > 30)
     }
@@ -63,15 +65,15 @@ import Testing
                 $0.steps = steps
             }
         }
-        let pair = try studiedPairs(problem, algorithm, workers: 4, change(steps: 6))[0]
-        #expect(pair.stale.epochs == 0.5 && pair.baseline?.epochs == 0.5 && pair.twin == nil)
-        #expect(try pair.baseline?.loss == finalLoss(problem, algorithm, change(steps: 24)))
+        let repeated = try studiedRepeats(problem, algorithm, workers: 4, change(steps: 6))[0]
+        #expect(repeated.stale.epochs == 0.5 && repeated.baseline?.epochs == 0.5 && repeated.twin == nil)
+        #expect(try repeated.baseline?.loss == finalLoss(problem, algorithm, change(steps: 24)))
     }
 
-    @Test(arguments: [true, false]) func `no stop rule ends a run of a pair`(hasTarget: Bool) throws {
+    @Test(arguments: [true, false]) func `no stop rule ends a run of a repeat`(hasTarget: Bool) throws {
         let problem = try PlainLinearModel(.logistic, rows: 120, l2: 0).problem
         var scope = StudyScope()
-        scope.pairCount = 3
+        scope.repeatCount = 3
         let target = try finalLoss(problem, "asgd") { try $0.useFreeNetwork() }
         let record = try studied(problem, "asgd", workers: 4, scope) {
             try $0.useFreeNetwork()
@@ -81,15 +83,15 @@ import Testing
         }
         let length = try max(1, #require(record.points.last).epoch.rounded())
         #expect(record.status == (hasTarget ? .targetReached : .timeLimit))
-        #expect(record.pairs.map(\.stale.epochs) == [length, length, length])
-        #expect(!record.pairs.contains { $0.stale.loss == record.points.last?.loss })
+        #expect(record.repeats.map(\.stale.epochs) == [length, length, length])
+        #expect(!record.repeats.contains { $0.stale.loss == record.points.last?.loss })
     }
 
     @Test(arguments: ["asgd", "gradient-aggregation"])
-    func `pairs finish a falling schedule, although their run has reached its target`(algorithm: String) throws {
+    func `repeats finish a falling schedule, although their run has reached its target`(algorithm: String) throws {
         let problem = try PlainLinearModel(.logistic, rows: 120, l2: 0).problem
         var scope = StudyScope()
-        scope.pairCount = 2
+        scope.repeatCount = 2
         let target = try finalLoss(problem, "asgd") { try $0.useFreeNetwork() }
         let record = try studied(problem, algorithm, workers: 4, scope) {
             try $0.useFreeNetwork()
@@ -99,7 +101,7 @@ import Testing
             $0.targetLoss = target + 0.05
         }
         #expect(try record.status == .targetReached && #require(record.points.last).epoch < 25)
-        #expect(record.pairs.map(\.stale.epochs) == [50, 50])
+        #expect(record.repeats.map(\.stale.epochs) == [50, 50])
     }
 
     /// The warm-up ends at a step size at which one worker diverges, too.
@@ -107,17 +109,17 @@ import Testing
     func `twins go on after their run has diverged`(algorithm: String, workers: Int) throws {
         let rows = try SparseDataset(featureCount: 1, rows: (0..<96).map { (label: Float($0 % 2), features: [(0, 1)]) })
         let problem = LinearProblem(objective: LinearObjective(loss: .squared, intercept: false), train: rows)
-        let pairs = try studiedPairs(problem, algorithm, workers: workers) {
+        let repeats = try studiedRepeats(problem, algorithm, workers: workers) {
             try $0.useFreeNetwork()
             $0.epochs = 20
             $0.stepRule.warmUpEpochs = 20
             $0.stepSize = StepSize(3)
         }
-        #expect(pairs.allSatisfy { $0.stale.hasDiverged && $0.twin?.hasDiverged == true } && pairs.count == 2)
+        #expect(repeats.allSatisfy { $0.stale.hasDiverged && $0.twin?.hasDiverged == true } && repeats.count == 2)
     }
 
-    /// Each worker has one block, so only the shuffle can make pairs differ.
-    @Test(arguments: [1, 520]) func `each pair shuffles the rows anew, however large they are`(nonzeros: Int) throws {
+    /// Each worker has one block, so only the shuffle can make repeats differ.
+    @Test(arguments: [1, 520]) func `each repeat shuffles the rows anew, however large they are`(nonzeros: Int) throws {
         func feature(_ index: Int, of row: Int) -> (UInt32, Float) {
             let level: Int = (row + index) % 5
             return (UInt32(index), Float(level) / Float(nonzeros))
@@ -127,13 +129,13 @@ import Testing
         }
         let problem = LinearProblem(
             objective: LinearObjective(loss: .squared), train: try SparseDataset(featureCount: nonzeros, rows: rows))
-        let pairs = try studiedPairs(problem, "asgd", workers: 32, count: 3) {
+        let repeats = try studiedRepeats(problem, "asgd", workers: 32, count: 3) {
             try $0.useFreeNetwork()
             $0.order = .shuffleOnce
             $0.epochs = 1
             $0.stepSize = StepSize(0.005)
         }
-        #expect(Set(pairs.map(\.stale.loss)).count == 3 && Set(pairs.map(\.baseline?.loss)).count == 3)
+        #expect(Set(repeats.map(\.stale.loss)).count == 3 && Set(repeats.map(\.baseline?.loss)).count == 3)
     }
 
     @Test(arguments: ["asgd", "hogwild:layout=shared"], [1, 2])

@@ -5,9 +5,9 @@ internal import Measurement
 internal import Messaging
 internal import Platform
 
-/// Makes the pairs of one finished run. Each has a seed and a shuffle of its own, so they are independent.
-final class PairMaker {
-    typealias Result = RunRecord.Pair.Result
+/// Makes the repeats of one finished run. Each has a seed and a shuffle of its own, so they are independent.
+final class RepeatMaker {
+    typealias Result = RunRecord.Repeat.Result
 
     private let passes: StudyPasses
     /// The plan and the record of the finished run.
@@ -15,7 +15,7 @@ final class PairMaker {
     private let record: RunRecord
     /// The most updates that a twin can follow; nil if there are no twins.
     private let mostOrderedUpdates: Int?
-    private let length: PairLength
+    private let length: RepeatLength
     private let runs: ComparedRuns
     /// The most twins that train at the same time.
     private let mostTwins: Int
@@ -27,7 +27,7 @@ final class PairMaker {
     init(
         _ run: RunPlan, repeating plan: RunParts, _ record: RunRecord, _ scope: StudyScope, passes: StudyPasses
     ) throws {
-        let length = try PairLength(of: plan.run, record) {
+        let length = try RepeatLength(of: plan.run, record) {
             let options = run.options.forOneWorker(on: run.problem)
             return try passes.make(RunPlan(problem: run.problem, workers: 1, options: options)).epochs
         }
@@ -45,7 +45,7 @@ final class PairMaker {
         mostTwins = scope.callsHost ? 1 : .max
     }
 
-    /// The most pairs that `make` should get at once. Each holds a copy of the rows and the order of its updates
+    /// The most repeats that `make` should get at once. Each holds a copy of the rows and the order of its updates
     /// until its twins have trained.
     var mostAtOnce: Int {
         let orderBytes = Int(record.updates).multiplied(by: plan.orderBytesPerUpdate)
@@ -53,15 +53,15 @@ final class PairMaker {
         return mostOrderedUpdates == nil ? 1 : max(1, min(affordable, 8, max(2, passes.team.count)))
     }
 
-    /// Makes the pairs with these numbers. Throws if a stop is requested, or if a run does not fit into memory.
-    func make(_ numbers: Range<Int>) throws -> [RunRecord.Pair] {
-        let repeats = try numbers.map { try makeRepeat(length.includesFinishedRun ? $0 : $0 + 1) }
-        return try mostOrderedUpdates == nil ? repeats.map(compareWithOneWorker) : compareWithTwins(repeats)
+    /// Makes the repeats with these numbers. Throws if a stop is requested, or if a run does not fit into memory.
+    func make(_ numbers: Range<Int>) throws -> [RunRecord.Repeat] {
+        let staleRuns = try numbers.map { try makeStaleRun(length.includesFinishedRun ? $0 : $0 + 1) }
+        return try mostOrderedUpdates == nil ? staleRuns.map(compareWithOneWorker) : compareWithTwins(staleRuns)
     }
 
     // MARK: The run itself
 
-    private struct Repeat {
+    private struct StaleRun {
         let runs: ComparedRuns
         let result: Result
         /// The order of its updates; empty without twins.
@@ -71,7 +71,7 @@ final class PairMaker {
     }
 
     /// Number 0 has the seed of the finished run.
-    private func makeRepeat(_ number: Int) throws -> Repeat {
+    private func makeStaleRun(_ number: Int) throws -> StaleRun {
         let runs = try runs.repetition(number, team: passes.team)
         let order = mostOrderedUpdates.map(AppliedOrder.init)
         let pass = try passes.make(runs.run.changing { $0.attached.appliedOrder = order }, epochs: length.epochs) { _ in
@@ -79,7 +79,7 @@ final class PairMaker {
         }
         let result = result(of: pass)
         if pass.result.staleness.countsTau { histograms.append(pass.result.staleness.all.histogram) }
-        guard let order else { return Repeat(runs: runs, result: result, order: AppliedOrder()) }
+        guard let order else { return StaleRun(runs: runs, result: result, order: AppliedOrder()) }
         if plan.run.workers == 1 { order.extend(to: Int(pass.updates), workers: 1) }
         guard order.isComplete, !order.ranks.isEmpty else {
             throw InputError(at: "the run", "made more updates than its logs or the memory could hold")
@@ -87,7 +87,7 @@ final class PairMaker {
         // The twins must go on, or they would never meet a later step that is too large even without staleness.
         if result.hasDiverged { order.extend(to: length.updates(of: plan), workers: plan.run.workers) }
         let alone = try speedAlone(in: runs, after: pass.seconds)
-        return Repeat(runs: runs, result: result, order: order, rowsPerSecondAlone: alone)
+        return StaleRun(runs: runs, result: result, order: order, rowsPerSecondAlone: alone)
     }
 
     private func result(of pass: StudyPasses.Pass) -> Result {
@@ -110,14 +110,14 @@ final class PairMaker {
     // MARK: Without twins
 
     /// One timed run of one worker gives both its loss and its speed.
-    private func compareWithOneWorker(_ own: Repeat) throws -> RunRecord.Pair {
+    private func compareWithOneWorker(_ own: StaleRun) throws -> RunRecord.Repeat {
         let pass = try passes.make(own.runs.oneWorker(with: own.runs.baseline), epochs: length.epochs) { _ in true }
         var baseline = result(loss: pass.loss)
         baseline.epochs = pass.epochs
         let isComparable =
             own.result.hasDiverged || baseline.hasDiverged
             || RunRecord.areEquallyLong(own.result.epochs ?? 0, pass.epochs)
-        return RunRecord.Pair(
+        return RunRecord.Repeat(
             stale: own.result, twin: nil,
             oneWorker: Result(loss: nil, hasDiverged: false, rowsPerSecond: hasUsualSpeed ? pass.rowsPerSecond : nil),
             baseline: isComparable ? baseline : nil)
@@ -125,14 +125,14 @@ final class PairMaker {
 
     // MARK: With twins
 
-    private func compareWithTwins(_ repeats: [Repeat]) throws -> [RunRecord.Pair] {
+    private func compareWithTwins(_ staleRuns: [StaleRun]) throws -> [RunRecord.Repeat] {
         var jobs: [TwinJob] = []
         /// Returns the index of the new job.
         func add(_ run: RunPlan, _ order: AppliedOrder) -> Int {
             jobs.append(TwinJob(run: run, order: order))
             return jobs.count - 1
         }
-        let places = repeats.map { own in
+        let places = staleRuns.map { own in
             let runs = own.runs
             let twin = add(runs.run, own.order)
             let oneWorker =
@@ -146,10 +146,10 @@ final class PairMaker {
             return (twin: twin, oneWorker: oneWorker, baseline: baseline)
         }
         let results = try passes.finalLosses(of: jobs, mostAtOnce: mostTwins).map(result(loss:))
-        return zip(repeats, places).map { own, place in
+        return zip(staleRuns, places).map { own, place in
             var oneWorker = place.oneWorker.map { results[$0] }
             oneWorker?.rowsPerSecond = own.rowsPerSecondAlone
-            return RunRecord.Pair(
+            return RunRecord.Repeat(
                 stale: own.result, twin: results[place.twin], oneWorker: oneWorker, baseline: results[place.baseline])
         }
     }

@@ -1,13 +1,13 @@
-// Chooses how long the runs of a pair train, so that all train on equally many rows. Runs on the coordinator's thread.
+// Chooses how long the runs of a repeat train, so that all train on equally many rows. Runs on the coordinator's thread.
 
 internal import DataRows
 internal import Measurement
 
-/// The length of all runs in the pairs of one finished run. A run that stopped at a lucky dip of its loss would bias a
-/// comparison, so pairs have no stop rules. They train for about as long as the finished run did, or until their step
+/// The length of all runs in the repeats of one finished run. A run that stopped at a lucky dip of its loss would bias a
+/// comparison, so repeats have no stop rules. They train for about as long as the finished run did, or until their step
 /// size has fallen.
-struct PairLength {
-    /// A diverged run does not show when it would have met its stop rule. Its pairs train for at least this many
+struct RepeatLength {
+    /// A diverged run does not show when it would have met its stop rule. Its repeats train for at least this many
     /// epochs, if the run was planned for as many.
     private static let epochsAfterDivergence = 20.0
 
@@ -15,7 +15,7 @@ struct PairLength {
     private(set) var epochs = Int.max
     /// See `DerivedDefaults.epochParts`.
     private(set) var epochParts: Int?
-    /// Whether no stop rule could end the finished run, so that the first pair can have its seed.
+    /// Whether no stop rule could end the finished run, so that the first repeat can have its seed.
     let includesFinishedRun: Bool
 
     /// `epochsAloneInTime` returns how far one worker gets within the run's time limit.
