@@ -87,10 +87,10 @@ import Training
         let tableLines: [Int]?
         let verdict: Verdict?
         let findings: [String]?
-        let costs: [SeriesCost]?
-        let speedUps: [SeriesSpeedUp]?
+        let costs: [LineCost]?
+        let speedUps: [LineSpeedUp]?
         let study, rivals: [StudyRow]?
-        let bestSteps: [SeriesBestSteps]?
+        let bestSteps: [LineBestSteps]?
     }
     private struct Places: Decodable {
         let workers: [Placement.Worker]

@@ -6,11 +6,14 @@ package import Platform
 
 extension RunRecord {
     /// The algorithm, followed by the values in `varied` that are not among its settings: `asgd, batch-size 8`.
-    package var variantName: String {
+    package var variantName: String { variantName(of: settings.algorithm) }
+
+    /// The same name for another algorithm with these values.
+    func variantName(of algorithm: String) -> String {
         let values = (varied ?? [:]).filter {
             settings.options?[$0.key] != nil || settings.algorithmSettings?[$0.key] == nil
         }
-        return (settings.algorithm + values.sorted { $0.key < $1.key }.map { ", \($0) \($1)" }.joined()).printable
+        return (algorithm + values.sorted { $0.key < $1.key }.map { ", \($0) \($1)" }.joined()).printable
     }
 
     /// What to append to the run's name beside its tau; empty if tau counts updates.

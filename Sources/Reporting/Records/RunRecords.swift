@@ -39,16 +39,16 @@ public struct RunRecords: Encodable, Sendable {
     public func encode(to encoder: any Encoder) throws {
         let all = StalenessFindings(runs)
         let findings = all.sentences
-        let bestSteps = all.bestSteps.map(SeriesBestSteps.init)
-        let lines = StudiedSeries.all(of: runs)
-        let series = lines.filter { !$0.isRival }
+        let bestSteps = all.bestSteps.map(LineBestSteps.init)
+        let lines = StudiedLine.all(of: runs)
+        let ofRuns = lines.filter { !$0.isRival }
         let rivals = lines.filter(\.isRival).map(StudyRow.init)
-        let costs = series.compactMap(SeriesCost.init)
-        let speedUps = series.compactMap(SeriesSpeedUp.init)
+        let costs = ofRuns.compactMap(LineCost.init)
+        let speedUps = ofRuns.compactMap(LineSpeedUp.init)
         let list: JSONObject = [
             "runs": runs, "summary": summary, "tableLines": tableLines, "verdict": verdict,
             "findings": findings.isEmpty ? nil : findings, "costs": costs.isEmpty ? nil : costs,
-            "speedUps": speedUps.isEmpty ? nil : speedUps, "study": runs.areOfStudy ? series.map(StudyRow.init) : nil,
+            "speedUps": speedUps.isEmpty ? nil : speedUps, "study": runs.areOfStudy ? ofRuns.map(StudyRow.init) : nil,
             "rivals": rivals.isEmpty ? nil : rivals,
             "bestSteps": bestSteps.isEmpty ? nil : bestSteps, "unfinished": runs.lazy.compactMap(\.unfinished).first,
         ]

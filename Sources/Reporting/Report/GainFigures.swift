@@ -10,8 +10,8 @@ extension ReportFigures {
             "speed-up", title: "Speed-up against the number of workers", label: "speed-up in rows per second",
             caption: "Rows per second, over those of one undisturbed worker of the same algorithm. "
                 + "Error bars are ± one standard error."
-        ) { series in
-            series.speedUp.map { Figure.Point(Double(series.workers), $0.value, error: $0.standardError) }
+        ) { line in
+            line.speedUp.map { Figure.Point(Double(line.workers), $0.value, error: $0.standardError) }
         }
     }
 
@@ -21,19 +21,19 @@ extension ReportFigures {
             "speed-up-to-loss", title: "Speed-up to the loss of one worker", label: "speed-up in time to the loss",
             caption: "How many times as fast as one worker of the same algorithm N workers reach its final loss. "
                 + "Points are medians, and bars span all seeds. An N is left out unless each seed has a time."
-        ) { series in
-            guard let gains = series.speedUpsToLoss?.sorted(), let median = gains.midpointMedian else { return nil }
-            return Figure.Point(Double(series.workers), median, low: gains.first, high: gains.last)
+        ) { line in
+            guard let gains = line.speedUpsToLoss?.sorted(), let median = gains.midpointMedian else { return nil }
+            return Figure.Point(Double(line.workers), median, low: gains.first, high: gains.last)
         }
     }
 
     private func speedUpFigure(
-        _ name: String, title: String, label: String, caption: String, point: (StudiedSeries) -> Figure.Point?
+        _ name: String, title: String, label: String, caption: String, point: (StudiedLine) -> Figure.Point?
     ) -> Figure {
         var curves = groups.series(without: [Setting.workers.name]).compactMap { _, groups -> Figure.Curve? in
             let singles = groups.filter { $0.workers == 1 }.flatMap(\.runs)
             let drawn = groups.filter { !$0.runs[0].workersTookTurns }.sorted { $0.workers < $1.workers }
-            let points = drawn.compactMap { point(StudiedSeries($0.runs.map { $0.completingSpeedUp(over: singles) })) }
+            let points = drawn.compactMap { point(StudiedLine($0.runs.map { $0.completingSpeedUp(over: singles) })) }
             guard points.contains(where: { $0.x > 1 }) else { return nil }
             var curve = groups[0].seriesCurve(points, label: groups[0].algorithm)
             if drawn.contains(where: \.runs[0].hasSlowedBaseline) { curve.label += " (over one straggler)" }

@@ -5,21 +5,21 @@ import Platform
 import Writers
 
 extension ReportFigures {
-    /// The series of all runs, under the names that the figures give them.
-    var studiedSeries: [StudiedSeries] {
+    /// The lines of all runs, under the names that the figures give them.
+    var studiedLines: [StudiedLine] {
         let named = groups.grouped(by: \.algorithm).flatMap { own in
-            StudiedSeries.byWorkers(own.flatMap(\.runs)).map { series in
-                var series = series
-                series.nameInReport = own[0].algorithm
-                return series
+            StudiedLine.byWorkers(own.flatMap(\.runs)).map { line in
+                var line = line
+                line.nameInReport = own[0].algorithm
+                return line
             }
         }
-        return StudiedSeries.withArrivals(named)
+        return StudiedLine.withArrivals(named)
     }
 
     /// The answer of `relaxed staleness`, and what its words mean; empty for other records.
     var stalenessFindings: String {
-        let onWorkers = verb == "staleness" ? TauTable(studiedSeries).onUnusualWorkers : []
+        let onWorkers = verb == "staleness" ? TauTable(studiedLines).onUnusualWorkers : []
         let sentences = onWorkers + records.map { StalenessFindings($0.runs) }.flatMap { $0.answer + $0.explanations }
         let items = sentences.map { "<li>\(HTML.escaped($0))</li>" }.joined()
         return sentences.isEmpty ? "" : "<ul class=\"findings\">\(items)</ul>\n" + Self.wordsOfStudy
@@ -42,7 +42,7 @@ extension ReportFigures {
 
     /// The tables on the trials and the runs of a study.
     func studyDetails(of subject: String = "") -> String {
-        StudyDetails(studiedSeries).ofRuns.map { Self.section($0.title + subject, $0.table.paperTable) }.joined()
+        StudyDetails(studiedLines).ofRuns.map { Self.section($0.title + subject, $0.table.paperTable) }.joined()
     }
 
     private static func section(_ title: String, _ table: PaperTable) -> String {

@@ -1,4 +1,4 @@
-// Computes how much sooner each series of a study reaches the target than the best single worker.
+// Computes how much sooner each line of a study reaches the target than the best single worker.
 
 import Glibc
 import Measurement
@@ -50,8 +50,11 @@ struct MeasuredRatio {
     var isClear: Bool { abs(log(value)) > max(errors[value > 1 ? 2 : 1], log(1.05)) }
 }
 
-/// How one series compares with the baseline: the single worker, of any algorithm, that reaches the target first.
+/// How one line compares with the baseline: the single worker, of any algorithm, that reaches the target first.
 struct Arrival {
+    /// A rival's single worker is not shown, so it must be this much faster to become the baseline.
+    private static let handicapOfRivals = 1.05
+
     let target: RaceTarget
     /// The name of the baseline's algorithm.
     let baseline: String
@@ -60,29 +63,28 @@ struct Arrival {
     let baselineSeconds: Double?
     /// The rows to the target, over those of the baseline. It is a lower bound if `own` is one.
     let rowsNeeded: MeasuredRatio
-    /// The baseline's time to the target, over that of this series. It is an upper bound if `own` is a lower one.
+    /// The baseline's time to the target, over that of this line. It is an upper bound if `own` is a lower one.
     let sooner: MeasuredRatio?
 
-    /// For each series, the one whose single worker is its baseline; nil where no search has found one.
-    static func baselines(of series: [StudiedSeries]) -> [StudiedSeries?] {
-        let races = series.map(\.race)
-        var baselines = [StudiedSeries?](repeating: nil, count: series.count)
-        for entrants in series.indices.filter({ races[$0]?.target != nil }).grouped(by: { series[$0].raceKey }) {
+    /// For each line, the one whose single worker is its baseline; nil where no search has found one.
+    static func baselines(of lines: [StudiedLine]) -> [StudiedLine?] {
+        let races = lines.map(\.race)
+        var baselines = [StudiedLine?](repeating: nil, count: lines.count)
+        for entrants in lines.indices.filter({ races[$0]?.target != nil }).grouped(by: { lines[$0].raceKey }) {
             let times = entrants.compactMap { index -> (index: Int, seconds: Double)? in
                 guard let single = races[index]?.single, !single.isLowerBound else { return nil }
-                // A rival's single worker has no line, so it must be clearly faster to become the baseline.
-                let handicap = series[index].isRival ? 1.05 : 1
-                return series[index].rowsPerSecondAlone.map { (index, handicap * single.meanRows / $0.value) }
+                let handicap = lines[index].isRival ? Self.handicapOfRivals : 1
+                return lines[index].rowsPerSecondAlone.map { (index, handicap * single.meanRows / $0.value) }
             }
             guard let first = times.min(by: { $0.seconds < $1.seconds }) else { continue }
-            for index in entrants { baselines[index] = series[first.index] }
+            for index in entrants { baselines[index] = lines[first.index] }
         }
         return baselines
     }
 
-    /// Nil if no search has found the rows that `series` needs.
-    init?(_ series: StudiedSeries, baseline: StudiedSeries) {
-        guard let race = series.race, let target = race.target, let own = race.own, let single = baseline.race?.single,
+    /// Nil if no search has found the rows that `line` needs.
+    init?(_ line: StudiedLine, baseline: StudiedLine) {
+        guard let race = line.race, let target = race.target, let own = race.own, let single = baseline.race?.single,
             let rows = Self.ratio(of: own, to: single)
         else { return nil }
         self.target = target
@@ -91,7 +93,7 @@ struct Arrival {
         ofBaseline = single
         baselineSeconds = baseline.rowsPerSecondAlone.map { single.meanRows / $0.value }
         rowsNeeded = rows
-        sooner = Self.speed(of: series, over: baseline).map { $0 / rows }
+        sooner = Self.speed(of: line, over: baseline).map { $0 / rows }
     }
 
     private static func ratio(of own: RowsToTarget, to single: RowsToTarget) -> MeasuredRatio? {
@@ -109,14 +111,14 @@ struct Arrival {
         return MeasuredRatio(rows.value / alone.value, error: error, count: seeds)
     }
 
-    /// The rows per second of a series, over those of the baseline's single worker.
-    static func speed(of series: StudiedSeries, over baseline: StudiedSeries) -> MeasuredRatio? {
-        if let own = series.timings?.own, let single = baseline.timings?.single {
+    /// The rows per second of a line, over those of the baseline's single worker.
+    static func speed(of line: StudiedLine, over baseline: StudiedLine) -> MeasuredRatio? {
+        if let own = line.timings?.own, let single = baseline.timings?.single {
             return MeanRatio(zip(own, single).map(/)).map(MeasuredRatio.init)
         }
-        guard let speedUp = series.speedUp.map(MeasuredRatio.init) else { return nil }
-        if series.name == baseline.name { return speedUp }
-        guard let alone = series.rowsPerSecondAlone, let other = baseline.rowsPerSecondAlone else { return nil }
+        guard let speedUp = line.speedUp.map(MeasuredRatio.init) else { return nil }
+        if line.name == baseline.name { return speedUp }
+        guard let alone = line.rowsPerSecondAlone, let other = baseline.rowsPerSecondAlone else { return nil }
         return speedUp * MeasuredRatio(alone) / MeasuredRatio(other)
     }
 }

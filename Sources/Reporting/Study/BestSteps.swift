@@ -10,46 +10,46 @@ struct BestSteps {
 
     /// The algorithm with its other swept values.
     let name: String
-    /// The series in order of their step sizes. There are at least two.
-    let series: [StudiedSeries]
+    /// The lines in order of their step sizes. There are at least two.
+    let lines: [StudiedLine]
 
     /// One for each algorithm and N whose repeats were made with several step sizes.
-    static func all(of series: [StudiedSeries]) -> [BestSteps] {
-        let swept = series.filter { $0.hasBaselines && $0.runs[0].varied?[Setting.stepSize.name] != nil }
+    static func all(of lines: [StudiedLine]) -> [BestSteps] {
+        let swept = lines.filter { $0.hasBaselines && $0.record.varied?[Setting.stepSize.name] != nil }
         return swept.grouped { "\($0.nameWithoutStepSize) \($0.workers)" }.filter { $0.count > 1 }.map { own in
-            BestSteps(name: own[0].nameWithoutStepSize, series: own.sorted { $0.firstStepSize < $1.firstStepSize })
+            BestSteps(name: own[0].nameWithoutStepSize, lines: own.sorted { $0.firstStepSize < $1.firstStepSize })
         }
     }
 
-    var workers: Int { series[0].workers }
+    var workers: Int { lines[0].workers }
 
     /// Whether the repeats of all step sizes trained on equally many rows. A stop rule can give each its own length.
     private var areEquallyLong: Bool {
-        let epochs = series.flatMap(\.repeats).filter { !$0.stale.hasDiverged }.compactMap(\.stale.epochs)
+        let epochs = lines.flatMap(\.repeats).filter { !$0.stale.hasDiverged }.compactMap(\.stale.epochs)
         return epochs.allSatisfy { RunRecord.areEquallyLong($0, epochs[0]) }
     }
 
     /// Whether the step sizes are numbers with the same schedule. Otherwise none is larger than another.
     private var areOrdered: Bool {
-        series.allSatisfy {
-            $0.givenStepSize.first != nil && $0.givenStepSize.schedule == series[0].givenStepSize.schedule
+        lines.allSatisfy {
+            $0.givenStepSize.first != nil && $0.givenStepSize.schedule == lines[0].givenStepSize.schedule
         }
     }
 
-    /// The series in which N workers end at the lowest loss; nil if they diverged with every step size, or if the
+    /// The line in which N workers end at the lowest loss; nil if they diverged with every step size, or if the
     /// losses cannot be compared.
-    var best: StudiedSeries? { lowest(\.stale.loss) }
-    /// The series in whose repeats one worker ends at the lowest loss.
-    var bestOfOneWorker: StudiedSeries? { lowest(\.baseline?.loss) }
+    var best: StudiedLine? { lowest(\.stale.loss) }
+    /// The line in whose repeats one worker ends at the lowest loss.
+    var bestOfOneWorker: StudiedLine? { lowest(\.baseline?.loss) }
 
-    private func lowest(_ loss: (RunRecord.Repeat) -> Double?) -> StudiedSeries? {
+    private func lowest(_ loss: (RunRecord.Repeat) -> Double?) -> StudiedLine? {
         guard areEquallyLong else { return nil }
-        let means = series.compactMap { own -> (series: StudiedSeries, loss: Double)? in
+        let means = lines.compactMap { own -> (line: StudiedLine, loss: Double)? in
             let losses = own.repeats.compactMap(loss)
             guard losses.count == own.repeats.count else { return nil }
             return (own, MeanRatio(losses)?.value ?? .mean(of: losses))
         }
-        return means.min { $0.loss < $1.loss }?.series
+        return means.min { $0.loss < $1.loss }?.line
     }
 
     /// The loss of N workers at their best step size, over that of one worker at its best.
@@ -62,18 +62,18 @@ struct BestSteps {
 
     /// The number of step sizes, from the smallest on, at which staleness is harmless.
     private var harmlessCount: Int {
-        series.prefix { $0.cost?.ratio.interval?.upperBound ?? .infinity < 1 + Self.harmlessCost }.count
+        lines.prefix { $0.cost?.ratio.interval?.upperBound ?? .infinity < 1 + Self.harmlessCost }.count
     }
 
     /// The largest step size up to which staleness is harmless; nil unless the list has a larger one, too.
-    var largestHarmless: StudiedSeries? {
-        areOrdered && (1..<series.count).contains(harmlessCount) ? series[harmlessCount - 1] : nil
+    var largestHarmless: StudiedLine? {
+        areOrdered && (1..<lines.count).contains(harmlessCount) ? lines[harmlessCount - 1] : nil
     }
 
     var text: String { [onPrice, onStaleness].compactMap(\.self).joined(separator: " ") }
 
     private var onPrice: String {
-        let doubt = series.contains(where: \.lackedCores) ? " that lacked cores" : ""
+        let doubt = lines.contains(where: \.lackedCores) ? " that lacked cores" : ""
         let subject = workers > 1 ? "With \(workers) workers\(doubt), \(name)" : name
         guard areEquallyLong else { return onTarget(of: subject) }
         guard let best else { return "\(subject) diverged at every step size." }
@@ -87,25 +87,25 @@ struct BestSteps {
 
     /// What can be said if a stop rule has given the step sizes different lengths.
     private func onTarget(of subject: String) -> String {
-        let reached = series.compactMap { own in own.updatesToTarget.map { (series: own, updates: $0) } }
+        let reached = lines.compactMap { own in own.updatesToTarget.map { (line: own, updates: $0) } }
         guard let first = reached.min(by: { $0.updates < $1.updates }) else {
             return "\(subject) trained longer at some step sizes than at others, so their losses cannot be compared."
         }
-        return "\(subject) reaches the target soonest at step size \(text(ofBest: first.series)), "
+        return "\(subject) reaches the target soonest at step size \(text(ofBest: first.line)), "
             + "after \(Quantity.count(first.updates)) updates."
     }
 
     /// The step size, and a remark if a better one may lie beyond the list.
-    private func text(ofBest best: StudiedSeries) -> String {
-        let ends = [series[0].name: " (the smallest tried)", series[series.count - 1].name: " (the largest tried)"]
+    private func text(ofBest best: StudiedLine) -> String {
+        let ends = [lines[0].name: " (the smallest tried)", lines[lines.count - 1].name: " (the largest tried)"]
         return best.stepSizeText + (areOrdered ? ends[best.name] ?? "" : "")
     }
 
     private var onStaleness: String? {
-        guard areOrdered, series[0].repeats[0].twin != nil else { return nil }
+        guard areOrdered, lines[0].repeats[0].twin != nil else { return nil }
         let limit = LossPercent.percent(Self.harmlessCost)
         if let largestHarmless {
-            let next = series[harmlessCount]
+            let next = lines[harmlessCount]
             let isAbove = next.cost?.ratio.interval?.lowerBound ?? 0 > 1 + Self.harmlessCost
             let beyond = isAbove || next.divergedRuns > 0 ? "" : "; at \(next.stepSizeText), that is undecided"
             return
@@ -116,7 +116,7 @@ struct BestSteps {
     }
 }
 
-extension StudiedSeries {
+extension StudiedLine {
     /// The swept step size, as the user gave it.
     var stepSizeText: String { (runs[0].varied?[Setting.stepSize.name] ?? runs[0].settings.stepSize).printable }
 

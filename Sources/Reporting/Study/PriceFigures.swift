@@ -65,11 +65,11 @@ extension ReportFigures {
             var divergedAt: [Double] = []
             let placed = own.groups.compactMap { group in setting?.index(of: group).map { ($0, group) } }
             for (index, group) in placed.sorted(by: { $0.0 < $1.0 }) {
-                let series = StudiedSeries(group.runs)
-                let point = measure.change(series.repeats).map { Self.point(at: positions[index], $0.ratio) }
+                let line = StudiedLine(group.runs)
+                let point = measure.change(line.repeats).map { Self.point(at: positions[index], $0.ratio) }
                 if let point { points.append(point) } else { divergedAt.append(positions[index]) }
                 let names = [own.name.asField, "\(group.workers)", (setting?.values[index] ?? "").asField]
-                let counts = ["\(series.repeats.count)", "\(series.divergedRuns)", "\(series.lackedCores)"]
+                let counts = ["\(line.repeats.count)", "\(line.divergedRuns)", "\(line.lackedCores)"]
                 let numbers = [point?.y, point?.low, point?.high].map { $0.map { NumberText.exact($0) } ?? "" }
                 table += (names + counts + numbers).joined(separator: ",") + "\n"
             }
@@ -97,7 +97,7 @@ extension ReportFigures {
     private static func remarks(on groups: [RunGroup]) -> String {
         let workers = groups[0].workers
         let showsWorkers = workers == 1 || groups[0].name.differingKeys.contains(Setting.workers.name)
-        let lackedCores = groups.contains { StudiedSeries($0.runs).lackedCores }
+        let lackedCores = groups.contains { StudiedLine($0.runs).lackedCores }
         return (showsWorkers ? "" : ", N = \(workers)") + (lackedCores ? " (waited for cores)" : "")
     }
 

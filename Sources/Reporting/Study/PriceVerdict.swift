@@ -1,56 +1,56 @@
-// Says what one series gained and lost against one worker, and why.
+// Says what one line gained and lost against one worker, and why.
 
 import Measurement
 import Platform
 
 /// The answer for one algorithm and worker count: the whole price, and then the parts of the price.
 struct PriceVerdict {
-    let series: StudiedSeries
+    let line: StudiedLine
 
-    /// Nil if the series was not compared with anything.
-    init?(_ series: StudiedSeries) {
-        if series.repeats.isEmpty && series.price == nil || series.runs[0].lacksTuning { return nil }
-        self.series = series
+    /// Nil if the line was not compared with anything.
+    init?(_ line: StudiedLine) {
+        if line.repeats.isEmpty && line.price == nil || line.record.lacksTuning { return nil }
+        self.line = line
     }
 
-    private var repeats: [RunRecord.Repeat] { series.repeats }
+    private var repeats: [RunRecord.Repeat] { line.repeats }
     private var hasTwins: Bool { repeats.contains { $0.twin != nil } }
-    private var repeatsText: String { Quantity.plural(series.repeatCount, "repeat") }
+    private var repeatsText: String { Quantity.plural(line.repeatCount, "repeat") }
 
     /// Orders verdicts from harmless to harmful.
-    var severity: Double { series.divergedRuns > 0 ? .infinity : (series.price ?? repeats.cost)?.ratio.value ?? 0 }
+    var severity: Double { line.divergedRuns > 0 ? .infinity : (line.price ?? repeats.cost)?.ratio.value ?? 0 }
 
     /// A few sentences.
     var text: String {
-        if series.divergedRuns > 0 { return onDivergence }
-        if series.hasZeroLoss { return onWhole }
+        if line.divergedRuns > 0 { return onDivergence }
+        if line.hasZeroLoss { return onWhole }
         return [onWhole, onOtherParts, onStaleness, advice].compactMap(\.self).joined(separator: " ")
     }
 
     /// The price, and only those of its parts that are clear. Each algorithm has its own single worker.
     var brief: String {
-        if series.divergedRuns > 0 { return onDivergence }
-        let reference = series.workers > 1 ? "its own single worker's" : "that without delays"
-        let price = "The price of \(series.title): its \(series.lossName) \(onLoss(against: reference))."
-        guard !series.hasZeroLoss else { return price }
+        if line.divergedRuns > 0 { return onDivergence }
+        let reference = line.workers > 1 ? "its own single worker's" : "that without delays"
+        let price = "The price of \(line.title): its \(line.lossName) \(onLoss(against: reference))."
+        guard !line.hasZeroLoss else { return price }
         let hasCost = if let cost = repeats.cost, case .difference = LossPercent(cost.ratio) { true } else { false }
         return [price, onOtherParts, hasCost ? onStaleness : nil].compactMap(\.self).joined(separator: " ")
     }
 
     private var subject: String {
-        let doubt = series.lackedCores ? " that lacked cores" : ""
-        return series.workers > 1 ? "With \(series.workers) workers\(doubt), \(series.name)" : series.name
+        let doubt = line.lackedCores ? " that lacked cores" : ""
+        return line.workers > 1 ? "With \(line.workers) workers\(doubt), \(line.name)" : line.name
     }
 
     // MARK: The whole price
 
     private var onWhole: String {
-        "\(subject) ends at a \(series.lossName) that \(onLoss(against: series.workers > 1 ? "one worker's" : "that without delays"))."
+        "\(subject) ends at a \(line.lossName) that \(onLoss(against: line.workers > 1 ? "one worker's" : "that without delays"))."
     }
 
     /// What follows "the loss".
     private func onLoss(against reference: String) -> String {
-        guard let price = series.price else { return "cannot be compared with \(reference): \(whyPriceIsUnknown)" }
+        guard let price = line.price else { return "cannot be compared with \(reference): \(whyPriceIsUnknown)" }
         return Self.comparison(price.ratio, with: reference)
     }
 
@@ -73,7 +73,7 @@ struct PriceVerdict {
     private var whyPriceIsUnknown: String {
         let diverged = repeats.count { $0.baseline?.hasDiverged == true }
         if diverged > 0 { return "one worker diverged in \(diverged) of \(repeats.count) repeats" }
-        if series.hasZeroLoss { return "some runs reach a loss of 0, which has no percentage" }
+        if line.hasZeroLoss { return "some runs reach a loss of 0, which has no percentage" }
         let losses = repeats.flatMap { [$0.stale.loss, $0.baseline?.loss] }.compactMap(\.self)
         return losses.contains { $0 < 0 }
             ? "a negative loss has no percentage" : "no single worker trained on equally many rows"
@@ -83,8 +83,8 @@ struct PriceVerdict {
 
     /// The factors other than staleness, as far as they are clear.
     private var onOtherParts: String? {
-        let cause = series.workers > 1 ? "\(series.workers) workers" : "the delays"
-        let steps = series.runs[0].isTuned ? "the step size that \(cause) need" : "shortening the steps"
+        let cause = line.workers > 1 ? "\(line.workers) workers" : "the delays"
+        let steps = line.record.isTuned ? "the step size that \(cause) need" : "shortening the steps"
         let parts = [(steps, repeats.effectOfSteps), ("the order of the rows", repeats.effectOfOrder)]
         let clauses = parts.compactMap { name, change -> String? in
             guard let change, case .difference(let ratio, _) = LossPercent(change.ratio) else { return nil }
@@ -99,7 +99,7 @@ struct PriceVerdict {
 
     /// A twin loses no writes either, so their harm is part of the cost, even if they could not be counted.
     private var cause: String {
-        let hasLostWrites = series.runs.map(\.staleness).contains {
+        let hasLostWrites = line.runs.map(\.staleness).contains {
             $0.lostUpdateRate ?? 0 > 0 || $0.lostUpdateSamples == 0
         }
         return hasLostWrites ? "Staleness, with lost writes," : "Staleness"
@@ -133,17 +133,17 @@ struct PriceVerdict {
 
     /// Whether these runs have all lowered the loss. An absent run has not failed.
     private func trainsWell(_ results: [RunRecord.Repeat.Result?]) -> Bool {
-        let first = series.runs.map { $0.points[0].loss }.max() ?? 0
+        let first = line.runs.map { $0.points[0].loss }.max() ?? 0
         return results.compactMap(\.self).allSatisfy { !$0.hasDiverged && $0.loss ?? first <= first }
     }
 
     /// Whether runs have diverged although the same steps work with fresh gradients.
     var divergesFromStaleness: Bool {
-        series.divergedRuns > 0 && hasTwins && trainsWell(repeats.map(\.twin) + repeats.map(\.oneWorker))
+        line.divergedRuns > 0 && hasTwins && trainsWell(repeats.map(\.twin) + repeats.map(\.oneWorker))
     }
 
     private var onDivergence: String {
-        let fact = "\(subject) diverged in \(series.divergedRuns) of \(repeatsText)"
+        let fact = "\(subject) diverged in \(line.divergedRuns) of \(repeatsText)"
         if divergesFromStaleness { return "\(fact). \(cause) is the cause: no twin with fresh gradients diverged." }
         if hasTwins { return "\(fact), but training fails without staleness, too." }
         return fact + (trainsWell(repeats.map(\.baseline)) ? "; one worker did not." : ", but one worker fails, too.")

@@ -3,27 +3,27 @@
 import Measurement
 import Platform
 
-/// The answer for the series that share a target.
+/// The answer for the lines that share a target.
 struct RaceVerdict {
     /// With a larger relative error of the rows needed, no usual speed-up can be decided.
     private static let noisyRows = 0.15
 
     /// At least one has a time to the target.
-    let series: [StudiedSeries]
+    let lines: [StudiedLine]
     private let arrival: Arrival
 
-    static func all(of series: [StudiedSeries]) -> [RaceVerdict] {
-        series.grouped(by: \.raceKey).compactMap { own in
-            own.compactMap(\.arrival).first { $0.sooner != nil }.map { RaceVerdict(series: own, arrival: $0) }
+    static func all(of lines: [StudiedLine]) -> [RaceVerdict] {
+        lines.grouped(by: \.raceKey).compactMap { own in
+            own.compactMap(\.arrival).first { $0.sooner != nil }.map { RaceVerdict(lines: own, arrival: $0) }
         }
     }
 
-    /// The reasons why series have no time to the target, each with the series that it concerns.
-    static func omissions(in series: [StudiedSeries]) -> [String] {
-        series.filter { $0.race?.omission != nil }.grouped(by: \.race?.omission).map { own in
-            let titles = own.titles(among: series)
+    /// The reasons why lines have no time to the target, each with the lines that it concerns.
+    static func omissions(in lines: [StudiedLine]) -> [String] {
+        lines.filter { $0.race?.omission != nil }.grouped(by: \.race?.omission).map { own in
+            let titles = own.titles(among: lines)
             let some = " for " + titles.prefix(3).joined(separator: "; ") + (titles.count > 3 ? " and others" : "")
-            let which = own.count == series.count ? "" : some
+            let which = own.count == lines.count ? "" : some
             return "The time to a good model is unknown\(which): \(own[0].race?.omission ?? "")."
         }
     }
@@ -36,29 +36,29 @@ struct RaceVerdict {
 
     // MARK: The answer
 
-    /// What is decided, and then what is not. Empty if no series with several workers has a time to the target.
+    /// What is decided, and then what is not. Empty if no line with several workers has a time to the target.
     var answer: [String] {
-        let standings = Standing.all(of: series)
+        let standings = Standing.all(of: lines)
         guard let best = standings.first else { return [] }
-        let studied = standings.filter { !$0.series.isRival }
+        let studied = standings.filter { !$0.line.isRival }
         if best.outcome == .sooner {
-            guard best.series.isRival, let own = studied.first else { return onWinner(best) }
+            guard best.line.isRival, let own = studied.first else { return onWinner(best) }
             // The user has asked about the other algorithms, so their result is given even if the rival wins.
             guard own.outcome == .sooner else { return onWinner(best) + onOthers(studied) }
             let isAhead = (best.sooner / own.sooner).isClear
             return [own.text, "\(best.workers) \(isAhead ? "are" : "may be") better still, at \(best.times) sooner."]
         }
         let open = (studied + standings).first { $0.outcome == .undecided }
-        let decided = standings.filter { $0.outcome != .undecided }.grouped(by: \.series.isRival)
-        let ordered = decided.sorted { !$0[0].series.isRival && $1[0].series.isRival }
+        let decided = standings.filter { $0.outcome != .undecided }.grouped(by: \.line.isRival)
+        let ordered = decided.sorted { !$0[0].line.isRival && $1[0].line.isRival }
         return ordered.flatMap(onOthers) + [open?.text].compactMap(\.self)
     }
 
-    /// Whether some series with several workers has no time to the target.
-    private var hasUnknown: Bool { series.contains { $0.workers > 1 && $0.arrival?.sooner == nil } }
+    /// Whether some line with several workers has no time to the target.
+    private var hasUnknown: Bool { lines.contains { $0.workers > 1 && $0.arrival?.sooner == nil } }
 
     private func onWinner(_ best: Standing) -> [String] {
-        let others = Standing.ranked(series).dropFirst()
+        let others = Standing.ranked(lines).dropFirst()
         if hasUnknown || others.contains(where: { $0.isBound && $0.sooner.value > best.sooner.value }) {
             return [best.text, "Those without a time may be better."]
         }
@@ -75,17 +75,17 @@ struct RaceVerdict {
     private func onOthers(_ standings: [Standing]) -> [String] {
         guard let best = standings.first else { return [] }
         guard best.outcome == .later else { return [best.text] }
-        let names = standings.map(\.series.label)
-        let lines = series.filter { $0.workers > 1 && names.contains($0.label) }
-        let sharing = series.filter { $0.workers > 1 && $0.sharesOneModel }
-        let isAllSharing = lines.count == sharing.count && lines.allSatisfy(\.sharesOneModel)
+        let names = standings.map(\.line.label)
+        let named = lines.filter { $0.workers > 1 && names.contains($0.label) }
+        let sharing = lines.filter { $0.workers > 1 && $0.sharesOneModel }
+        let isAllSharing = named.count == sharing.count && named.allSatisfy(\.sharesOneModel)
         let subject = isAllSharing ? "Sharing one model is" : names.listed("and") + (names.count > 1 ? " are" : " is")
-        let scope = lines.contains { $0.arrival?.sooner == nil } ? ", as far as it was measured" : ""
-        let ofAlgorithm = isAllSharing || names.count > 1 ? " of \(best.series.label)" : ""
-        let doubt = best.series.lackedCores ? " (which lacked cores)" : ""
-        let workers = (lines.count > 1 ? "at best, " : "") + "\(best.series.workers) workers\(ofAlgorithm)\(doubt)"
+        let scope = named.contains { $0.arrival?.sooner == nil } ? ", as far as it was measured" : ""
+        let ofAlgorithm = isAllSharing || names.count > 1 ? " of \(best.line.label)" : ""
+        let doubt = best.line.lackedCores ? " (which lacked cores)" : ""
+        let workers = (named.count > 1 ? "at best, " : "") + "\(best.line.workers) workers\(ofAlgorithm)\(doubt)"
         let sentence = "\(subject) slower than one worker\(scope): \(workers) take \(best.times) as long."
-        return [best.series.isRival ? sentence.asTitle : sentence]
+        return [best.line.isRival ? sentence.asTitle : sentence]
     }
 
     // MARK: The target
@@ -93,12 +93,12 @@ struct RaceVerdict {
     /// The target, and what the best single worker needs for it.
     var onTarget: String {
         let target = arrival.target
-        let own = series.first { $0.name == arrival.baseline }
+        let own = lines.first { $0.name == arrival.baseline }
         // The single worker of a line with prescribed delays has none.
         let hasDelays = own.map { $0.workers == 1 && $0.race?.own != $0.race?.single } ?? false
         let name = (own?.label ?? arrival.baseline) + (hasDelays ? " without its delays" : "")
         let time = arrival.baselineSeconds.map { " and \(Quantity.seconds($0))" } ?? ""
-        return "The target is \(target.isGiven ? "" : "a good model: ")a \(target.text(for: series[0].runs[0])). "
+        return "The target is \(target.isGiven ? "" : "a good model: ")a \(target.text(for: lines[0].record)). "
             + "The best single worker (\(name)) needs \(arrival.ofBaseline.text) rows\(time) for it."
             + (target.isShortened == true ? " The budget has shortened the runs behind this target." : "")
     }
@@ -107,20 +107,20 @@ struct RaceVerdict {
 
     /// Each batch size and each optimizer has its own tolerated tau. These are the ones of the best lines.
     var onTolerances: [String] {
-        let lines = (Standing.ranked(series).map(\.series) + series).filter { $0.race?.toleratedDelay != nil }
-        return lines.grouped(by: \.race?.toleratedDelay?.tau).prefix(3).compactMap { onTolerance(of: $0[0]) }
+        let ranked = (Standing.ranked(lines).map(\.line) + lines).filter { $0.race?.toleratedDelay != nil }
+        return ranked.grouped(by: \.race?.toleratedDelay?.tau).prefix(3).compactMap { onTolerance(of: $0[0]) }
     }
 
-    private func onTolerance(of line: StudiedSeries) -> String? {
+    private func onTolerance(of line: StudiedLine) -> String? {
         guard let tolerated = line.race?.toleratedDelay else { return nil }
-        let varied = (line.runs[0].varied ?? [:]).filter {
+        let varied = (line.record.varied ?? [:]).filter {
             ![Setting.batchSize.name, Setting.placement.name].contains($0.key)
         }
         let settings = varied.sorted(by: <).map { " and \($0) \($1)" }.joined()
-        let delays = "At batch size \(line.runs[0].settings.batchSize)\(settings), simulated delays"
+        let delays = "At batch size \(line.record.settings.batchSize)\(settings), simulated delays"
         if tolerated.isLowerBound { return "\(delays) up to tau = \(tolerated.text) do not double the rows needed." }
         // Fewer workers do not show that tau keeps growing with N. Uneven delays do not harm like a constant one.
-        let witness = series.first { one in
+        let witness = lines.first { one in
             let others = Double(one.workers - 1)
             let hasMean = abs((one.meanTau?.value ?? 0) - others) <= 0.1 * others
             let isEven = Double(one.p99Tau ?? 0) <= 1.1 * others + 1
@@ -140,10 +140,10 @@ struct RaceVerdict {
     /// Test rows that differ from the training rows make the loss of a trial noisy. The study cannot tell whether they
     /// do, so this is only a suggestion.
     private var onTestRows: String? {
-        let identity = series[0].runs[0].identity
+        let identity = lines[0].record.identity
         let hasTestFile = arrival.target.isOnTestRows && identity?[.holdOut] == nil && identity?["problem"] == nil
         // Lines that need many more rows are noisy because of their delays.
-        let errors = series.compactMap(\.arrival).filter { !$0.own.isLowerBound && $0.rowsNeeded.value < 1.5 }
+        let errors = lines.compactMap(\.arrival).filter { !$0.own.isLowerBound && $0.rowsNeeded.value < 1.5 }
             .map { $0.rowsNeeded.standardError / $0.rowsNeeded.value }
         guard hasTestFile, errors.contains(where: { $0 > Self.noisyRows }) else { return nil }
         return "The rows needed vary much between seeds. If the test rows are unlike the training rows, "
@@ -151,10 +151,10 @@ struct RaceVerdict {
     }
 
     private var onExample: String? {
-        let first = series[0].runs[0]
+        let first = lines[0].record
         let isLinearFlights =
             baseName(first.train.name) == "flights-late.train.libsvm.gz" && first.identity?[.hidden] == nil
-        let inPlace = Standing.all(of: series).filter(\.series.writesInPlace)
+        let inPlace = Standing.all(of: lines).filter(\.line.writesInPlace)
         guard isLinearFlights, inPlace.first?.outcome == .later else { return nil }
         return "This linear model is the worst case for sharing: its updates are tiny, and write the same weights. "
             + "To see workers pay, study a small neural network: \(Setting.hidden) 16,32 \(Setting.epochs) 1"

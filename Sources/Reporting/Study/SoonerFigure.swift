@@ -8,26 +8,26 @@ extension ReportFigures {
     /// "Sooner" against N, beside the speed-up in rows per second. Empty unless a study has searched for it.
     var sooner: Figure {
         let named = groups.series(without: [Setting.workers.name])
-        let lines = named.map { StudiedSeries.byWorkers($0.groups.flatMap(\.runs)) }
-        var all = StudiedSeries.withArrivals(lines.flatMap(\.self))[...]
+        let ofRuns = named.map { StudiedLine.byWorkers($0.groups.flatMap(\.runs)) }
+        var all = StudiedLine.withArrivals(ofRuns.flatMap(\.self))[...]
         let names =
-            zip(named, lines).map { (name: $0.name, count: $1.count) }
-            + all.filter(\.isRival).map { (name: $0.name, count: 1) }
+            zip(named, ofRuns).map { (name: $0.name, count: $1.count) }
+            + all.filter(\.isRival).grouped(by: \.name).map { (name: $0[0].name, count: $0.count) }
         var curves: [Figure.Curve] = []
         var table = "series,workers,speedUp,rowsNeeded,sooner,soonerLow,soonerHigh,soonerAtMost\n"
         for (number, own) in names.enumerated() {
-            let series = Array(all.prefix(own.count))
-            all.removeFirst(series.count)
-            guard series.contains(where: { $0.arrival?.sooner != nil }) else { continue }
-            for row in series.map(StudyRow.init) {
+            let lines = Array(all.prefix(own.count))
+            all.removeFirst(lines.count)
+            guard lines.contains(where: { $0.arrival?.sooner != nil }) else { continue }
+            for row in lines.map(StudyRow.init) {
                 let errors = [-1.0, 1].map { sign in row.sooner.map { $0 + sign * (row.soonerStandardError ?? 0) } }
                 let numbers = [row.speedUp, row.rowsNeeded, row.sooner] + errors + [row.soonerAtMost]
                 table +=
                     ([own.name.asField, "\(row.workers)"] + numbers.map { $0.map { NumberText.exact($0) } ?? "" })
                     .joined(separator: ",") + "\n"
             }
-            let name = series[0].isRival ? series[0].label : own.name
-            curves += Self.curves(of: series, name: name, color: Figure.Curve.color(ofSeries: number))
+            let name = lines[0].isRival ? lines[0].label : own.name
+            curves += Self.curves(of: lines, name: name, color: Figure.Curve.color(ofSeries: number))
         }
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
         var x = Figure.Axis("workers N", .logarithmic)
@@ -45,23 +45,23 @@ extension ReportFigures {
         return figure
     }
 
-    private static func curves(of series: [StudiedSeries], name: String, color: Int) -> [Figure.Curve] {
-        let isSimulated = series[0].runs[0].isSimulated
-        let remark = series.contains(where: \.lackedCores) ? " (waited for cores)" : isSimulated ? " (simulated)" : ""
-        let arrived = series.filter { $0.arrival?.own.isLowerBound == false }.compactMap { one in
+    private static func curves(of lines: [StudiedLine], name: String, color: Int) -> [Figure.Curve] {
+        let isSimulated = lines[0].record.isSimulated
+        let remark = lines.contains(where: \.lackedCores) ? " (waited for cores)" : isSimulated ? " (simulated)" : ""
+        let arrived = lines.filter { $0.arrival?.own.isLowerBound == false }.compactMap { one in
             one.arrival?.sooner.map { Figure.Point(Double(one.workers), $0.value, error: $0.standardError) }
         }
         var sooner = CurveLook(color: color, dash: 0).curve("\(name): sooner\(remark)", arrived)
         sooner.hasErrorBars = true
-        let speeds = series.compactMap { one in one.speedUp.map { Figure.Point(Double(one.workers), $0.value) } }
-        let bounds = series.filter { $0.arrival?.own.isLowerBound == true }.compactMap { one in
+        let speeds = lines.compactMap { one in one.speedUp.map { Figure.Point(Double(one.workers), $0.value) } }
+        let bounds = lines.filter { $0.arrival?.own.isLowerBound == true }.compactMap { one in
             one.arrival?.sooner.map { Figure.Point(Double(one.workers), $0.value) }
         }
         var atMost = CurveLook(color: color).curve("\(name): sooner, at most", bounds, style: .points)
         atMost.isUpperBound = true
         // A rival has one N, at which a dot for its speed-up would look like its result.
         return [
-            sooner, CurveLook(color: color, dash: 1).curve("\(name): speed-up", series[0].isRival ? [] : speeds),
+            sooner, CurveLook(color: color, dash: 1).curve("\(name): speed-up", lines[0].isRival ? [] : speeds),
             atMost,
         ]
         .filter { !$0.points.isEmpty }

@@ -13,13 +13,13 @@ package struct StalenessFindings {
     let omissions: [String]
     private let prices: [PriceVerdict]
     let bestSteps: [BestSteps]
-    /// For each algorithm, its series with the most workers that extra runs have explained.
-    private let explained: [StudiedSeries]
+    /// For each algorithm, its line with the most workers that extra runs have explained.
+    private let explained: [StudiedLine]
     private let wasBusy: Bool
 
     package init(_ records: [RunRecord]) {
         // Sort by name, because the terminal and the record list their runs in different orders.
-        let all = StudiedSeries.all(of: records).sorted { ($0.name, $0.workers) < ($1.name, $1.workers) }
+        let all = StudiedLine.all(of: records).sorted { ($0.name, $0.workers) < ($1.name, $1.workers) }
         races = RaceVerdict.all(of: all)
         omissions = RaceVerdict.omissions(in: all)
         prices = records.areOfStudy ? all.compactMap(PriceVerdict.init) : []
@@ -43,8 +43,8 @@ package struct StalenessFindings {
     /// answers only if no race does.
     var onLoss: [String] {
         let highest = largestPrices.max { $0.severity < $1.severity }
-        let isOnlyAnswer = races.allSatisfy(\.answer.isEmpty) && highest?.series.repeats.isEmpty == false
-        let isNeeded = isOnlyAnswer || highest?.series.divergedRuns ?? 0 > 0
+        let isOnlyAnswer = races.allSatisfy(\.answer.isEmpty) && highest?.line.repeats.isEmpty == false
+        let isNeeded = isOnlyAnswer || highest?.line.divergedRuns ?? 0 > 0
         return bestSteps.map(\.text) + [isNeeded ? highest?.brief : nil].compactMap(\.self)
     }
 
@@ -52,8 +52,8 @@ package struct StalenessFindings {
     var furtherSentences: [String] { prices.map(\.text).filter { !onLoss.contains($0) } }
 
     private var largestPrices: [PriceVerdict] {
-        let summedUp = Set(bestSteps.flatMap(\.series).map(\.name))
-        return prices.filter { !summedUp.contains($0.series.name) }.grouped(by: \.series.name).compactMap(\.last)
+        let summedUp = Set(bestSteps.flatMap(\.lines).map(\.name))
+        return prices.filter { !summedUp.contains($0.line.name) }.grouped(by: \.line.name).compactMap(\.last)
     }
 
     // MARK: Control runs
@@ -77,9 +77,9 @@ package struct StalenessFindings {
             let seconds = [
                 mean.aloneSeconds, mean.privateSeconds, mean.measuringSeconds, mean.sharedSeconds, mean.runSeconds,
             ]
-            table.append([time.series.name] + seconds.map { $0.map(Quantity.seconds) ?? "-" })
-            if let lines = time.series.runs[0].cacheLines {
-                cacheLines += "\(time.series.name): \(lines.text)".printable.wrapped() + "\n"
+            table.append([time.line.name] + seconds.map { $0.map(Quantity.seconds) ?? "-" })
+            if let shared = time.line.record.cacheLines {
+                cacheLines += "\(time.line.name): \(shared.text)".printable.wrapped() + "\n"
             }
         }
         let legend =

@@ -8,27 +8,27 @@ struct Standing {
     /// From best to worst.
     enum Outcome: Comparable { case sooner, undecided, level, later }
 
-    /// The series that decides the outcome.
-    let series: StudiedSeries
+    /// The line that decides the outcome.
+    let line: StudiedLine
     let sooner: MeasuredRatio
     let outcome: Outcome
 
     /// The standing of each algorithm that has a time to the target with several workers, the best first.
-    static func all(of series: [StudiedSeries]) -> [Standing] {
-        ranked(series).grouped(by: \.series.name).map { $0[0] }
+    static func all(of lines: [StudiedLine]) -> [Standing] {
+        ranked(lines).grouped(by: \.line.name).map { $0[0] }
     }
 
-    /// The standing of each single series, the best first. A line that clearly pays comes before a less certain one
+    /// The standing of each single line, the best first. A line that clearly pays comes before a less certain one
     /// with a higher value, because it answers the question.
-    static func ranked(_ series: [StudiedSeries]) -> [Standing] {
-        series.compactMap(Standing.init).sorted {
-            ($0.outcome, $1.sooner.value, $0.series.title) < ($1.outcome, $0.sooner.value, $1.series.title)
+    static func ranked(_ lines: [StudiedLine]) -> [Standing] {
+        lines.compactMap(Standing.init).sorted {
+            ($0.outcome, $1.sooner.value, $0.line.title) < ($1.outcome, $0.sooner.value, $1.line.title)
         }
     }
 
-    private init?(_ series: StudiedSeries) {
-        guard series.workers > 1, let arrival = series.arrival, let sooner = arrival.sooner else { return nil }
-        self.series = series
+    private init?(_ line: StudiedLine) {
+        guard line.workers > 1, let arrival = line.arrival, let sooner = arrival.sooner else { return nil }
+        self.line = line
         self.sooner = sooner
         outcome =
             if arrival.own.isLowerBound {
@@ -41,12 +41,12 @@ struct Standing {
     }
 
     /// Whether `sooner` is only an upper bound.
-    var isBound: Bool { series.arrival?.own.isLowerBound == true }
+    var isBound: Bool { line.arrival?.own.isLowerBound == true }
 
     /// A phrase such as `8 workers of asgd`.
     var workers: String {
-        "\(series.workers) workers of \(series.label)" + (series.writesInPlace ? " on one shared model" : "")
-            + (series.lackedCores ? " (which lacked cores)" : "")
+        "\(line.workers) workers of \(line.label)" + (line.writesInPlace ? " on one shared model" : "")
+            + (line.lackedCores ? " (which lacked cores)" : "")
     }
 
     /// The factor by which these workers are faster or slower, such as `1.8 ± 0.1 times`.
@@ -69,21 +69,21 @@ struct Standing {
     /// Why the outcome is undecided, and what would decide it.
     private var doubt: (why: String, remedy: String) {
         let larger = "A larger \(Setting("budget")) may decide it"
-        let lacksTrials = series.race?.lacksTrials == true
+        let lacksTrials = line.race?.lacksTrials == true
         if isBound {
             let remedy = lacksTrials ? larger : "More \(Setting.epochs) allow longer ones"
             return ("their longest runs ended before the target", remedy)
         }
-        let rowsVaryMore = series.arrival?.rowsNeeded.uncertainty ?? 1 > series.speedOverBaseline?.uncertainty ?? 1
+        let rowsVaryMore = line.arrival?.rowsNeeded.uncertainty ?? 1 > line.speedOverBaseline?.uncertainty ?? 1
         if rowsVaryMore {
             let remedy =
                 lacksTrials ? larger : "To decide it, see whether studies with other values of \(Setting.seed) agree"
             return ("the rows that they need vary too much between seeds", remedy)
         }
         let remedy =
-            if series.runs[0].isSimulated {
+            if line.record.isSimulated {
                 "More \(Setting("repeats")) would decide it"
-            } else if lacksTrials && !series.lackedCores {
+            } else if lacksTrials && !line.lackedCores {
                 larger
             } else {
                 "To decide it, repeat the study on an idle machine"

@@ -10,14 +10,14 @@ struct StudyColumn {
     /// What the legend says about the column.
     var meaning: String?
     var isText = false
-    /// Nil if the series has no such value. A column without any value is left out.
-    let cell: (StudiedSeries) -> String?
+    /// Nil if the line has no such value. A column without any value is left out.
+    let cell: (StudiedLine) -> String?
 
     var layout: TextTable.Column { isText ? .text(header) : .number(header) }
 
     static var workers: StudyColumn {
         StudyColumn(header: "N") {
-            "\($0.workers)" + ($0.runs.contains(where: \.workersTookTurns) ? StalenessRemarks.turnsMark : "")
+            "\($0.workers)" + ($0.tookTurns ? StalenessRemarks.turnsMark : "")
         }
     }
 
@@ -66,34 +66,34 @@ struct StudyColumn {
 
     private static func bound(_ ratio: Double) -> String { Quantity.shortest(ratio, digits: 2) + "x" }
 
-    private static func arrival(of series: StudiedSeries) -> String? {
-        guard let arrival = series.arrival, let sooner = arrival.sooner else { return nil }
+    private static func arrival(of line: StudiedLine) -> String? {
+        guard let arrival = line.arrival, let sooner = arrival.sooner else { return nil }
         if arrival.own.isLowerBound {
             return sooner.value > 1
                 ? "undecided, at most \(bound(sooner.value)) sooner" : "over \(bound(1 / sooner.value)) later"
         }
         if sooner.value == 1 && sooner.standardError == 0 {
-            return series.workers == 1 && series.name == arrival.baseline ? "best single worker" : "at the same time"
+            return line.workers == 1 && line.name == arrival.baseline ? "best single worker" : "at the same time"
         }
         let text = Quantity.times(sooner.atLeastOne) + (sooner.value > 1 ? " sooner" : " later")
         return text + (sooner.isClear || sooner.isNearOne ? "" : ", undecided")
     }
 
-    /// The columns of the speed. `series` decides what the legend says.
-    static func ofSpeed(_ series: [StudiedSeries]) -> [StudyColumn] {
+    /// The columns of the speed. `lines` decides what the legend says.
+    static func ofSpeed(_ lines: [StudiedLine]) -> [StudyColumn] {
         [
             StudyColumn(header: "rows/s") { $0.rowsPerSecond.map { Quantity.count($0) } },
-            StudyColumn(header: "speed-up", meaning: "rows/s over \(singleWorker(of: series))") { one in
+            StudyColumn(header: "speed-up", meaning: "rows/s over \(singleWorker(of: lines))") { one in
                 one.speedUp.map { Quantity.times(MeasuredRatio($0)) }
             },
         ]
     }
 
-    private static func singleWorker(of series: [StudiedSeries]) -> String {
+    private static func singleWorker(of lines: [StudiedLine]) -> String {
         let single = "worker of the same algorithm"
-        guard series.contains(where: { $0.runs[0].identity?[.straggler] != nil }) else { return "one \(single)" }
-        let singles = series.filter { $0.workers == 1 }.flatMap(\.runs)
-        let hasTimedAlone = series.contains { $0.repeats.first?.oneWorker?.rowsPerSecond != nil || $0.timings != nil }
+        guard lines.contains(where: { $0.record.identity?[.straggler] != nil }) else { return "one \(single)" }
+        let singles = lines.filter { $0.workers == 1 }.flatMap(\.runs)
+        let hasTimedAlone = lines.contains { $0.repeats.first?.oneWorker?.rowsPerSecond != nil || $0.timings != nil }
         let isUndisturbed = hasTimedAlone || singles.allSatisfy { $0.undisturbedRowsPerSecond != nil }
         return isUndisturbed ? "one undisturbed \(single)" : "one \(single), which \(Setting.straggler) slows, too"
     }
@@ -101,7 +101,7 @@ struct StudyColumn {
     /// These runs have no step size for reaching the target soon, so they need more rows than the trials do.
     static var stoppedAfter: StudyColumn {
         StudyColumn(header: "stopped after", meaning: "the updates after which the target ended this run") { one in
-            one.runs[0].hasTarget && !one.isRival ? one.updatesToTarget.map { Quantity.count($0) } ?? "missed" : nil
+            one.runs.contains(where: \.hasTarget) ? one.updatesToTarget.map { Quantity.count($0) } ?? "missed" : nil
         }
     }
 
@@ -131,7 +131,7 @@ struct StudyColumn {
     private static func ofRuns(_ header: String, _ meaning: String? = nil, _ cell: @escaping ([RunRecord]) -> String?)
         -> StudyColumn
     {
-        StudyColumn(header: header, meaning: meaning) { $0.isRival ? nil : cell($0.runs) }
+        StudyColumn(header: header, meaning: meaning) { $0.runs.isEmpty ? nil : cell($0.runs) }
     }
 
     static var ofRuns: [StudyColumn] {
@@ -144,14 +144,13 @@ struct StudyColumn {
 
     /// The loss comes from the repeats, if there are any, so that it agrees with the price.
     static func loss(like first: RunRecord) -> StudyColumn {
-        StudyColumn(header: RunColumn.loss(of: first).header(for: first)) { series in
-            let first = series.runs[0]
-            if series.isRival { return nil }
+        StudyColumn(header: RunColumn.loss(of: first).header(for: first)) { line in
+            guard let first = line.runs.first else { return nil }
             if first.lacksTuning && first.status != .interrupted { return "untuned" }
-            if series.divergedRuns == series.repeatCount { return "diverged" }
-            if series.divergedRuns > 0 { return "\(series.divergedRuns)/\(series.repeatCount) diverged" }
-            guard let loss = series.loss, !series.repeatedLosses.isEmpty else {
-                return RunSummary(ofAll: series.runs).text(of: .loss(of: first), \.mean)
+            if line.divergedRuns == line.repeatCount { return "diverged" }
+            if line.divergedRuns > 0 { return "\(line.divergedRuns)/\(line.repeatCount) diverged" }
+            guard let loss = line.loss, !line.repeatedLosses.isEmpty else {
+                return RunSummary(ofAll: line.runs).text(of: .loss(of: first), \.mean)
             }
             return QualityFields.lossText(first.points[0])(loss)
         }

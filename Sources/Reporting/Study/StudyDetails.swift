@@ -6,40 +6,40 @@ import Platform
 /// The trials, the runs, the prices and the control runs of a study. It repeats no value of the default output with
 /// other digits.
 package struct StudyDetails {
-    private let series: [StudiedSeries]
-    private var records: [RunRecord] { series.filter { !$0.isRival }.flatMap(\.runs) }
+    private let lines: [StudiedLine]
+    private var records: [RunRecord] { lines.flatMap(\.runs) }
 
-    init(_ series: [StudiedSeries]) { self.series = series }
+    init(_ lines: [StudiedLine]) { self.lines = lines }
 
-    package init(_ report: StudyReport) { self.init(report.series) }
+    package init(_ report: StudyReport) { self.init(report.lines) }
 
     /// The tables on the trials and the runs, with their titles. None is empty.
     var ofRuns: [(title: String, table: StudyTable)] {
-        guard let first = series.first?.runs[0] else { return [] }
+        guard let first = lines.first?.record else { return [] }
         // Without a race, the main table has the speeds.
-        let speeds = RaceVerdict.all(of: series).isEmpty ? [] : StudyColumn.ofSpeed(series)
+        let speeds = RaceVerdict.all(of: lines).isEmpty ? [] : StudyColumn.ofSpeed(lines)
         let all = [
-            ("The shortest runs that reach the target", StudyTable(series, StudyColumn.ofTrials, remarks: onTrials)),
-            ("More on speed and staleness", StudyTable(series, speeds + StudyColumn.ofTauInDetail)),
-            ("The runs that measured tau", StudyTable(series, StudyColumn.ofRuns, remarks: onRuns)),
-            ("The models of these runs", StudyTable(series, StudyColumn.ofScores(like: first))),
+            ("The shortest runs that reach the target", StudyTable(lines, StudyColumn.ofTrials, remarks: onTrials)),
+            ("More on speed and staleness", StudyTable(lines, speeds + StudyColumn.ofTauInDetail)),
+            ("The runs that measured tau", StudyTable(lines, StudyColumn.ofRuns, remarks: onRuns)),
+            ("The models of these runs", StudyTable(lines, StudyColumn.ofScores(like: first))),
         ]
-        return all.filter { !$1.series.isEmpty }
+        return all.filter { !$1.lines.isEmpty }
     }
 
     /// All tables and their findings for a terminal, each after an empty line.
     package var tables: String {
-        if series.isEmpty { return "" }
+        if lines.isEmpty { return "" }
         let findings = StalenessFindings(records)
-        let onGradients = series.contains { $0.gradientError != nil } ? [StalenessFindings.meaningOfGradientError] : []
+        let onGradients = lines.contains { $0.gradientError != nil } ? [StalenessFindings.meaningOfGradientError] : []
         let explained = [
             (
                 "The final loss, and the price of N workers where it was measured",
-                [StudyTable(pricesOf: series).text, StudyReport.lines(findings.furtherSentences)]
+                [StudyTable(pricesOf: lines).text, StudyReport.wrapped(findings.furtherSentences)]
             ),
             (
                 "Where the time goes, and how wrong stale gradients are",
-                [findings.controlsTable, StudyReport.lines(findings.explanations + onGradients)]
+                [findings.controlsTable, StudyReport.wrapped(findings.explanations + onGradients)]
             ),
         ]
         let sections = ofRuns.map { ($0.title, $0.table.text) } + explained.map { ($0, StudyReport.paragraphs($1)) }
@@ -54,7 +54,7 @@ package struct StudyDetails {
                 + "its mass would have to move. Concurrency is the part of tau that arises while a worker computes, "
                 + "and interruption the part while it is paused. A read span is the updates made during one read.",
         ]
-        return "\n" + StudyReport.paragraphs(legend.map { StudyReport.lines([$0]) })
+        return "\n" + StudyReport.paragraphs(legend.map { StudyReport.wrapped([$0]) })
             + records.map { run in
                 "\n\(run.variantName), N = \(run.settings.workers), seed \(run.settings.seed)\n"
                     + TrainingTables.staleness(of: run)
@@ -62,10 +62,10 @@ package struct StudyDetails {
     }
 
     private var onTrials: [String] {
-        let rivals = series.filter(\.isRival).map {
-            "To run \($0.label), use \(Setting.algorithm) \($0.runs[0].settings.algorithm)"
+        let rivals = lines.filter(\.isRival).map {
+            "To run \($0.label), use \(Setting.algorithm) \($0.algorithm)"
         }
-        let hasOwnTarget = series.contains { $0.arrival?.target.isGiven == false }
+        let hasOwnTarget = lines.contains { $0.arrival?.target.isGiven == false }
         let target =
             "The target lies 95% of the way from a model that has learnt nothing to the best loss of one worker."
         return (hasOwnTarget ? [target] : []) + rivals

@@ -5,16 +5,16 @@ import Platform
 
 /// The sentences on the time of a cache line, for which the speeds of a study hold.
 struct StudyDistance {
-    /// For each algorithm, the series with the most workers that has timed a cache line.
-    private let series: [StudiedSeries]
+    /// For each algorithm, the line with the most workers that has timed a cache line.
+    private let lines: [StudiedLine]
 
-    init(_ all: [StudiedSeries]) {
-        series = all.filter { $0.workers > 1 && $0.race?.lineSpans != nil }.grouped(by: \.name).compactMap(\.last)
+    init(_ all: [StudiedLine]) {
+        lines = all.filter { $0.workers > 1 && $0.race?.lineSpans != nil }.grouped(by: \.name).compactMap(\.last)
     }
 
     /// Empty if no cache line was timed.
     var sentences: [String] {
-        guard let first = series.max(by: { $0.race?.lineSpans?.count ?? 0 < $1.race?.lineSpans?.count ?? 0 }) else {
+        guard let first = lines.max(by: { $0.race?.lineSpans?.count ?? 0 < $1.race?.lineSpans?.count ?? 0 }) else {
             return []
         }
         let times = (first.race?.lineSpans ?? []).flatMap { [$0.beforeSeconds, $0.afterSeconds] }.sorted()
@@ -32,8 +32,8 @@ struct StudyDistance {
     private static func text(_ seconds: Double) -> String { Quantity.rounded(1e9 * seconds, digits: 2) + " ns" }
 
     private func onOther(_ other: DistanceStates.State) -> String {
-        let sharesN = series.allSatisfy { $0.workers == series[0].workers }
-        let factors = series.compactMap { one -> String? in
+        let sharesN = lines.allSatisfy { $0.workers == lines[0].workers }
+        let factors = lines.compactMap { one -> String? in
             guard let rounds = one.distances?.other?.rounds, let speeds = one.speeds(inRounds: rounds),
                 let moved = MeanRatio(zip(speeds.own, speeds.single).map(/)), let usual = one.speedUp
             else { return nil }
@@ -41,6 +41,6 @@ struct StudyDistance {
             return "\(Quantity.rounded(moved.value / usual.value, digits: 2)) (\(name))"
         }
         return " In \(Quantity.plural(other.rounds.count, "other timing")), it was \(Self.text(other.lineSeconds)). "
-            + "That multiplied the speed\(sharesN ? " at N = \(series[0].workers)" : "") by \(factors.listed("and"))."
+            + "That multiplied the speed\(sharesN ? " at N = \(lines[0].workers)" : "") by \(factors.listed("and"))."
     }
 }

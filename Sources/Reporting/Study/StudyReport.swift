@@ -9,18 +9,18 @@ package struct StudyReport {
     package static let seedsForTimeToLoss = 3
 
     let records: [RunRecord]
-    let series: [StudiedSeries]
+    let lines: [StudiedLine]
     let findings: StalenessFindings
 
     /// `records` must have their speed-ups.
     package init(_ records: [RunRecord]) {
         self.records = records
-        series = StudiedSeries.all(of: records)
+        lines = StudiedLine.all(of: records)
         findings = StalenessFindings(records)
     }
 
-    package var rows: [StudyRow] { series.filter { !$0.isRival }.map(StudyRow.init) }
-    package var rivals: [StudyRow] { series.filter(\.isRival).map(StudyRow.init) }
+    package var rows: [StudyRow] { lines.filter { !$0.isRival }.map(StudyRow.init) }
+    package var rivals: [StudyRow] { lines.filter(\.isRival).map(StudyRow.init) }
 
     /// The rows and the texts of the study in a record file's JSON. There are no rows if its runs are no study.
     package static func json(ofRecord json: String) throws -> String {
@@ -35,9 +35,9 @@ package struct StudyReport {
     /// The default output. No part of it is left out for lack of room.
     package var text: String {
         if records.isEmpty { return "" }
-        let races = RaceVerdict.all(of: series)
+        let races = RaceVerdict.all(of: lines)
         let ending = divergences + findings.onLoss + findings.omissions
-        let parts = [warnings, onTau] + races.flatMap(onGains) + [onSpeeds(besides: races), Self.lines(ending)]
+        let parts = [warnings, onTau] + races.flatMap(onGains) + [onSpeeds(besides: races), Self.wrapped(ending)]
         return Self.paragraphs(parts)
     }
 
@@ -46,26 +46,26 @@ package struct StudyReport {
 
     /// The output for the log of another program.
     package static func text(ofLog record: RunRecord) -> String {
-        let table = TauTable([StudiedSeries([record])], showsNames: false)
+        let table = TauTable([StudiedLine([record])], showsNames: false)
         return paragraphs([
-            lines([TauTable.title, "The log has \(Quantity.grouped(record.updates)) updates."]), table.text(),
+            wrapped([TauTable.title, "The log has \(Quantity.grouped(record.updates)) updates."]), table.text(),
         ])
     }
 
     /// Each text, wrapped, on lines of its own.
-    static func lines(_ texts: [String]) -> String { texts.map { $0.printable.wrapped() + "\n" }.joined() }
+    static func wrapped(_ texts: [String]) -> String { texts.map { $0.printable.wrapped() + "\n" }.joined() }
 
     static func paragraphs(_ texts: [String]) -> String { texts.filter { !$0.isEmpty }.joined(separator: "\n") }
 
     // MARK: The head
 
     /// Short untuned runs say nothing about the loss.
-    private var isQuick: Bool { series.contains { $0.race?.omission == RaceResult.onlySpeeds } }
+    private var isQuick: Bool { lines.contains { $0.race?.omission == RaceResult.onlySpeeds } }
 
     /// The reasons why the results cannot support a conclusion.
     private var warnings: String {
         let texts = [records.lazy.compactMap(\.unfinished).first, StalenessRemarks.busyMachine(during: records)]
-        return Self.lines(texts.compactMap { $0.map { Note(warning: $0).description } })
+        return Self.wrapped(texts.compactMap { $0.map { Note(warning: $0).description } })
             + (isQuick ? "" : TrainingTables.warning(on: records))
     }
 
@@ -77,12 +77,12 @@ package struct StudyReport {
                 ", and \(Quantity.grouped($0.rows)) held out\(rule.hasSuffix("%") ? " at random" : "") for testing"
             }
         }
-        let named = series.filter { $0.runs[0].varied?[Setting.batchSize.name] == nil }.grouped(by: \.label).map {
+        let named = lines.filter { $0.record.varied?[Setting.batchSize.name] == nil }.grouped(by: \.label).map {
             $0[0]
         }
-        let bySize = named.grouped(by: \.runs[0].settings.batchSize)
+        let bySize = named.grouped(by: \.record.settings.batchSize)
         let sizes = bySize.map { own in
-            "\(own[0].runs[0].settings.batchSize)" + (bySize.count > 1 ? " for " + own.map(\.label).listed("and") : "")
+            "\(own[0].record.settings.batchSize)" + (bySize.count > 1 ? " for " + own.map(\.label).listed("and") : "")
         }
         let parts = [
             "\(baseName(first.train.name)): \(Quantity.grouped(first.train.rows)) rows\(heldOut ?? "")",
@@ -97,9 +97,9 @@ package struct StudyReport {
     /// The remarks that a straggler or a padded gradient was not as slow as requested, at each algorithm's largest N.
     private var onRealDelays: String {
         let names = ["stragglerFactor", "stragglerIsInexact", "paddedGradientSeconds"]
-        let largest = series.filter { !$0.isRival && $0.runs[0].staleness.counts != .mergeDelay }.grouped(by: \.name)
+        let largest = lines.filter { $0.runs.contains { $0.staleness.counts != .mergeDelay } }.grouped(by: \.name)
         return largest.compactMap(\.last).flatMap { one in
-            one.runs[0].allFigures.filter { $0.isRemark && names.contains($0.name) }.compactMap(\.text)
+            one.record.allFigures.filter { $0.isRemark && names.contains($0.name) }.compactMap(\.text)
                 .map { "\(one.title): \(TrainingTables.text($0))\n" }
         }.joined()
     }
@@ -110,43 +110,44 @@ package struct StudyReport {
             onRealDelays, StalenessRemarks.onTau(of: records), StalenessRemarks.batchSizes(of: records),
         ]
         return Self.paragraphs([
-            Self.lines([TauTable.title, onData]), TauTable(series).text() + remarks.joined().wrapped(),
+            Self.wrapped([TauTable.title, onData]), TauTable(lines).text() + remarks.joined().wrapped(),
         ])
     }
 
     private func onGains(_ race: RaceVerdict) -> [String] {
-        let hasGivenStep = race.series.contains { $0.arrival != nil && $0.race?.isTuned == false }
+        let hasGivenStep = race.lines.contains { $0.arrival != nil && $0.race?.isTuned == false }
         let remarks = [
             hasGivenStep ? "These runs start with the given step size, which falls linearly to 0." : nil,
-            race.series.contains(where: \.hasPrivateCopies) ? StudiedSeries.meaningOfPrivateCopies : nil,
+            race.lines.contains(where: \.hasPrivateCopies) ? StudiedLine.meaningOfPrivateCopies : nil,
         ]
-        let table = StudyTable(race.series, StudyColumn.ofGains, remarks: remarks, keepsEmptyLines: true)
-        let distance = Self.lines(StudyDistance(race.series).sentences)
+        let table = StudyTable(race.lines, StudyColumn.ofGains, remarks: remarks, keepsEmptyLines: true)
+        let distance = Self.wrapped(StudyDistance(race.lines).sentences)
         return [
-            Self.lines(["What the workers gain, against the best single worker", race.onTarget]), table.text + distance,
-            Self.lines(race.conclusions),
+            Self.wrapped(["What the workers gain, against the best single worker", race.onTarget]),
+            table.text + distance,
+            Self.wrapped(race.conclusions),
         ]
     }
 
-    /// The speeds of the series that have no table of gains.
+    /// The speeds of the lines that have no table of gains.
     private func onSpeeds(besides races: [RaceVerdict]) -> String {
-        let keys = races.map(\.series[0].raceKey)
-        let others = series.filter { !keys.contains($0.raceKey) }
+        let keys = races.map(\.lines[0].raceKey)
+        let others = lines.filter { !keys.contains($0.raceKey) }
         let table = StudyTable(others, StudyColumn.ofSpeed(others) + [.stoppedAfter]).text
         return table.isEmpty
             ? ""
             : Self.paragraphs([
                 "How fast the workers train\n",
-                table + Self.lines(StudyDistance(others).sentences) + timesToLoss(others).wrapped(),
+                table + Self.wrapped(StudyDistance(others).sentences) + timesToLoss(others).wrapped(),
             ])
     }
 
     /// The time to a loss within one run varies much more than the speed, so it is shown only as a range over the seeds,
     /// and only where no search has found how much sooner the workers arrive.
-    private func timesToLoss(_ series: [StudiedSeries]) -> String {
-        series.grouped(by: \.name).map { own in
+    private func timesToLoss(_ lines: [StudiedLine]) -> String {
+        lines.grouped(by: \.name).map { own in
             guard own[0].runs.count >= Self.seedsForTimeToLoss, !isQuick else { return "" }
-            let ranges = own.filter { $0.workers > 1 && $0.runs[0].speedUp?.loss != nil }.map { one -> String in
+            let ranges = own.filter { $0.workers > 1 && $0.record.speedUp?.loss != nil }.map { one -> String in
                 guard let gains = one.speedUpsToLoss, let least = gains.min(), let most = gains.max() else {
                     let misses = one.runs.contains { $0.speedUp?.ownLoss != nil || $0.status == .diverged }
                     return "\(misses ? "some never reach it" : "unknown") at N = \(one.workers)"
@@ -160,14 +161,14 @@ package struct StudyReport {
         }.joined()
     }
 
-    /// The series with diverged runs that no other sentence names.
+    /// The lines with diverged runs that no other sentence names.
     private var divergences: [String] {
-        let summedUp = findings.bestSteps.flatMap(\.series).map(\.title)
-        let diverged = series.filter { !$0.isRival && $0.runs.contains { $0.status == .diverged } }
+        let summedUp = findings.bestSteps.flatMap(\.lines).map(\.title)
+        let diverged = lines.filter { $0.runs.contains { $0.status == .diverged } }
             .filter { !summedUp.contains($0.title) }
-        if diverged.isEmpty || diverged.count == 1 && PriceVerdict(diverged[0])?.series.divergedRuns ?? 0 > 0 {
+        if diverged.isEmpty || diverged.count == 1 && PriceVerdict(diverged[0])?.line.divergedRuns ?? 0 > 0 {
             return []
         }
-        return ["Runs diverged for \(diverged.titles(among: series).joined(separator: "; "))."]
+        return ["Runs diverged for \(diverged.titles(among: lines).joined(separator: "; "))."]
     }
 }

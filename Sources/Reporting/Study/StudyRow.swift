@@ -68,57 +68,55 @@ public struct StudyRow: Codable, Sendable {
     public let lostUpdateRate: Double?
     public let updatesToTarget: Double?
 
-    init(_ series: StudiedSeries) {
+    init(_ line: StudiedLine) {
         func percent(_ ratio: Double?) -> Double? { ratio.flatMap { $0.isFinite ? 100 * ($0 - 1) : nil } }
-        let run = series.runs[0]
-        let price = series.price?.ratio
-        let cost = series.cost?.ratio
-        algorithm = run.settings.algorithm
-        workers = series.workers
-        varied = run.varied
-        repeats = series.isRival ? 0 : max(series.repeatCount, series.repeatedLosses.count)
-        divergedRuns = series.divergedRuns
+        let price = line.price?.ratio
+        let cost = line.cost?.ratio
+        algorithm = line.algorithm
+        workers = line.workers
+        varied = line.record.varied
+        repeats = max(line.repeatCount, line.repeatedLosses.count)
+        divergedRuns = line.divergedRuns
         epochs =
-            series.isRival
-            ? nil : SampleMean(series.repeats.compactMap(\.stale.epochs))?.value ?? run.points.last?.epoch
-        updatesPerSecond = series.updatesPerSecond
-        rowsPerSecond = series.rowsPerSecond
-        speedOverBaseline = series.speedOverBaseline?.value
-        speedOverBaselineStandardError = series.speedOverBaseline?.standardError
-        speedUp = series.speedUp?.value
-        speedUpStandardError = series.speedUp?.standardError
-        let isBound = series.arrival?.own.isLowerBound == true
-        let found = isBound ? nil : series.arrival
+            SampleMean(line.repeats.compactMap(\.stale.epochs))?.value ?? line.runs.first?.points.last?.epoch
+        updatesPerSecond = line.updatesPerSecond
+        rowsPerSecond = line.rowsPerSecond
+        speedOverBaseline = line.speedOverBaseline?.value
+        speedOverBaselineStandardError = line.speedOverBaseline?.standardError
+        speedUp = line.speedUp?.value
+        speedUpStandardError = line.speedUp?.standardError
+        let isBound = line.arrival?.own.isLowerBound == true
+        let found = isBound ? nil : line.arrival
         rowsNeeded = found?.rowsNeeded.value
         rowsNeededStandardError = found?.rowsNeeded.standardError
         rowsNeededLow = found?.rowsNeeded.interval.lowerBound
         rowsNeededHigh = found?.rowsNeeded.interval.upperBound
         sooner = found?.sooner?.value
         soonerStandardError = found?.sooner?.standardError
-        rowsNeededAtLeast = isBound ? series.arrival?.rowsNeeded.value : nil
-        soonerAtMost = isBound ? series.arrival?.sooner?.value : nil
+        rowsNeededAtLeast = isBound ? line.arrival?.rowsNeeded.value : nil
+        soonerAtMost = isBound ? line.arrival?.sooner?.value : nil
         rowsToTarget = found?.own.meanRows
-        baseline = series.arrival?.baseline
-        baselineSeconds = series.arrival?.baselineSeconds
-        targetLoss = series.race?.target?.loss
-        targetRows = series.race?.target.map { $0.isOnTestRows ? "test" : "training" }
-        let tolerated = series.race?.toleratedDelay
+        baseline = line.arrival?.baseline
+        baselineSeconds = line.arrival?.baselineSeconds
+        targetLoss = line.race?.target?.loss
+        targetRows = line.race?.target.map { $0.isOnTestRows ? "test" : "training" }
+        let tolerated = line.race?.toleratedDelay
         toleratedTau = tolerated?.isLowerBound == false ? tolerated?.tau : nil
         toleratedTauAtLeast = tolerated?.isLowerBound == true ? tolerated?.tau : nil
-        loss = series.loss
+        loss = line.loss
         pricePercent = percent(price?.value)
         priceLowPercent = percent(price?.interval?.lowerBound)
         priceHighPercent = percent(price?.interval?.upperBound)
-        shorterStepsPercent = percent(series.repeats.effectOfSteps?.ratio.value)
-        rowOrderPercent = percent(series.repeats.effectOfOrder?.ratio.value)
+        shorterStepsPercent = percent(line.repeats.effectOfSteps?.ratio.value)
+        rowOrderPercent = percent(line.repeats.effectOfOrder?.ratio.value)
         stalenessCostPercent = percent(cost?.value)
         stalenessCostLowPercent = percent(cost?.interval?.lowerBound)
         stalenessCostHighPercent = percent(cost?.interval?.upperBound)
-        meanTau = series.meanTau?.value
-        p99Tau = series.p99Tau
-        maxTau = series.maxTau
-        tauUnit = meanTau.map { _ in run.delayUnit ?? "updates" }
-        lostUpdateRate = series.isRival ? nil : SampleMean(series.runs.compactMap(\.staleness.lostUpdateRate))?.value
-        updatesToTarget = series.updatesToTarget
+        meanTau = line.meanTau?.value
+        p99Tau = line.p99Tau
+        maxTau = line.maxTau
+        tauUnit = meanTau.map { _ in line.record.delayUnit ?? "updates" }
+        lostUpdateRate = SampleMean(line.runs.compactMap(\.staleness.lostUpdateRate))?.value
+        updatesToTarget = line.updatesToTarget
     }
 }

@@ -1,60 +1,60 @@
-// Shows some columns of a staleness study, with a line for each algorithm and N.
+// Shows some columns of a staleness study, with a row for each algorithm and N.
 
 import Measurement
 import Platform
 
 /// A table of a staleness study, for a terminal, a page or a paper.
 struct StudyTable {
-    let series: [StudiedSeries]
+    let lines: [StudiedLine]
     private let columns: [StudyColumn]
     /// What the legend says after the meanings of the columns.
     private let remarks: [String]
 
-    /// The table has N, and those of `columns` in which some series has a value. Series without any value are left out.
-    init(_ series: [StudiedSeries], _ columns: [StudyColumn], remarks: [String?] = [], keepsEmptyLines: Bool = false) {
-        let filled = columns.filter { column in series.contains { column.cell($0) != nil } }
-        self.series = series.filter { one in keepsEmptyLines || filled.contains { $0.cell(one) != nil } }
+    /// The table has N, and those of `columns` in which some line has a value. Lines without any value are left out.
+    init(_ lines: [StudiedLine], _ columns: [StudyColumn], remarks: [String?] = [], keepsEmptyLines: Bool = false) {
+        let filled = columns.filter { column in lines.contains { column.cell($0) != nil } }
+        self.lines = lines.filter { one in keepsEmptyLines || filled.contains { $0.cell(one) != nil } }
         self.columns = [.workers] + filled
         self.remarks = remarks.compactMap(\.self)
     }
 
     /// The final losses, and what N workers pay in loss.
-    init(pricesOf series: [StudiedSeries]) {
-        let first = series[0].runs[0]
-        let counts = series.map(\.repeatCount).filter { $0 > 1 }.sorted()
+    init(pricesOf lines: [StudiedLine]) {
+        let first = lines[0].record
+        let counts = lines.map(\.repeatCount).filter { $0 > 1 }.sorted()
         let range = (counts.prefix(1) + counts.suffix(1)).map { "\($0)" }.distinct.joined(separator: " to ")
         let errors = counts.isEmpty ? nil : "± is the standard error of \(range) repeats"
         self.init(
-            series, [.loss(like: first)] + StudyColumn.ofPrice(like: first),
-            remarks: [errors] + Self.remarks(onPricesOf: series))
+            lines, [.loss(like: first)] + StudyColumn.ofPrice(like: first),
+            remarks: [errors] + Self.remarks(onPricesOf: lines))
     }
 
     /// The main tables for a page or a paper, with their titles. They have the columns of the terminal's tables, and
     /// legends that need no other text.
-    static func main(of series: [StudiedSeries]) -> [(title: String, table: StudyTable)] {
+    static func main(of lines: [StudiedLine]) -> [(title: String, table: StudyTable)] {
         let errors = "± is a standard error"
         let ofTau = StudyColumn.ofTau.dropFirst().map { StudyColumn(header: $0.header + " tau", cell: $0.cell) }
-        let races = RaceVerdict.all(of: series)
-        let ofTime = races.isEmpty ? StudyColumn.ofSpeed(series) + [.stoppedAfter] : StudyColumn.ofGains
+        let races = RaceVerdict.all(of: lines)
+        let ofTime = races.isEmpty ? StudyColumn.ofSpeed(lines) + [.stoppedAfter] : StudyColumn.ofGains
         let target = races.count == 1 ? races[0].onTarget : "Each problem has its own target."
         let onGains = [
             errors, races.isEmpty ? nil : "All columns compare with the best single worker. \(target)",
-            series.contains(where: \.hasPrivateCopies) ? StudiedSeries.meaningOfPrivateCopies : nil,
+            lines.contains(where: \.hasPrivateCopies) ? StudiedLine.meaningOfPrivateCopies : nil,
         ]
         let onTau = ["tau: the number of updates that a gradient has missed", errors]
         let all = [
-            ("Staleness", StudyTable(series, ofTau, remarks: onTau)),
-            ("What the workers gain", StudyTable(series, ofTime, remarks: onGains + StudyDistance(series).sentences)),
-            ("The final loss", StudyTable(pricesOf: series)),
+            ("Staleness", StudyTable(lines, ofTau, remarks: onTau)),
+            ("What the workers gain", StudyTable(lines, ofTime, remarks: onGains + StudyDistance(lines).sentences)),
+            ("The final loss", StudyTable(pricesOf: lines)),
         ]
-        return all.filter { !$1.series.isEmpty }
+        return all.filter { !$1.lines.isEmpty }
     }
 
-    private static func remarks(onPricesOf series: [StudiedSeries]) -> [String?] {
-        let outlasts = series.contains(where: \.outlastsSingles)
+    private static func remarks(onPricesOf lines: [StudiedLine]) -> [String?] {
+        let outlasts = lines.contains(where: \.outlastsSingles)
         let onBaseline = outlasts ? "the price compares with a longer run than the line for N = 1 shows" : nil
         // If a stop rule has ended runs, the price does not belong to the losses in the table.
-        let repeats = series.filter(\.hasStopped).flatMap(\.repeats).filter { !$0.stale.hasDiverged }
+        let repeats = lines.filter(\.hasStopped).flatMap(\.repeats).filter { !$0.stale.hasDiverged }
         let epochs = repeats.compactMap(\.stale.epochs)
         guard let least = epochs.min(), let most = epochs.max() else { return [onBaseline] }
         let range = [least, most].map { Quantity.shortest($0, digits: 2) }.distinct.joined(separator: " to ")
@@ -63,27 +63,27 @@ struct StudyTable {
         ]
     }
 
-    private func cells(of series: StudiedSeries) -> [String] { columns.map { $0.cell(series) ?? "-" } }
+    private func cells(of line: StudiedLine) -> [String] { columns.map { $0.cell(line) ?? "-" } }
 
     private var legend: [String] {
         columns.compactMap { column in column.meaning.map { "\(column.header): \($0)" } } + remarks
     }
 
-    /// The table for a terminal, with a line for each entry of its legend.
+    /// The table for a terminal, followed by its legend.
     var text: String {
-        if series.isEmpty { return "" }
-        let rows = NamedRows(columns.map(\.layout), series.map { ($0.label, cells(of: $0)) }, room: Terminal.shortWidth)
+        if lines.isEmpty { return "" }
+        let rows = NamedRows(columns.map(\.layout), lines.map { ($0.label, cells(of: $0)) }, room: Terminal.shortWidth)
         return rows.text + legend.map { $0.wrapped() + "\n" }.joined()
     }
 
     /// The table for a page or a paper.
     var paperTable: PaperTable {
-        let rows = series.map { one in
-            let cut = one.isRival ? nil : one.runs[0].defaults?.shortening?.text
+        let rows = lines.map { one in
+            let cut = one.runs.first?.defaults?.shortening?.text
             return [one.label + (cut.map { ", \($0)" } ?? "")] + cells(of: one)
         }
-        let simulated = series.contains { $0.runs[0].isSimulated } ? " Times and tau are simulated." : ""
-        let doubt = series.contains(where: \.lackedCores) ? " In some runs, workers lacked cores." : ""
+        let simulated = lines.contains { $0.record.isSimulated } ? " Times and tau are simulated." : ""
+        let doubt = lines.contains(where: \.lackedCores) ? " In some runs, workers lacked cores." : ""
         let entries = (["N: workers"] + legend).map { $0.hasSuffix(".") ? $0 : $0 + "." }
         let caption = entries.joined(separator: " ") + simulated + doubt
         return PaperTable(head: ["algorithm"] + columns.map(\.header), rows: rows, caption: caption, keyColumns: 2)

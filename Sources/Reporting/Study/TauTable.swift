@@ -4,7 +4,7 @@ import Measurement
 import Platform
 import Writers
 
-/// A line with a histogram for each series whose tau is not always 0.
+/// A row with a histogram for each line whose tau is not always 0.
 ///
 /// Each N has an axis of its own, so that the shape is as visible with 2 workers as with 128.
 struct TauTable {
@@ -12,25 +12,25 @@ struct TauTable {
 
     /// The fewest characters that names leave to the histograms.
     private static let leastColumns = 30
-    /// Series share an axis only if the axes that they need differ by at most this factor.
+    /// Lines share an axis only if the axes that they need differ by at most this factor.
     private static let mostSqueezing = 4.0
 
-    private let all: [StudiedSeries]
-    /// The series with a histogram, divided into those that share an axis.
-    private let groups: [[StudiedSeries]]
+    private let all: [StudiedLine]
+    /// The lines with a histogram, divided into those that share an axis.
+    private let groups: [[StudiedLine]]
     private let showsNames: Bool
 
-    init(_ series: [StudiedSeries], showsNames: Bool = true) {
-        all = series.filter { !$0.isRival }
+    init(_ lines: [StudiedLine], showsNames: Bool = true) {
+        all = lines
         self.showsNames = showsNames
-        let byUnit = all.filter { $0.maxTau ?? 0 > 0 }.grouped(by: \.runs[0].delayUnit)
+        let byUnit = all.filter { $0.maxTau ?? 0 > 0 }.grouped(by: \.record.delayUnit)
         let byWorkers = byUnit.flatMap { $0.grouped(by: \.workers).sorted { $0[0].workers < $1[0].workers } }
         groups = byWorkers.flatMap(Self.sharingAxes)
     }
 
-    private static func sharingAxes(_ series: [StudiedSeries]) -> [[StudiedSeries]] {
-        var groups: [[StudiedSeries]] = []
-        for one in series {
+    private static func sharingAxes(_ lines: [StudiedLine]) -> [[StudiedLine]] {
+        var groups: [[StudiedLine]] = []
+        for one in lines {
             let ends = ((groups.last ?? []) + [one]).map { Double(max(lastTau(of: $0), UInt64($0.workers))) }
             let fits = ends.count > 1 && (ends.max() ?? 0) <= mostSqueezing * (ends.min() ?? 0)
             if fits { groups[groups.count - 1].append(one) } else { groups.append([one]) }
@@ -40,14 +40,14 @@ struct TauTable {
 
     /// The largest tau that gets its own bar. The limit keeps a long tail of interrupted updates from squeezing the
     /// other bars.
-    private static func lastTau(of series: StudiedSeries) -> UInt64 {
-        let percentiles = StalenessTable.percentiles([0.9, 0.995], of: [series.delays])
-        let bulk = min(1 << 60, max(percentiles[0], UInt64(series.workers)))
+    private static func lastTau(of line: StudiedLine) -> UInt64 {
+        let percentiles = StalenessTable.percentiles([0.9, 0.995], of: [line.delays])
+        let bulk = min(1 << 60, max(percentiles[0], UInt64(line.workers)))
         return max(1, min(percentiles[1], 2 * bulk))
     }
 
-    /// The series that have a line, in the order of these lines.
-    var series: [StudiedSeries] { groups.flatMap(\.self) }
+    /// The lines that have a histogram, in the order of the table.
+    var lines: [StudiedLine] { groups.flatMap(\.self) }
 
     /// The table, its legend, and the sentences on it.
     func text(width: Int = Terminal.shortWidth) -> String {
@@ -58,33 +58,33 @@ struct TauTable {
     private func table(width: Int) -> String {
         if groups.isEmpty { return "" }
         let columns = StudyColumn.ofTau
-        let cells = series.map { one in (showsNames ? one.name : "", columns.map { $0.cell(one) ?? "-" }) }
+        let cells = lines.map { one in (showsNames ? one.name : "", columns.map { $0.cell(one) ?? "-" }) }
         let rows = NamedRows(columns.map(\.layout), cells, room: width - Self.leastColumns)
         let gap = "  "
-        var lines = [rows.header + gap + "distribution"]
+        var texts = [rows.header + gap + "distribution"]
         var index = 0
         for group in groups {
             let axis = HistogramAxis(
                 last: group.map(Self.lastTau).max() ?? 1, columns: max(12, width - rows.width - gap.count))
             for one in group {
-                lines.append(rows.text(ofRow: index) + gap + axis.bars(of: one.delays))
+                texts.append(rows.text(ofRow: index) + gap + axis.bars(of: one.delays))
                 index += 1
             }
-            lines.append("tau".padded(to: rows.width, .right) + gap + axis.labels)
+            texts.append("tau".padded(to: rows.width, .right) + gap + axis.labels)
         }
-        return lines.map { $0.trimmedAtEnd + "\n" }.joined()
+        return texts.map { $0.trimmedAtEnd + "\n" }.joined()
     }
 
     private var legend: String {
-        let varies = showsNames && series.contains { $0.runs.count == 1 && !$0.runs[0].deterministic }
+        let varies = showsNames && lines.contains { $0.runs.count == 1 && !$0.record.deterministic }
         return "N is the number of workers, and ± a standard error. A dot is a very low bar."
             + (varies ? " Each line is a single run, and the next may differ; \(Setting.seeds) makes several." : "")
     }
 
-    /// The sentences on workers that stand out, on other units, and on the series without a line.
+    /// The sentences on workers that stand out, on other units, and on the lines without a histogram.
     private var remarks: [String] {
-        let units = series.grouped(by: \.runs[0].delayUnit).compactMap { own in
-            own[0].runs[0].delayUnit.map { "For \(own.map(\.name).distinct.listed("and")), tau counts \($0)." }
+        let units = lines.grouped(by: \.record.delayUnit).compactMap { own in
+            own[0].record.delayUnit.map { "For \(own.map(\.name).distinct.listed("and")), tau counts \($0)." }
         }
         return onUnusualWorkers + units + onFreshGradients
     }
@@ -101,8 +101,8 @@ struct TauTable {
     private var onFreshGradients: [String] {
         let fresh = all.filter { $0.maxTau == 0 && ($0.workers > 1 || groups.isEmpty) }
         // Racing threads can miss each other in a short run, which says nothing about their algorithm.
-        func hasRaced(_ one: StudiedSeries) -> Bool {
-            showsNames && one.workers > 1 && one.runs[0].variesBy == .threads && one.runs[0].staleness.countsTau
+        func hasRaced(_ one: StudiedLine) -> Bool {
+            showsNames && one.workers > 1 && one.record.variesBy == .threads && one.record.staleness.countsTau
         }
         return fresh.grouped(by: hasRaced).map { own in
             let which = showsNames ? " for \(own.titles(among: all).listed("and"))" : ""

@@ -15,10 +15,10 @@ struct Finding {
 }
 
 extension ReportFigures {
-    /// The findings for which the record has measurements. They take their values from the series of the tables.
+    /// The findings for which the record has measurements. They take their values from the lines of the tables.
     var findings: [Finding] {
-        let series = studiedSeries.filter { !$0.isRival }
-        let ofTraining = [meanStaleness(series), onNetwork, bestWorkers(series), spreadOfStaleness(series)] + answers
+        let lines = studiedLines.filter { !$0.isRival }
+        let ofTraining = [meanStaleness(lines), onNetwork, bestWorkers(lines), spreadOfStaleness(lines)] + answers
         return (ofTraining + [fastestAllReduce, payingCodecs, coreLatency]).compactMap(\.self)
     }
 
@@ -36,14 +36,14 @@ extension ReportFigures {
     }
 
     private var onNetwork: Finding? {
-        guard let series = network?.studiedSeries else { return nil }
-        let races = RaceVerdict.all(of: series)
+        guard let lines = network?.studiedLines else { return nil }
+        let races = RaceVerdict.all(of: lines)
         let answer = races.flatMap { $0.answer + $0.onTolerances }
-        let isQuick = series.contains { $0.race?.omission == RaceResult.onlySpeeds }
+        let isQuick = lines.contains { $0.race?.omission == RaceResult.onlySpeeds }
         let onBudget =
             "A larger \(Setting("budget")) would also measure how much sooner the workers reach a good model."
-        let omissions = isQuick ? [onBudget] : RaceVerdict.omissions(in: series)
-        let sentences = [Self.onMeanTau(series)].compactMap(\.self) + answer + omissions
+        let omissions = isQuick ? [onBudget] : RaceVerdict.omissions(in: lines)
+        let sentences = [Self.onMeanTau(lines)].compactMap(\.self) + answer + omissions
         let text = "For a small neural network on the same flights: " + sentences.joined(separator: " ")
         return Finding(text: text, figures: networkFigures)
     }
@@ -56,17 +56,17 @@ extension ReportFigures {
             .map { Finding(text: $0.joined(separator: " "), figures: []) }
     }
 
-    /// The series of an algorithm with the most workers.
-    private static func largest(_ algorithm: String, among series: [StudiedSeries]) -> StudiedSeries? {
-        series.filter { $0.runs[0].settings.algorithm == algorithm && $0.workers > 1 && $0.meanTau != nil }
+    /// The line of an algorithm with the most workers.
+    private static func largest(_ algorithm: String, among lines: [StudiedLine]) -> StudiedLine? {
+        lines.filter { $0.algorithm == algorithm && $0.workers > 1 && $0.meanTau != nil }
             .max { $0.workers < $1.workers }
     }
 
-    private static func onMeanTau(_ series: [StudiedSeries]) -> String? {
-        guard let hogwild = largest(SurveyFacts.hogwild, among: series), let tau = hogwild.meanTauText else {
+    private static func onMeanTau(_ lines: [StudiedLine]) -> String? {
+        guard let hogwild = largest(SurveyFacts.hogwild, among: lines), let tau = hogwild.meanTauText else {
             return nil
         }
-        let asgd = largest(SurveyFacts.asgd, among: series).flatMap {
+        let asgd = largest(SurveyFacts.asgd, among: lines).flatMap {
             $0.workers == hogwild.workers ? $0.meanTauText : nil
         }
         return
@@ -74,49 +74,49 @@ extension ReportFigures {
             + (asgd.map { " Under asgd, which has a lock, it misses \($0)." } ?? "")
     }
 
-    private func meanStaleness(_ series: [StudiedSeries]) -> Finding? {
+    private func meanStaleness(_ lines: [StudiedLine]) -> Finding? {
         let shared = only { !$0.isOfTrain }
-        return Self.onMeanTau(series).map {
+        return Self.onMeanTau(lines).map {
             Finding(text: $0, figures: [shared.stalenessHistogram, shared.stalenessByWorkers])
         }
     }
 
-    private func bestWorkers(_ series: [StudiedSeries]) -> Finding? {
-        let own = series.filter { $0.runs[0].isOfTrain && !$0.runs[0].workersTookTurns }
+    private func bestWorkers(_ lines: [StudiedLine]) -> Finding? {
+        let own = lines.filter { $0.record.isOfTrain && !$0.record.workersTookTurns }
         let singles = own.filter { $0.workers == 1 }.flatMap(\.runs)
         let parallel = own.filter { $0.workers > 1 }.map { one in
-            StudiedSeries(one.runs.map { $0.completingSpeedUp(over: singles) })
+            StudiedLine(one.runs.map { $0.completingSpeedUp(over: singles) })
         }
         guard let first = parallel.first else { return nil }
         let gains = parallel.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUp) } }
-            .compactMap { series in series.speedUp.map { (series: series, gain: $0) } }
+            .compactMap { line in line.speedUp.map { (line: line, gain: $0) } }
         // Recommend the fewest workers whose speed-up is within 5% of the best, because smaller gains may be noise.
         let top = gains.map(\.gain.value).max() ?? 0
-        let best = gains.filter { $0.gain.value >= top / 1.05 }.min { $0.series.workers < $1.series.workers }
-        let run = (best?.series ?? first).runs[0]
+        let best = gains.filter { $0.gain.value >= top / 1.05 }.min { $0.line.workers < $1.line.workers }
+        let run = (best?.line ?? first).record
         let name =
             run.settings.algorithm + (run.network != nil && run.defaults == nil ? "" : ", the default of relaxed train")
         var sentence = "Use 1 worker for \(name), on these data: more do not reach its loss."
-        if let (series, gain) = best {
+        if let (line, gain) = best {
             let speed = "train \(Quantity.short(MeasuredRatio(gain))) times as many rows per second"
             sentence =
                 gain.value > 1.05 && gain.interval?.lowerBound ?? gain.value > 1
-                ? "Use \(series.workers) workers for \(name): they \(speed) as one, and reach its loss."
-                : "Use 1 worker for \(name), on these data: at best, \(series.workers) workers \(speed)."
+                ? "Use \(line.workers) workers for \(name): they \(speed) as one, and reach its loss."
+                : "Use 1 worker for \(name), on these data: at best, \(line.workers) workers \(speed)."
         }
-        return Finding(text: sentence + (fastestRun(series) ?? ""), figures: [speedUp])
+        return Finding(text: sentence + (fastestRun(lines) ?? ""), figures: [speedUp])
     }
 
-    private func fastestRun(_ series: [StudiedSeries]) -> String? {
-        let speeds = series.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUpOverFastest) } }
+    private func fastestRun(_ lines: [StudiedLine]) -> String? {
+        let speeds = lines.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUpOverFastest) } }
             .compactMap { one in one.rowsPerSecond.map { (one, $0) } }
         guard let (fastest, speed) = speeds.max(by: { $0.1 < $1.1 }) else { return nil }
         return " Of all runs that reach the loss of one worker, \(fastest.name) with "
             + "\(Quantity.plural(fastest.workers, "worker")) trains the most rows per second: \(Quantity.count(speed))."
     }
 
-    private func spreadOfStaleness(_ series: [StudiedSeries]) -> Finding? {
-        guard let hogwild = Self.largest(SurveyFacts.hogwild, among: series) else { return nil }
+    private func spreadOfStaleness(_ lines: [StudiedLine]) -> Finding? {
+        guard let hogwild = Self.largest(SurveyFacts.hogwild, among: lines) else { return nil }
         let taus = [0.5, 0.99, 1].map { Quantity.whole(hogwild.tau(atShare: $0) ?? 0) }
         let lost = StalenessTable.lostWrites(of: hogwild.runs.map(\.staleness))
             .flatMap { $0 == "?" ? nil : " Other workers overwrite \($0) of its writes." }

@@ -59,12 +59,12 @@ import Testing
 
     @Test func `the table, its row and the record pool the repeats of all seeds`() throws {
         let seeds = try [[0.52, 0.54], [0.56, 0.58]].map { try run($0.map { repeated($0, twin: 0.5, baseline: 0.25) }) }
-        let series = StudiedSeries(seeds)
+        let series = StudiedLine(seeds)
         #expect(cells(StudyTable(pricesOf: [series]).text).joined().contains("8|0.54955|+120% ± 5|+10% ± 3"))
         let row = StudyRow(series)
         #expect(row.repeats == 4 && row.rowOrderPercent == 0 && abs((row.shorterStepsPercent ?? 0) - 100) < 1e-6)
         #expect(abs((row.pricePercent ?? 0) - 119.818) < 1e-3 && abs((row.stalenessCostPercent ?? 0) - 9.909) < 1e-3)
-        let cost = try #require(SeriesCost(series))
+        let cost = try #require(LineCost(series))
         #expect(try cost.pairs == 4 && abs(try #require(cost.staleness?.standardError) - 0.0129099) < 1e-6)
     }
 

@@ -3,34 +3,36 @@
 import Measurement
 import Platform
 
-/// The runs of one algorithm with one worker count, one per seed.
-struct StudiedSeries {
-    /// Never empty.
+/// One algorithm with N workers, as the records of a study show it.
+struct StudiedLine {
+    /// The long runs, one for each seed. A rival has none.
     let runs: [RunRecord]
+    /// The record that holds the line's results. It describes the data, the clock, N and the swept values.
+    let record: RunRecord
+    let algorithm: String
     /// The repeats of all seeds.
     let repeats: [RunRecord.Repeat]
     /// The runs of the same algorithm with one worker.
     private var singles: [RunRecord] = []
-    /// The rows per second that the series of these runs shows.
+    /// The rows per second that the line of these runs shows.
     private var speedOfSingles: MeanRatio?
     /// The repeats of the same algorithm with the most workers. Their baselines repeat the run of one worker.
     private var repeatsOfMostWorkers: [RunRecord.Repeat] = []
 
     /// What the search for the rows to the target has found.
     let race: RaceResult?
-    /// How the series compares with the baseline of the whole study. Only `all` sets it.
+    /// How the line compares with the baseline of the whole study. Only `all` sets it.
     private(set) var arrival: Arrival?
     /// The rows per second, over those of that baseline. Only `all` sets it.
     private(set) var speedOverBaseline: MeasuredRatio?
 
-    /// Whether this is a rival. Its `runs` are then only a stand-in, which gives its name, its N and its problem.
-    private(set) var isRival = false
-
-    /// The name that tells this series from the others of a report on several records.
+    /// The name that tells this line from the others of a report on several records.
     var nameInReport: String?
 
     init(_ runs: [RunRecord]) {
         self.runs = runs
+        record = runs[0]
+        algorithm = record.settings.algorithm
         race = runs.lazy.compactMap(\.race).first
         // An algorithm that is listed twice gives the same repeats twice, which are no further evidence.
         let bySeed = runs.grouped(by: \.settings.seed).map { same in
@@ -39,27 +41,25 @@ struct StudiedSeries {
         repeats = Array(bySeed.joined().joined())
     }
 
-    /// The series in order of their names' first appearance, and then of N.
-    static func all(of records: [RunRecord]) -> [StudiedSeries] {
+    /// The lines in order of their names' first appearance, and then of N.
+    static func all(of records: [RunRecord]) -> [StudiedLine] {
         withArrivals(records.grouped(by: \.variantName).flatMap(byWorkers))
     }
 
-    /// The best other use of this series' cores; nil unless the study has tried one.
-    private var rival: StudiedSeries? {
-        guard var run = runs.first(where: { $0.rival != nil }), let found = run.rival else { return nil }
-        run.figures = AlgorithmFigures()
-        run.settings.algorithm = found.algorithm
-        run.race = found.race
-        run.speedUp = nil
-        var rival = StudiedSeries([run])
-        rival.isRival = true
-        return rival
+    /// The rival of `other`; nil unless the study has tried one.
+    private init?(rivalOf other: StudiedLine) {
+        guard let holder = other.runs.first(where: { $0.rival != nil }), let rival = holder.rival else { return nil }
+        runs = []
+        repeats = []
+        record = holder
+        algorithm = rival.algorithm
+        race = rival.race
     }
 
-    /// The series followed by their rivals, each with its arrival.
-    static func withArrivals(_ own: [StudiedSeries]) -> [StudiedSeries] {
-        let series = own + own.compactMap(\.rival)
-        return zip(series, Arrival.baselines(of: series)).map { one, baseline in
+    /// The lines followed by their rivals, each with its arrival.
+    static func withArrivals(_ own: [StudiedLine]) -> [StudiedLine] {
+        let lines = own + own.compactMap(StudiedLine.init(rivalOf:)).grouped(by: \.name).joined()
+        return zip(lines, Arrival.baselines(of: lines)).map { one, baseline in
             guard let baseline else { return one }
             var one = one
             one.arrival = Arrival(one, baseline: baseline)
@@ -68,9 +68,9 @@ struct StudiedSeries {
         }
     }
 
-    /// The series of one algorithm, in order of N.
-    static func byWorkers(_ runs: [RunRecord]) -> [StudiedSeries] {
-        var all = runs.grouped(by: \.settings.workers).map(StudiedSeries.init).sorted { $0.workers < $1.workers }
+    /// The lines of one algorithm, in order of N.
+    static func byWorkers(_ runs: [RunRecord]) -> [StudiedLine] {
+        var all = runs.grouped(by: \.settings.workers).map(StudiedLine.init).sorted { $0.workers < $1.workers }
         for index in all.indices {
             all[index].singles = all[0].workers == 1 ? all[0].runs : []
             all[index].repeatsOfMostWorkers = all[all.count - 1].repeats
@@ -79,36 +79,39 @@ struct StudiedSeries {
         return all
     }
 
-    var name: String { runs[0].variantName }
-    var workers: Int { runs[0].settings.workers }
+    /// Whether the study has added this line on its own, as another use of the same cores.
+    var isRival: Bool { runs.isEmpty }
+    var name: String { record.variantName(of: algorithm) }
+    var workers: Int { record.settings.workers }
     /// The name for people. A rival is called what it is, because the user has not chosen it by its name.
     var label: String {
         guard isRival else { return nameInReport ?? name }
         let kind = hasPrivateCopies ? "Hogwild with private copies" : "synchronous SGD"
-        return kind + name.dropFirst(runs[0].settings.algorithm.count)
+        return kind + name.dropFirst(algorithm.count)
     }
-    var hasPrivateCopies: Bool { isRival && runs[0].settings.algorithm.contains("layout=") }
+    var hasPrivateCopies: Bool { isRival && algorithm.contains("layout=") }
     static let meaningOfPrivateCopies =
         "With private copies, each worker updates its own weights, and merges them often."
-    /// Series with equal keys race to the same target.
-    var raceKey: [AnyHashable] { [race?.target, runs[0].identity?.ofRace] }
+    /// Lines with equal keys race to the same target.
+    var raceKey: [AnyHashable] { [race?.target, record.identity?.ofRace] }
     /// The name for sentences, such as `asgd at N = 8`.
     var title: String { workers > 1 ? "\(name) at N = \(workers)" : name }
-    var lossName: String { runs[0].test == nil ? "training loss" : "test loss" }
+    var lossName: String { record.test == nil ? "training loss" : "test loss" }
 
     /// The runs that were not interrupted, or else all.
-    private var wholeRuns: [RunRecord] { RunSummary(ofAll: runs, columns: []).runs }
+    private var wholeRuns: [RunRecord] { runs.isEmpty ? [] : RunSummary(ofAll: runs, columns: []).runs }
 
     /// Whether workers often had to wait for a core, so that they overlapped less than on N free cores.
-    var lackedCores: Bool { runs.contains(where: \.workersTookTurns) || MachineLoad(during: runs).isBusy }
+    var lackedCores: Bool { tookTurns || MachineLoad(during: runsOnSameCores).isBusy }
+    var tookTurns: Bool { runsOnSameCores.contains(where: \.workersTookTurns) }
+    private var runsOnSameCores: [RunRecord] { runs.isEmpty ? [record] : runs }
 
     /// Whether the workers write to one model in shared memory, without messages.
-    var writesInPlace: Bool { !isRival && runs[0].staleness.countsTau && runs[0].exchange == nil }
+    var writesInPlace: Bool { runs.contains { $0.staleness.countsTau && $0.exchange == nil } }
 
     /// Whether all workers update one model, in shared memory or on a server.
     var sharesOneModel: Bool {
-        let run = runs[0]
-        return writesInPlace || !isRival && run.staleness.countsTau && run.delayUnit == nil && run.has(.hasServer)
+        writesInPlace || runs.contains { $0.staleness.countsTau && $0.delayUnit == nil && $0.has(.hasServer) }
     }
 
     // MARK: The loss
@@ -117,7 +120,7 @@ struct StudiedSeries {
     var repeatCount: Int { repeats.isEmpty ? runs.count : repeats.count }
 
     var divergedRuns: Int {
-        repeats.isEmpty ? runs.count { !isRival && $0.status == .diverged } : repeats.count(where: \.stale.hasDiverged)
+        repeats.isEmpty ? runs.count { $0.status == .diverged } : repeats.count(where: \.stale.hasDiverged)
     }
 
     /// Whether a stop rule has ended a run, so that it is not as long as its repeats.
@@ -129,14 +132,14 @@ struct StudiedSeries {
         if !repeats.isEmpty { return repeats.compactMap(\.stale.loss) }
         // Under faults or with delays of its own, the run of one worker is not the baseline.
         let baselines = repeatsOfMostWorkers.compactMap(\.baseline?.loss)
-        let isBaseline = workers == 1 && baselines.contains { abs($0 - runs[0].kept.loss) <= 1e-5 * $0 }
+        let isBaseline = workers == 1 && baselines.contains { abs($0 - record.kept.loss) <= 1e-5 * $0 }
         return isBaseline ? baselines : []
     }
 
     /// The mean final loss; nil if a run has diverged. It is a geometric mean, so that the ratio of two such losses is
     /// a price.
     var loss: Double? {
-        if isRival || divergedRuns > 0 || runs.contains(where: { $0.status == .diverged }) { return nil }
+        if divergedRuns > 0 || runs.contains(where: { $0.status == .diverged }) { return nil }
         let losses = repeatedLosses.isEmpty ? wholeRuns.map(\.kept.loss) : repeatedLosses
         return MeanRatio(losses)?.value ?? SampleMean(losses)?.value
     }
@@ -155,12 +158,12 @@ struct StudiedSeries {
     /// The loss over that of the twins.
     var cost: LossChange? { hasZeroLoss ? nil : repeats.cost }
 
-    /// Whether the study's run of one worker has used fewer rows than this series, as with a length in steps.
+    /// Whether the study's run of one worker has used fewer rows than this line, as with a length in steps.
     var outlastsSingles: Bool {
-        guard let own = runs[0].points.last?.epoch, let single = singles.first, single.status == .completed else {
+        guard let own = record.points.last?.epoch, let single = singles.first, single.status == .completed else {
             return false
         }
-        return hasBaselines && runs[0].status == .completed && own > 1.5 * (single.points.last?.epoch ?? own)
+        return hasBaselines && record.status == .completed && own > 1.5 * (single.points.last?.epoch ?? own)
     }
 
     /// The loss over that of one worker. Without repeats that have a baseline, it compares the runs themselves.
@@ -181,7 +184,7 @@ struct StudiedSeries {
     /// The mean number of updates with which the runs reached their target; nil unless all did.
     var updatesToTarget: Double? {
         let counts = runs.compactMap(\.updatesToTarget).map { Double($0) }
-        return !isRival && counts.count == runs.count ? .mean(of: counts) : nil
+        return counts.isEmpty || counts.count < runs.count ? nil : .mean(of: counts)
     }
 
     // MARK: The speed
@@ -241,13 +244,12 @@ struct StudiedSeries {
     /// The mean over the repeats, which agrees with `speedUp`.
     var rowsPerSecond: Double? {
         if let speedUp, let alone = speedOfSingles ?? rowsPerSecondAlone { return speedUp.value * alone.value }
-        return isRival ? nil : MeanRatio(runs.map(\.appliedRowsPerSecond))?.value
+        return MeanRatio(runs.map(\.appliedRowsPerSecond))?.value
     }
 
     /// The same speed in updates.
     var updatesPerSecond: Double? {
-        let run = runs[0]
-        if isRival { return nil }
+        guard let run = runs.first else { return nil }
         guard let speedUp, let alone = rowsPerSecondAlone, run.samplesPerSecond > 0 else {
             return MeanRatio(runs.map(\.updatesPerSecond))?.value
         }
@@ -268,8 +270,8 @@ struct StudiedSeries {
     ///
     /// The repeats do not count. They record the order of all updates for their twins, which changes tau.
     var meanTau: (value: Double, standardError: Double?)? {
-        if isRival { return nil }
         let summaries = wholeRuns.map(\.staleness)
+        if summaries.isEmpty { return nil }
         if summaries.allSatisfy({ $0.method == .serial || $0.method == .inStep }) { return (0, nil) }
         guard summaries.allSatisfy(\.countsTau), let mean = SampleMean(summaries.map(\.all.mean)) else { return nil }
         return (mean.value, mean.standardError ?? summaries[0].parts?.total.standardErrorUpdates)
@@ -295,9 +297,9 @@ struct StudiedSeries {
     }
 }
 
-extension [StudiedSeries] {
-    /// A phrase for each algorithm, such as `asgd at N = 2, 4`. It has no N if these are all its series among `all`.
-    func titles(among all: [StudiedSeries]) -> [String] {
+extension [StudiedLine] {
+    /// A phrase for each algorithm, such as `asgd at N = 2, 4`. It has no N if these are all its line among `all`.
+    func titles(among all: [StudiedLine]) -> [String] {
         grouped(by: \.label).map { own in
             let isWhole = own.count == all.count { $0.label == own[0].label }
             return own[0].label + (isWhole ? "" : " at N = " + own.map { "\($0.workers)" }.joined(separator: ", "))

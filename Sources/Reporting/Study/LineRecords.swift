@@ -1,26 +1,26 @@
-// Defines what the record of a staleness study says about each series.
+// Defines what the record of a staleness study says about each line.
 
 import Measurement
 
 /// The speed-up of one algorithm with one worker count, over all its seeds.
-package struct SeriesSpeedUp: Codable {
+package struct LineSpeedUp: Codable {
     let algorithm: String
     let workers: Int
     let inRowsPerSecond: Double
     let standardError: Double?
 
-    /// Nil if the series has no baseline.
-    init?(_ series: StudiedSeries) {
-        guard let speedUp = series.speedUp else { return nil }
-        algorithm = series.name
-        workers = series.workers
+    /// Nil if the line has no baseline.
+    init?(_ line: StudiedLine) {
+        guard let speedUp = line.speedUp else { return nil }
+        algorithm = line.name
+        workers = line.workers
         inRowsPerSecond = speedUp.value
         standardError = speedUp.standardError
     }
 }
 
 /// What the twins of one algorithm with one worker count have shown, over all its seeds.
-package struct SeriesCost: Codable {
+package struct LineCost: Codable {
     struct Change: Codable {
         let difference: Double
         let standardError: Double?
@@ -47,26 +47,26 @@ package struct SeriesCost: Codable {
     let staleness: Change?
     let order: Change?
 
-    /// Nil if the series has no twins.
-    init?(_ series: StudiedSeries) {
-        guard series.repeats.contains(where: { $0.twin != nil }) else { return nil }
-        algorithm = series.name
-        workers = series.workers
-        pairs = series.repeats.count
-        divergedRuns = series.repeats.count(where: \.stale.hasDiverged)
-        divergedTwins = series.repeats.count { $0.twin?.hasDiverged == true }
-        staleness = series.repeats.cost.map(Change.init)
-        order = series.repeats.effectOfOrder.map(Change.init)
+    /// Nil if the line has no twins.
+    init?(_ line: StudiedLine) {
+        guard line.repeats.contains(where: { $0.twin != nil }) else { return nil }
+        algorithm = line.name
+        workers = line.workers
+        pairs = line.repeats.count
+        divergedRuns = line.repeats.count(where: \.stale.hasDiverged)
+        divergedTwins = line.repeats.count { $0.twin?.hasDiverged == true }
+        staleness = line.repeats.cost.map(Change.init)
+        order = line.repeats.effectOfOrder.map(Change.init)
     }
 }
 
 /// What a sweep of the step size has shown for one algorithm with one worker count.
-package struct SeriesBestSteps: Codable {
+package struct LineBestSteps: Codable {
     let algorithm: String
     let workers: Int
     let stepSize: String?
     let stepSizeOfOneWorker: String?
-    let price: SeriesCost.Change?
+    let price: LineCost.Change?
     /// The largest step size up to which staleness costs less than 1 percent; nil if the list does not bracket it.
     let largestHarmlessStepSize: String?
 
@@ -75,7 +75,7 @@ package struct SeriesBestSteps: Codable {
         workers = steps.workers
         stepSize = steps.best?.stepSizeText
         stepSizeOfOneWorker = steps.bestOfOneWorker?.stepSizeText
-        price = steps.price.map(SeriesCost.Change.init)
+        price = steps.price.map(LineCost.Change.init)
         largestHarmlessStepSize = steps.largestHarmless?.stepSizeText
     }
 }

@@ -1,0 +1,66 @@
+// Describes a line of a study in plain values, so that tests can script it.
+
+import Measurement
+
+/// What is known about a line before the study begins.
+struct LinePlan {
+    typealias Length = (shortening: ChosenDefaults.Shortening?, rows: Double)
+
+    /// The lines with the same identity share their table of losses.
+    var identity = RunIdentity()
+    /// The number of the line that has one worker of this algorithm, and no delays.
+    var single = 0
+    /// The lines with the same value race to one target; nil if this line does not race.
+    var race: RunIdentity?
+    /// The number of long runs, one for each seed. A rival has none, nor has a single worker outside the table.
+    var runCount = 1
+    /// The lowest seed of the runs. The seeds of the trials follow from it.
+    var seed: UInt64 = 1
+
+    /// The rows of an epoch, and of one step of each worker.
+    var epochRows = 1.0
+    var fewestRows = 1.0
+    /// The planned length of the long runs, followed by the shorter ones that the budget may choose.
+    var lengths: [Length] = []
+    /// The length that a resumed record has fixed.
+    var storedLength: Length?
+    var mostSeconds = Double.infinity
+
+    /// The step size `auto`.
+    var automaticStep = 1.0
+    /// Whether the user has chosen the step size, or a way to find it.
+    var hasGivenStep = false
+    /// Whether the study finds the step size of the long runs.
+    var isTuned = false
+    /// The repeats of each long run.
+    var repeatCount = 0
+    var hasGivenRepeats = false
+    var hasControls = false
+    /// Whether the study only measures the line's tau and speed.
+    var isQuick = false
+
+    var isModelled = false
+    /// Whether trials may run before a host program has seen the plan.
+    var mayBeTimedFirst = true
+    /// Whether the step size can fall to 0 within a run of any length.
+    var hasTrials = true
+    /// False for one worker that uses fresh gradients.
+    var hasDelays = true
+    /// Whether one thread makes the trials, with the delays of the workers.
+    var isReplayed = false
+    /// The longest delay that a replay can simulate; 0 unless the algorithm is plain SGD.
+    var longestDelay: UInt64 = 0
+    /// How many trials can run at the same time.
+    var width = 1
+    /// The counted work of a trial. A unit takes very roughly a nanosecond.
+    var work = (perRow: 100.0, perTrial: 1e6)
+
+    /// The rows that judge the trials. Its loss has a meaning only if it is given.
+    var target = RaceTarget(loss: 0, isOnTestRows: true, isSample: false, isGiven: false)
+    /// The loss of the best constant prediction; nil for a program's own model.
+    var constantLoss: Double?
+    var continuesModel = false
+
+    /// On a modelled clock, the budget must not change a run. Given repeats need their tuned baseline.
+    var mustBeTuned: Bool { isTuned && (isModelled || hasGivenRepeats) }
+}

@@ -1,0 +1,90 @@
+// Defines what the planning says about a line of a study: its checked runs, and the lengths that they may have.
+
+import DataRows
+package import Measurement
+import Messaging
+import Platform
+package import Training
+
+/// The checked runs of one line, and what the study adds to them.
+package struct PreparedLine {
+    /// Only the runs of the table are made. The other lines just have trials.
+    package enum Role: Equatable {
+        case run, single
+        case rival(of: Int)
+    }
+
+    /// The steps of each worker in a quick study: at least on real threads, so that they overlap, and always on the
+    /// virtual clock, whose results must not depend on real time.
+    private static let quickSteps = 256.0
+    /// A shorter length must have less than this share of the planned rows, or it would save too little.
+    private static let mostShareOfShorter = 0.75
+    /// Whole minibatches rarely fill whole epochs. Within this share, a length counts as whole, so that lines can share
+    /// their trials.
+    private static let toleranceOfEpochs = 0.01
+
+    /// One for each seed.
+    package let runs: [PreparedRun]
+    package let role: Role
+    /// The number of the line that has one worker of this algorithm; nil if that is this line, or if none is needed.
+    package var single: Int?
+    package var entersRace = false
+    package var hasGivenStep = false
+    package var hasGivenRepeats = false
+    package var isQuick = false
+    package var mayBeTimedFirst = false
+    package var scope = StudyScope()
+    /// The expected peak memory of the process during the extra runs.
+    package var peakBytes = 0
+    /// Returns the same runs with another length; nil if their length is given.
+    package var shortened: ((ChosenDefaults.Shortening) throws -> [PreparedRun])?
+    /// The defaults that a resumed record has for these runs.
+    package var stored: ChosenDefaults?
+
+    package init(_ runs: [PreparedRun], role: Role) {
+        self.runs = runs
+        self.role = role
+    }
+
+    /// The index of the run with the lowest seed, whose record gets the results of the trials.
+    package var first: Int { runs.indices.min { runs[$0].options.seed < runs[$1].options.seed } ?? 0 }
+    var firstRun: PreparedRun { runs[first] }
+
+    // MARK: Lengths
+
+    /// The planned length, followed by the shorter ones that the budget may choose.
+    func lengths(fewestRows: Double) -> [LinePlan.Length] {
+        let all = ([nil] + shortenings).map(length)
+        guard isQuick else { return all }
+        // A line without runs is only timed, at any length.
+        let rows = Self.quickSteps * fewestRows
+        let quick = role == .run ? all.first { $0.rows <= rows } ?? all[all.count - 1] : (nil, min(rows, all[0].rows))
+        let clock = firstRun.options.clock.kind
+        if clock.isVirtual { return [quick] }
+        // A program's own model, or an emulated network, may be so slow that the budget must cut runs further.
+        return all.filter { $0.rows >= quick.rows || firstRun.callsHost || clock.isModel }
+    }
+
+    var storedLength: LinePlan.Length? { stored.map { length(shortened == nil ? nil : $0.shortening) } }
+
+    /// Lengths of 2^k epochs below the planned one. With finer steps, noise would give each line another length.
+    private var shortenings: [ChosenDefaults.Shortening] {
+        guard shortened != nil else { return [] }
+        let run = runs[0]
+        let atOnce = max(run.options.rowsPerUpdate, run.needs.isInPlace ? run.options.order.rowsPerBlock : 1)
+        let mostParts = run.problem.mostEpochParts(workers: run.workers, rowsAtOnce: atOnce)
+        let powers = (0...40).map { 1 << $0 }
+        let all =
+            powers.reversed().map { ChosenDefaults.Shortening(epochs: $0) }
+            + powers.filter { 1 < $0 && $0 <= mostParts }.map { ChosenDefaults.Shortening(epochs: 1, epochParts: $0) }
+        return all.filter { length($0).rows < Self.mostShareOfShorter * run.usualRows }
+    }
+
+    private func length(_ shortening: ChosenDefaults.Shortening?) -> LinePlan.Length {
+        let epochs = shortening.map { Double($0.epochs) / Double(max(1, $0.epochParts ?? 1)) } ?? .infinity
+        let epoch = Double(runs[0].problem.rowCount)
+        let planned = runs[0].usualRows / epoch
+        let isWhole = abs(planned.rounded() - planned) < Self.toleranceOfEpochs * planned
+        return (shortening, epoch * min(epochs, isWhole ? planned.rounded() : planned))
+    }
+}

@@ -1,0 +1,144 @@
+// Derives the trials of a study's line from one of its runs. Any one thread may use this code.
+
+import DataRows
+import Losses
+import Measurement
+import Messaging
+import Platform
+import Training
+
+/// Makes the options of a trial of any length, and says which threads and how much memory it needs.
+struct TrialRecipe: Sendable {
+    /// The most memory for the past models of a replay.
+    private static let mostBytesOfDelays = 256 << 20
+    /// From this many rows on, a fixed eighth of them is enough to judge a trial.
+    private static let manyRows = 100_000
+    /// One delay in this many is shortened in a replay, because the longest would take most of the memory.
+    private static let rarityOfLongDelays: UInt64 = 10_000
+    /// A trial with fewer epochs is nearer to half an epoch than to a whole one.
+    private static let leastWholeEpoch = 0.67
+
+    let problem: any MinibatchProblem
+    private(set) var workers: Int
+    private(set) var options: TrainingOptions
+    /// The threads that evaluate, and those of the ranks. Nil if any single thread can make the runs.
+    private(set) var threads: (team: Placement, ranks: Placement?)?
+    /// The rows that judge: the test rows if there are any, and otherwise the training rows.
+    let figures: EvaluationFigures
+    private let plannedRows: Double
+    private let callsHost: Bool
+    private var bytes: Int
+
+    init(_ run: PreparedRun) {
+        problem = run.problem
+        workers = run.needs.ranks == 1 ? 1 : run.workers
+        options = run.options.withoutOutputs
+        let isAlone = options.clock.kind.isVirtual || !options.clock.kind.isModel && run.needs.ranks == 1
+        threads = isAlone ? nil : (run.placement, run.rankPlacement)
+        let test = problem.summary.test?.rows
+        let maySample = problem is any SampledProblem && run.options.targetLoss == nil
+        if maySample && test ?? problem.rowCount >= Self.manyRows {
+            figures = test == nil ? [.training, .sample] : [.heldOut, .testSample]
+        } else {
+            figures = test == nil ? .training : .heldOut
+        }
+        plannedRows = run.usualRows
+        callsHost = run.callsHost
+        bytes = run.memoryBytes
+        options.attached.isTrial = true
+        options.attached.annealedShare = 1
+        options.derived.epochParts = nil
+        options.derived.epochsOfStepSize = nil
+        options.maxSeconds = nil
+        options.rounds = nil
+        options.steps = nil
+        options.orderVariant = nil
+    }
+
+    /// The rows of one step of each worker.
+    var fewestRows: Double { Double(workers) * Double(options.rowsPerUpdate) }
+
+    var judgesSample: Bool { !figures.isDisjoint(with: [.sample, .testSample]) }
+
+    /// Whether the step size can fall to 0 within a run of any length.
+    var mayAnneal: Bool {
+        let shortest = complete(rows: fewestRows, step: 1, seed: 0)
+        return options.algorithm.facts.rowUse != .allRows
+            && (try? TrainingRun.firstStepSize(of: problem, workers: workers, shortest)) != nil
+    }
+
+    /// How many runs can be made at the same time.
+    func width(most: Int) -> Int {
+        threads != nil || callsHost ? 1 : RunScheduler.width(most, bytes: bytes, workers: workers)
+    }
+
+    /// The longest delay that a replay can hold in memory. It may have to keep a model for each step of the delay.
+    var longestDelay: UInt64 {
+        let floats = problem.hasSparseGradients ? problem.operationsPerRow * Double(options.rowsPerUpdate) : .infinity
+        let bytes = 4 * max(16, min(floats, Double(problem.parameterCount)))
+        return UInt64(Double(Self.mostBytesOfDelays) / bytes)
+    }
+
+    /// Plain SGD on one thread, whose delays are drawn from `histogram`.
+    func replaying(_ histogram: [[UInt64]]) -> TrialRecipe {
+        var tail = histogram.reduce(0) { $0 + $1[1] } / Self.rarityOfLongDelays
+        let usual = histogram.last { pair in
+            defer { tail -= min(tail, pair[1]) }
+            return pair[1] > tail
+        }
+        let longest = min(usual?[0] ?? 0, longestDelay)
+        var replay = self
+        replay.workers = 1
+        replay.threads = nil
+        // The models of four step sizes may share a pass.
+        replay.bytes += problem.parameterCount.multiplied(by: 16)
+        replay.bytes += Int(Double(Self.mostBytesOfDelays) * Double(longest) / Double(max(1, longestDelay)))
+        replay.options.algorithm = Algorithm(DelayedSGD.self)
+        replay.options.attached.delays = histogram.map { [min($0[0], longest), $0[1]] }
+        replay.options.exchange = ExchangeOptions()
+        replay.options.needsStaleness = false
+        replay.options.clock.straggler = .none
+        // A host program that has only simulated runs starts no threads for its workers.
+        if !(callsHost && options.clock.kind.isVirtual) { replay.options.clock = ClockOptions() }
+        return replay
+    }
+
+    /// The options of a complete run. The seeds of trials are far from those of the study's other runs.
+    func complete(rows: Double, step: Double, seed number: Int) -> TrainingOptions {
+        var run = options(rows: rows)
+        run.reseed(options.seed &+ UInt64(number + 1) &* 0xD1B5_4A32_D192_ED03)
+        // Workers own random rows if they do in the long runs. With `shuffled` they own stripes of the file, so one that
+        // ends late would pull the model towards its part of a sorted file.
+        run.attached.reshufflesRows = workers > 1 && run.order == .shuffleOnce
+        if !run.attached.reshufflesRows { run.order = .shuffled }
+        run.staleness = .off
+        run.clock.removePadding()
+        run.stepSize = StepSize(step, annealing: options.stepSize.annealing ?? .linear())
+        return run
+    }
+
+    /// The options of a run that only shows the speed and the delays of the study's own run.
+    func timed(rows: Double) -> TrainingOptions {
+        var run = options(rows: rows)
+        // The study's run moves its rows to a random order, and then reads them in blocks.
+        if run.order == .shuffleOnce { run.order = .blocks }
+        return run
+    }
+
+    private func options(rows: Double) -> TrainingOptions {
+        var run = options
+        let share = min(1, rows / plannedRows)
+        run.stepRule.warmUpEpochs *= share
+        run.stepRule.warmUpSteps = Int(share * Double(run.stepRule.warmUpSteps))
+        let epochs = rows / Double(problem.rowCount)
+        run.epochs = Int(min(1e9, max(1, epochs.rounded())))
+        if options.algorithm.facts.options.contains(.clock) {
+            run.steps = Int(min(1e9, max(1, (rows / fewestRows).rounded())))
+        } else if epochs < Self.leastWholeEpoch {
+            let parts = (1 / epochs).rounded()
+            run.derived.epochParts = Int(parts)
+            run.attached.annealedShare = 1 / parts
+        }
+        return run
+    }
+}
