@@ -10,15 +10,15 @@ package import Training
 /// What makes the runs of an experiment a study.
 package struct StudyPlan {
     /// One for each series of the experiment, followed by the other lines.
-    package var entries: [StudyEntry]
+    package var lines: [PreparedLine]
     let budget: Double
     let clock: BudgetClock
     let defaults: DefaultsVersion.Study
 
     package init(
-        _ entries: [StudyEntry], budget: Double, on clock: @escaping BudgetClock, defaults: DefaultsVersion.Study
+        _ lines: [PreparedLine], budget: Double, on clock: @escaping BudgetClock, defaults: DefaultsVersion.Study
     ) {
-        self.entries = entries
+        self.lines = lines
         self.budget = budget
         self.clock = clock
         self.defaults = defaults
@@ -34,15 +34,13 @@ extension Experiment {
         try wakeHost()
         let call = RunScheduler.Call(
             mostAtOnce: mostAtOnce, stop: stop, checkpoint: nil, observer: ExperimentObserver())
-        let trials = TrainedStudy(plan.entries, scheduler, call)
-        let lines = plan.entries.indices.map { StudyEntry.line($0, of: plan.entries, mostAtOnce: mostAtOnce) }
-        let owner = Study(lines, trials, budget: plan.budget, on: plan.clock)
+        let trials = TrainedStudy(plan.lines, scheduler, call)
+        let plans = plan.lines.enumerated().map { $1.plan(number: $0, in: plan.lines, mostAtOnce: mostAtOnce) }
+        let owner = Study(plans, trials, budget: plan.budget, on: plan.clock)
         study = (plan, owner, trials)
         var shortened: [(run: PreparedRun, length: ChosenDefaults.Shortening)] = []
-        for (line, seeds) in scheduler.series.enumerated() {
-            guard let length = owner.lengths.lengths[line].shortening, let shorten = plan.entries[line].shortened else {
-                continue
-            }
+        for (line, seeds) in zip(owner.lines, scheduler.series) {
+            guard let length = line.length.shortening, let shorten = trials.prepared(line).shortened else { continue }
             for (index, var run) in zip(seeds, try shorten(length)) {
                 run.origin.options = runs[index].origin.options
                 run.origin.notes = runs[index].origin.notes
@@ -57,7 +55,7 @@ extension Experiment {
         }
         let names = shortened.map(\.run.options.algorithm.name).distinct.listed("and")
         let onLength = "to fit \(budget), runs of \(names) are shortened; \(Setting.epochs) sets their length"
-        let isShortAnyway = plan.entries[0].isQuick
+        let isShortAnyway = plan.lines[0].isQuick
         let notes = [shortened.isEmpty || isShortAnyway ? nil : onLength, overrun].compactMap { $0.map { Note($0) } }
         for index in runs.indices { scheduler.runs[index].origin.notes += notes }
         return overrun
@@ -79,7 +77,7 @@ extension Experiment {
         // normalisation. So the last run must come after all trials.
         let last = runs.count - 1
         guard unguidedHost != nil, !call.stop.isRequested, let studied = records[last],
-            plan.entries.contains(where: { $0.entersRace || $0.scope.repeatCount > 0 })
+            plan.lines.contains(where: { $0.entersRace || $0.scope.repeatCount > 0 })
         else { return }
         scheduler.records[last] = nil
         try scheduler.run(call)
@@ -98,7 +96,7 @@ extension Experiment {
         var gradient: [Double] = []
         let start = hosted.facts.start
         _ = try hosted.makeEvaluator(team: scheduler.team).evaluate(
-            start.span, Contestant(runs[0]).figures, gradient: &gradient)
+            start.span, TrialRecipe(runs[0]).figures, gradient: &gradient)
     }
 }
 

@@ -58,7 +58,8 @@ package struct PreparedLine {
         guard isQuick else { return all }
         // A line without runs is only timed, at any length.
         let rows = Self.quickSteps * fewestRows
-        let quick = role == .run ? all.first { $0.rows <= rows } ?? all[all.count - 1] : (nil, min(rows, all[0].rows))
+        let quick: LinePlan.Length =
+            role == .run ? all.first { $0.rows <= rows } ?? all[all.count - 1] : (nil, min(rows, all[0].rows))
         let clock = firstRun.options.clock.kind
         if clock.isVirtual { return [quick] }
         // A program's own model, or an emulated network, may be so slow that the budget must cut runs further.

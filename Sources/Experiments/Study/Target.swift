@@ -15,54 +15,66 @@ struct Target {
     private static let leastGain = 0.01
     /// Except on a plateau, trials of twice the rows needed end at this gap or below.
     private static let gapOfTwiceTheRows = -0.25
+    /// The floor lies this many times as far below the target as the best loss does, because longer runs would end
+    /// below that loss.
+    private static let depthOfFloor = 1.33
+    /// The same for a given target, as a share of the way to it: 1.33 x 0.05 / 0.95.
+    private static let depthOfFloorOfGivenTarget = 0.07
+    /// The floor lies at least this share of the loss below the target, so that rounding cannot dominate a gap.
+    private static let leastDepthOfFloor = 1e-3
+    /// Lucky trials may end below the floor. They count as this share of the target's distance to it.
+    private static let leastDistance = 0.1
+    /// A program's own model gets a target that is no easier than the first of these parts of a run, or a later one.
+    private static let partsOfOwnModel = [32.0, 16, 8, 4, 2]
+    /// A single worker with a larger gap needs several doublings to reach the target.
+    private static let farGap = 1.0
 
     private(set) var record: RaceTarget
     /// The loss of a model that has learnt nothing.
     private let start: Double
-    /// The distance from the target to a loss slightly below the best.
+    /// The distance from the target down to the floor, a loss that very long runs would approach.
     private let scale: Double
     /// The length of the longest trials that set the target.
     private let rows: Double
     private var allowedGap = 0.0
 
-    /// `singles` are the lines of one worker that set the target.
-    init(of singles: [Int], _ search: LossSearch) throws {
-        let first = search.lines[singles[0]]
+    /// `singles` are the lines of one worker that set the target. Each keeps its own length. Otherwise a slow worker
+    /// that the budget has cut would ease the target for all.
+    init(of singles: [Line], _ search: LossSearch) throws {
+        let first = singles[0].plan
         let reference = first.constantLoss != nil && !first.continuesModel ? "a constant prediction" : "the first model"
         start = try search.firstLoss(of: singles[0])
         record = first.target
-        // Each keeps its own length. Otherwise a slow worker that the budget has cut would ease the target for all.
-        let lengths = singles.map { search.rows[$0] }
-        rows = lengths.max() ?? 0
+        rows = singles.map(\.rows).max() ?? 0
         if record.isGiven {
             guard start.isFinite, start > record.loss else {
                 throw Missing(description: "\(reference) meets the target")
             }
-            scale = 0.07 * (start - record.loss)
+            scale = Self.depthOfFloorOfGivenTarget * (start - record.loss)
             return
         }
-        let best = try zip(singles, lengths).map { try search.tuning(of: $0, rows: $1).loss }.min() ?? start
+        let best = try singles.map { try search.tuning(of: $0, rows: $0.rows).loss }.min() ?? start
         guard start.isFinite, start - best > Self.leastGain * abs(start) else {
             throw Missing(description: "one worker hardly beats \(reference)")
         }
         var loss = start - Self.shareOfGain * (start - best)
         // Without a constant, the first loss can be so high that a few steps make most of the gain.
-        for (single, length) in zip(singles, lengths) where first.constantLoss == nil {
+        for single in singles where first.constantLoss == nil {
             // Above twice the best loss, a short trial may still be learning the mean of the labels.
-            for parts in [32.0, 16, 8, 4, 2] where parts == 32 || loss - best > abs(best) {
-                let rows = max(length / parts, search.lines[single].fewestRows)
+            for parts in Self.partsOfOwnModel where parts == Self.partsOfOwnModel[0] || loss - best > abs(best) {
+                let rows = max(single.rows / parts, single.plan.fewestRows)
                 loss = min(loss, try search.tuning(of: single, rows: rows).loss)
             }
         }
-        scale = max(1.33 * (loss - best), 1e-3 * abs(loss), .leastNormalMagnitude)
+        scale = max(Self.depthOfFloor * (loss - best), Self.leastDepthOfFloor * abs(loss), .leastNormalMagnitude)
         record = RaceTarget(loss: loss, isOnTestRows: record.isOnTestRows, isSample: record.isSample, isGiven: false)
-        record.isShortened = singles.contains { search.rows[$0] < search.lines[$0].lengths[0].rows } ? true : nil
+        record.isShortened = singles.contains { $0.rows < $0.plannedRows } ? true : nil
     }
 
-    /// The logarithm of the distance to a loss slightly below the best, which is 0 at the target. This distance falls
+    /// The logarithm of the distance to the floor, which is 0 at the target. This distance falls
     /// about like a power of the rows. A trial that has diverged counts as one that has learnt nothing.
     private func gap(of loss: Double) -> Double {
-        log(max(0.1, 1 + (min(loss, start) - record.loss) / scale)) - allowedGap
+        log(max(Self.leastDistance, 1 + (min(loss, start) - record.loss) / scale)) - allowedGap
     }
 
     /// The target for delayed trials, if `fresh` has twice the rows needed and no delays. If it ends above the shorter
@@ -86,26 +98,28 @@ struct Target {
         var missesWithAllSeeds: Bool { side.gaps.joined().allSatisfy { $0 > 0 } }
     }
 
-    func rung(of line: Int, near place: LossTable.Place, seeds: Int, _ search: LossSearch) throws -> Rung {
+    func rung(of line: Line, near place: LossTable.Place, seeds: Int, _ search: LossSearch) throws -> Rung {
         let places = try search.bestSteps(of: line, from: place, seeds: seeds)
         let gaps = try search.losses(of: line, at: places, seeds: seeds).map { $0.map(gap) }
         let lowest = gaps.compactMap(\.midpointMedian).min() ?? 0
-        let used = search[line][places[0]].usedRows
+        let used = line.losses.table[places[0]].usedRows
         let position = place.tau.map { Double($0) } ?? (used > 0 ? used : place.rows)
         return Rung(best: places[0], side: (position, gaps), gap: lowest, hasLearnt: lowest < gap(of: start))
     }
 
     /// A place near the target, for a single worker that has set it. One seed is enough to pass the far shorter lengths.
-    func approach(for line: Int, _ search: LossSearch) throws -> LossTable.Place {
+    func approach(for line: Line, _ search: LossSearch) throws -> LossTable.Place {
         var place = try search.firstPlace(of: line)
-        while 2 * place.rows < rows, try gap(of: search.median(of: line, at: place, seeds: 1)) > 1 { place.rows *= 2 }
+        while 2 * place.rows < rows, try gap(of: search.median(of: line, at: place, seeds: 1)) > Self.farGap {
+            place.rows *= 2
+        }
         return place
     }
 
     /// Moves from rung to rung, until one misses the target and its neighbour reaches it. `next` returns a harder place
     /// for a rung that reaches the target, and an easier one otherwise. It returns nil at the end of the ladder.
     func enclose(
-        for line: Int, from start: LossTable.Place, seeds: Int, _ search: LossSearch, next: (Rung) -> LossTable.Place?
+        for line: Line, from start: LossTable.Place, seeds: Int, _ search: LossSearch, next: (Rung) -> LossTable.Place?
     ) throws -> (last: Rung, crossing: TargetCrossing?) {
         var last = try rung(of: line, near: start, seeds: seeds, search)
         while let place = next(last) {

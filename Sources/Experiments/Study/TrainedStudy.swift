@@ -8,8 +8,8 @@ import Training
 
 /// The trials of a study on this machine.
 final class TrainedStudy: StudyTrials {
-    let entries: [StudyEntry]
-    /// The first has the runs of the table, in the order of their entries. The second has those of the other lines,
+    let lines: [PreparedLine]
+    /// The first has the runs of the table, in the order of their lines. The second has those of the other lines,
     /// which are never made. It only searches for their step sizes, if the user has asked for that.
     let table, others: RunScheduler
     var call: RunScheduler.Call
@@ -19,53 +19,55 @@ final class TrainedStudy: StudyTrials {
     var closedRuns: Set<Int> = []
     private var teams: (threads: [Placement?], team: WorkerTeam, ranks: WorkerTeam?)?
 
-    init(_ entries: [StudyEntry], _ table: RunScheduler, _ call: RunScheduler.Call) {
-        self.entries = entries
+    init(_ lines: [PreparedLine], _ table: RunScheduler, _ call: RunScheduler.Call) {
+        self.lines = lines
         self.table = table
         self.call = call
-        others = RunScheduler(entries.dropFirst(table.series.count).map(\.runs), on: table.machine, team: table.team)
+        others = RunScheduler(lines.dropFirst(table.series.count).map(\.runs), on: table.machine, team: table.team)
     }
+
+    func prepared(_ line: Line) -> PreparedLine { lines[line.number] }
 
     var isStopped: Bool { call.stop.isRequested }
 
     /// A line's run with the lowest seed. With `isSearched`, it has the step size of the user's own search.
-    private func run(of line: Int, isSearched: Bool = false) throws -> PreparedRun {
-        let scheduler = entries[line].role == .run ? table : others
-        let seeds = scheduler.series[scheduler === table ? line : line - table.series.count]
+    private func run(of line: Line, isSearched: Bool = false) throws -> PreparedRun {
+        let scheduler = prepared(line).role == .run ? table : others
+        let seeds = scheduler.series[line.number - (scheduler === table ? 0 : table.series.count)]
         others.computeSeconds = table.computeSeconds
         if isSearched { try scheduler.findStepSizes(of: [seeds], call) }
         if isStopped { throw CancellationError() }
-        let run = table.withKnownComputeTime(scheduler.runs[seeds.lowerBound + entries[line].first])
+        let run = table.withKnownComputeTime(scheduler.runs[seeds.lowerBound + prepared(line).first])
         let clock = run.options.clock
         guard clock.kind.isModel, clock.computeSeconds == nil, !clock.straggler.isTrace else { return run }
         // Otherwise each trial would measure the time of a minibatch, and get another value.
-        let own = Contestant(run)
+        let own = TrialRecipe(run)
         let seconds = try train([own.timed(rows: own.fewestRows)], own, evaluating: [])[0].computeSeconds
         table.computeSeconds[RunScheduler.Minibatch(run)] = seconds
         return table.withKnownComputeTime(run)
     }
 
-    func givenStep(of line: Int) throws -> Double {
+    func givenStep(of line: Line) throws -> Double {
         let run = try run(of: line, isSearched: true)
         return run.options.stepSize.start ?? run.needs.stepSize
     }
 
     // MARK: Trials
 
-    func make(_ trials: [Trial], of line: Int, delays: [[UInt64]]?) throws -> [(rows: Double, loss: Double)] {
-        let itself = Contestant(try run(of: line))
+    func make(_ trials: [Trial], of line: Line, delays: Delays?) throws -> [(rows: Double, loss: Double)] {
+        let itself = TrialRecipe(try run(of: line))
         let own = delays.map(itself.replaying) ?? itself
         let options = trials.map { own.complete(rows: $0.place.rows, step: $0.place.stepSize, seed: $0.seed) }
         table.trialCount += trials.count
-        let stage = entries[line].hasGivenStep ? Stage.controls : .tuning
+        let stage = prepared(line).hasGivenStep ? Stage.controls : .tuning
         return try stage.time { try train(options, own, evaluating: own.figures) }.map { ($0.rows, $0.loss) }
     }
 
-    func time(_ line: Int, rows: Double, seconds: Double?) throws -> (
-        rows: Double, seconds: Double, delays: [[UInt64]]?
+    func time(_ line: Line, rows: Double, seconds: Double?) throws -> (
+        rows: Double, seconds: Double, delays: Delays?
     ) {
         let run = try run(of: line)
-        let own = Contestant(run)
+        let own = TrialRecipe(run)
         // In shared memory, the planned length decides how tau is recorded. Ranks would be slowed by a time limit.
         let limit = run.needs.isInPlace ? seconds : nil
         var options = own.timed(rows: limit == nil ? rows : run.usualRows)
@@ -76,7 +78,7 @@ final class TrainedStudy: StudyTrials {
 
     /// It watches the line with the most workers that have cores of their own.
     private lazy var watch: CacheLineWatch? = {
-        let real = entries.map(\.runs[0]).filter { run in
+        let real = lines.map(\.runs[0]).filter { run in
             !run.options.clock.kind.isVirtual && run.options.clock.processes == nil
                 && run.placement.oversubscription <= 1
         }
@@ -94,7 +96,7 @@ final class TrainedStudy: StudyTrials {
     }
 
     /// The runs must differ only in their seeds and first step sizes.
-    private func train(_ runs: [TrainingOptions], _ own: Contestant, evaluating figures: EvaluationFigures) throws
+    private func train(_ runs: [TrainingOptions], _ own: TrialRecipe, evaluating figures: EvaluationFigures) throws
         -> [TrialResult]
     {
         call.observer.progress(nil)
@@ -134,11 +136,11 @@ final class TrainedStudy: StudyTrials {
 
     // MARK: Long runs
 
-    func makeRuns(tunings: [Int: StepSizeTuning]) throws {
+    func makeRuns(of lines: [Line]) throws {
         teams = nil
-        for line in table.series.indices {
+        for line in lines {
             for index in runs(of: line) {
-                if let tuning = tunings[line] { table.runs[index].use(tuning) }
+                if let tuning = line.tuning { table.runs[index].use(tuning) }
                 guard table.runs[index].lacksTuning, !isStopped else { continue }
                 let note = "\(Setting("budget")) left no time to tune some runs; raise it in a new study"
                 table.runs[index].origin.notes.append(Note(note))
@@ -146,17 +148,17 @@ final class TrainedStudy: StudyTrials {
         }
         try table.run(call)
         // A single worker that a straggler slows down needs a control run for its speed-up.
-        let disturbed = table.series.indices.filter { entries[$0].runs[0].workers == 1 }.flatMap(repeatableRuns)
+        let disturbed = lines.filter { prepared($0).runs[0].workers == 1 }.flatMap(repeatableRuns)
         try? explain(disturbed.filter { $1.identity?[.straggler] != nil }.map { ($0.index, StudyScope()) })
     }
 
-    func makeRepeats(_ orders: [(line: Int, count: Int, stepSize: Double?)]) throws {
+    func makeRepeats(_ orders: [RepeatOrder]) throws {
         let jobs = try orders.flatMap { line, count, stepSize in
-            var scope = entries[line].scope
+            var scope = prepared(line).scope
             scope.repeatCount = count
             scope.explainsRun = false
-            if entries[line].runs[0].searchesStepSize {
-                var single = try run(of: entries[line].single ?? line, isSearched: true).options
+            if prepared(line).runs[0].searchesStepSize {
+                var single = try run(of: line.single, isSearched: true).options
                 single.stepSize.start = stepSize ?? single.stepSize.start
                 scope.searchedWithOneWorker = single
             }
@@ -165,7 +167,7 @@ final class TrainedStudy: StudyTrials {
         try explain(jobs)
     }
 
-    func makeControls(of line: Int, seconds: Double) throws {
+    func makeControls(of line: Line, seconds: Double) throws {
         let open = repeatableRuns(of: line).filter { $1.gradientError == nil && $1.controls == nil }
         var scope = StudyScope()
         scope.explainsRun = true

@@ -70,95 +70,95 @@ extension ExperimentPlan {
     /// The lines of the study. They keep the lengths that the `stored` runs have.
     mutating func planStudy(resuming stored: [RunRecord]) throws -> StudyPlan {
         let request = series[0].loaded.request
-        var entries = try series.indices.map { try entry(ofSeries: $0, resuming: stored) }
-        let hasRepeats = entries.contains { $0.scope.repeatCount > 0 }
+        var lines = try series.indices.map { try prepareLine(ofSeries: $0, resuming: stored) }
+        let hasRepeats = lines.contains { $0.scope.repeatCount > 0 }
         if request.repeats ?? 0 > 0 && !hasRepeats {
             throw InputError(
                 at: Setting("repeats"),
                 "needs delayed-sgd or at least 2 workers, in one process; your own algorithm also needs a run with 1")
         }
-        let needsBudget = hasRepeats || entries.contains { $0.entersRace || $0.shortened != nil }
+        let needsBudget = hasRepeats || lines.contains { $0.entersRace || $0.shortened != nil }
         if request.budget != nil && !needsBudget {
             throw InputError(
                 at: Setting("budget"),
                 "can shorten nothing here: it needs repeats, or runs of default length on the native clock")
         }
         for (index, (loaded, runs)) in series.enumerated() {
-            entries[index].mayBeTimedFirst = runs[0].mayBeTimed && (needsBudget || request.problem == nil)
+            lines[index].mayBeTimedFirst = runs[0].mayBeTimed && (needsBudget || request.problem == nil)
             let mayBeReplayed = runs[0].isTuned && runs[0].needs.isPlainSGDWithDelays
-            guard entries[index].entersRace || entries[index].scope.repeatCount > 0 || mayBeReplayed else { continue }
-            try addSingle(of: index, loaded, to: &entries)
+            guard lines[index].entersRace || lines[index].scope.repeatCount > 0 || mayBeReplayed else { continue }
+            try addSingle(of: index, loaded, to: &lines)
         }
         if series.allSatisfy({ $0.loaded.request.algorithms.purpose == .staleness }) {
             for own in series.indices.map(\.self).grouped(by: { series[$0].loaded.number }) {
-                try addRival(of: own, to: &entries)
+                try addRival(of: own, to: &lines)
             }
         }
         let points = Set(series.map(\.loaded.request.names.swept)).count
         return StudyPlan(
-            entries, budget: request.budget ?? request.usualBudget * Double(points), on: request.now,
+            lines, budget: request.budget ?? request.usualBudget * Double(points), on: request.now,
             defaults: request.data.defaults.study)
     }
 
-    private mutating func entry(ofSeries index: Int, resuming stored: [RunRecord]) throws -> StudyEntry {
+    private mutating func prepareLine(ofSeries index: Int, resuming stored: [RunRecord]) throws -> PreparedLine {
         let (loaded, runs) = series[index]
         let request = loaded.request
         let run = runs[0]
         let counts = series.filter { $0.loaded.number == loaded.number }.map(\.runs[0].workers)
         let isCompared = counts.contains { $0 > 1 } || loaded.algorithms.contains(where: \.facts.isSerial)
-        var entry = StudyEntry(runs, role: .run)
-        entry.entersRace =
+        var line = PreparedLine(runs, role: .run)
+        line.entersRace =
             loaded.mayCompare(run, counts: counts) && isCompared && request.repeats != 0
             && request.data.defaults.study.findsRowsNeeded
-        entry.hasGivenStep = request.hasGivenStep
-        entry.hasGivenRepeats = request.repeats != nil
-        entry.isQuick = request.isQuick
-        entry.scope = loaded.studyScope(of: run, counts: counts)
-        try checkMemory(of: &entry, series: index, freeBytes: request.freeBytes())
+        line.hasGivenStep = request.hasGivenStep
+        line.hasGivenRepeats = request.repeats != nil
+        line.isQuick = request.isQuick
+        line.scope = loaded.studyScope(of: run, counts: counts)
+        try checkMemory(of: &line, series: index, freeBytes: request.freeBytes())
         let same = request.data.defaults.study.shortensEachLine ? stored.filter(run.isOfSameLine) : stored
-        entry.stored = same.first.map {
+        line.stored = same.first.map {
             $0.defaults ?? ChosenDefaults(cores: nil, hasAutomaticAlgorithm: false, version: "")
         }
-        guard request.hasOpenLength, run.mayBeTimed else { return entry }
+        guard request.hasOpenLength, run.mayBeTimed else { return line }
         let number = Self.algorithmNumber(of: runs)
         let team = try placement(of: run.workers, for: loaded)
-        entry.shortened = { shortening in
+        line.shortened = { shortening in
             var short = loaded
             short.shortening = shortening
             let options = try short.runOptions(workers: run.workers)[number]
             return try short.runs(ofAlgorithm: number, options, workers: run.workers, team: team)
         }
-        return entry
+        return line
     }
 
     /// The index of a series' algorithm in its variant.
     private static func algorithmNumber(of runs: [PreparedRun]) -> Int { (runs[0].place?.number ?? 0) / runs.count }
 
-    /// Gives entry `index` its single worker, which gets an entry of its own unless it has one.
-    private func addSingle(of index: Int, _ loaded: VariantData, to entries: inout [StudyEntry]) throws {
-        let own = entries[index]
+    /// Gives line `index` its single worker, which gets a line of its own unless it has one.
+    private func addSingle(of index: Int, _ loaded: VariantData, to lines: inout [PreparedLine]) throws {
+        let own = lines[index]
         let runs = try loaded.seriesWithOneWorker(
             like: own.runs[0], algorithm: Self.algorithmNumber(of: own.runs), team: placement(of: 1, for: loaded))
-        let known = entries.firstIndex { $0.runs[0].identity == runs[0].identity }
-        entries[index].single = known ?? entries.count
+        let known = lines.firstIndex { $0.runs[0].identity == runs[0].identity }
+        lines[index].single = known ?? lines.count
         guard known == nil else { return }
-        var single = StudyEntry(runs, role: .single)
+        var single = PreparedLine(runs, role: .single)
         single.entersRace = own.entersRace
         single.hasGivenStep = own.hasGivenStep
         single.isQuick = own.isQuick
-        entries.append(single)
+        lines.append(single)
     }
 
     /// Adds the best other use of the cores of a variant's lines, unless the user has named the algorithms. It has the
     /// most workers that get cores of their own.
-    private func addRival(of lines: [Int], to entries: inout [StudyEntry]) throws {
-        let loaded = series[lines[0]].loaded
-        let parallel = lines.reversed().filter { entries[$0].entersRace && entries[$0].runs[0].workers > 1 }
-        let fitting = parallel.filter { entries[$0].runs[0].placement.oversubscription <= 1 }
+    private func addRival(of numbers: [Int], to lines: inout [PreparedLine]) throws {
+        let loaded = series[numbers[0]].loaded
+        let parallel = numbers.reversed().filter { lines[$0].entersRace && lines[$0].runs[0].workers > 1 }
+        let fitting = parallel.filter { lines[$0].runs[0].placement.oversubscription <= 1 }
         guard loaded.request.algorithms.named == nil, loaded.request.data.defaults.study.hasRival,
-            let line = fitting.max(by: { entries[$0].runs[0].workers < entries[$1].runs[0].workers })
+            let largest = fitting.max(by: { lines[$0].runs[0].workers < lines[$1].runs[0].workers })
         else { return }
-        let run = entries[line].runs[0]
+        let run = lines[largest].runs[0]
         let copies = run.options.algorithmWithCopies(of: run.problem, on: run.placement)
         // If the rival cannot use the settings or does not fit into memory, the verdict speaks only of the other lines.
         guard
@@ -166,37 +166,37 @@ extension ExperimentPlan {
                 copies ?? Algorithm(GradientAggregation.self), batchSize: run.options.batchSize),
             let runs = try? other.series(workers: run.workers, team: run.placement)[0]
         else { return }
-        var rival = StudyEntry(runs, role: .rival(of: line))
+        var rival = PreparedLine(runs, role: .rival(of: largest))
         rival.entersRace = true
-        rival.hasGivenStep = entries[line].hasGivenStep
-        rival.isQuick = entries[line].isQuick
-        rival.single = entries[line].single
-        entries.append(rival)
+        rival.hasGivenStep = lines[largest].hasGivenStep
+        rival.isQuick = lines[largest].isQuick
+        rival.single = lines[largest].single
+        lines.append(rival)
         // One worker of synchronous SGD has its own speed.
-        if copies == nil { try addSingle(of: entries.count - 1, other, to: &entries) }
+        if copies == nil { try addSingle(of: lines.count - 1, other, to: &lines) }
     }
 
     /// Throws if the extra runs do not fit. Twins keep the order of all updates, in at most half of the memory that the
     /// run leaves. If that is too little, they are left out, and the repeats compare the run with one worker alone.
-    private mutating func checkMemory(of entry: inout StudyEntry, series index: Int, freeBytes: Int?) throws {
-        let run = entry.runs[0]
-        guard entry.scope.explainsRun || entry.scope.repeatCount > 0 else { return }
+    private mutating func checkMemory(of line: inout PreparedLine, series index: Int, freeBytes: Int?) throws {
+        let run = line.runs[0]
+        guard line.scope.explainsRun || line.scope.repeatCount > 0 else { return }
         var memory = MemoryEstimate(run.memoryBytes)
         // A pass for the gradient error holds two gradients, and the finished run's model.
         memory.add(
-            max(run.needs.studyBytes, entry.scope.explainsRun ? run.problem.parameterCount.multiplied(by: 12) : 0))
+            max(run.needs.studyBytes, line.scope.explainsRun ? run.problem.parameterCount.multiplied(by: 12) : 0))
         try memory.requireFit(
             at: run.problem.summary.train.name, "a study of \(run.options.algorithm.name) at N = \(run.workers)")
-        entry.peakBytes = memory.peakBytes
-        guard run.needs.hasTwin, entry.scope.repeatCount > 0 else { return }
+        line.peakBytes = memory.peakBytes
+        guard run.needs.hasTwin, line.scope.repeatCount > 0 else { return }
         let spare = max(0, (freeBytes ?? .max) - run.memoryBytes) / 2
         let updates = run.usualRows / Double(run.options.rowsPerUpdate)
         let bytes = Int(min(1e18, updates * Double(run.needs.orderBytesPerUpdate)))
         if bytes + bytes / 10 <= spare {
-            entry.scope.mostOrderedUpdates = spare / run.needs.orderBytesPerUpdate
-            entry.peakBytes += bytes
+            line.scope.mostOrderedUpdates = spare / run.needs.orderBytesPerUpdate
+            line.peakBytes += bytes
         } else {
-            entry.scope.mostOrderedUpdates = 0
+            line.scope.mostOrderedUpdates = 0
             add(
                 ["the cost of staleness is left out, because twins would need about \(Quantity.bytes(bytes))"],
                 to: index..<index + 1)

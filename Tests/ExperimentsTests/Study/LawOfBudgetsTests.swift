@@ -116,7 +116,7 @@ import Testing
 
     /// The first stage of the searches has 3.4 s, and three rounds of the slow lines take 5.8 s.
     @Test(arguments: [0, 1]) func `timing a slow algorithm does not take the answer of a quick one`(place: Int) throws {
-        var algorithms: [[ScriptedTrials.Line]] = [[1, 2].map { .init(workers: $0, secondsPerRow: 1e-7) }]
+        var algorithms: [[ScriptedTrials.Script]] = [[1, 2].map { .init(workers: $0, secondsPerRow: 1e-7) }]
         algorithms.insert([1, 2].map { .init(workers: $0, secondsPerRow: 0.01, passOverRows: 1e5) }, at: place)
         let trials = ScriptedTrials(algorithms)
         try trials.study(budget: 15)

@@ -12,7 +12,7 @@ import TestSupport
 final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     // Sendable: only the thread of one test uses it.
 
-    struct Line {
+    struct Script {
         var workers: Int
         var secondsPerRow: Double
         var passOverRows = 0.0
@@ -34,8 +34,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     static let epochRows = 65_536.0
     static let toleratedTau = 50.0
 
-    let script: [Line]
-    var lines: [StudyLine] = []
+    let script: [Script]
+    var lines: [LinePlan] = []
     var record = Record()
     /// Changes the loss of a trial.
     var disturb: (_ loss: Double, Trial, _ line: Int) -> Double = { loss, _, _ in loss }
@@ -52,15 +52,15 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     /// The kind of each call so far.
     private(set) var calls: [String] = []
     private(set) var seconds = 0.0
-    private var rows: [Double] = []
+    private var hasLengths = false
 
     /// Each algorithm has a line for each N. It begins with one worker.
-    init(_ algorithms: [[Line]], cores: Int = 2) {
+    init(_ algorithms: [[Script]], cores: Int = 2) {
         script = algorithms.flatMap(\.self)
         for own in algorithms {
             let single = lines.count
             for one in own {
-                var line = StudyLine(single: single, race: RunIdentity())
+                var line = LinePlan(single: single, race: RunIdentity())
                 line.identity[.algorithm] = "\(lines.count)"
                 line.epochRows = Self.epochRows
                 line.fewestRows = Double(one.workers)
@@ -81,8 +81,9 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     /// A quick algorithm, and one that passes over its whole model in each step.
     convenience init(cores: Int) {
         let counts = cores == 2 ? [1, 2] : [1, 8, 32, 128]
-        let quick = counts.map { Line(workers: $0, secondsPerRow: 1e-6 / Double($0).squareRoot()) }
-        self.init([quick, [1, cores].map { Line(workers: $0, secondsPerRow: 4e-5, passOverRows: 39) }], cores: cores)
+        let quick = counts.map { Script(workers: $0, secondsPerRow: 1e-6 / Double($0).squareRoot()) }
+        self.init(
+            [quick, [1, cores].map { Script(workers: $0, secondsPerRow: 4e-5, passOverRows: 39) }], cores: cores)
     }
 
     /// Makes the study, or resumes that of `record`. Returns whether it has said that it would exceed the budget.
@@ -90,7 +91,7 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         for (line, rows) in record.lengths { lines[line].storedLength = (nil, rows) }
         let study = Study(lines, self, budget: budget) { self.seconds }
         let hasWarned = study.secondsOverBudget != nil
-        rows = study.lengths.lengths.map(\.rows)
+        hasLengths = true
         try study.make()
         return hasWarned
     }
@@ -111,7 +112,7 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         calls.append(kind)
         if isStopped { throw CancellationError() }
         let pause = pauses.calls.contains(calls.count) ? pauses.seconds : 0
-        let factor = self.rows.isEmpty ? 1 : kind == "trials" ? slowdown.ofTrials : slowdown.ofOthers
+        let factor = !hasLengths ? 1 : kind == "trials" ? slowdown.ofTrials : slowdown.ofOthers
         seconds += pause + factor * runs * (secondsOfSetUp + rows * script[line].secondsPerRow)
     }
 
@@ -119,36 +120,36 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
 
     var isStopped: Bool { calls.count >= stoppingCall }
     var tables: [LossTable] { record.tables }
-    func stored(of line: Int) -> RaceResult? { record.races.isEmpty ? nil : record.races[line] }
-    func givenStep(of line: Int) -> Double { 0.03 }
+    func givenStep(of line: Line) -> Double { 0.03 }
 
-    func progress(of line: Int) -> LineProgress {
-        let hasRun = record.lengths[line] != nil
+    func progress(of line: Line) -> LineProgress {
+        let hasRun = record.lengths[line.number] != nil
         return LineProgress(
-            awaitsStep: !hasRun, isTuned: record.steps[line] != nil,
-            passOverRows: hasRun ? script[line].passOverRows : 0,
-            repeatCount: hasRun ? record.repeats[line] ?? 0 : nil,
-            lacksControls: hasRun && !record.controls.contains(line))
+            awaitsStep: !hasRun, isTuned: record.steps[line.number] != nil,
+            passOverRows: hasRun ? script[line.number].passOverRows : 0,
+            repeatCount: hasRun ? record.repeats[line.number] ?? 0 : nil,
+            lacksControls: hasRun && !record.controls.contains(line.number),
+            stored: record.races.isEmpty ? nil : record.races[line.number])
     }
 
-    func make(_ trials: [Trial], of line: Int, delays: [[UInt64]]?) throws -> [(rows: Double, loss: Double)] {
+    func make(_ trials: [Trial], of line: Line, delays: Delays?) throws -> [(rows: Double, loss: Double)] {
         let kind = delays != nil ? "tolerance" : trials.contains { $0.seed > 2 } ? "more seeds" : "trials"
-        let turns = (Double(trials.count) / Double(lines[line].width)).rounded(.up)
-        try spend(kind, runs: turns, of: line, rows: trials[0].place.rows)
-        let tau = delays.map { Double($0[0][0]) } ?? script[line].tau
+        let turns = (Double(trials.count) / Double(line.plan.width)).rounded(.up)
+        try spend(kind, runs: turns, of: line.number, rows: trials[0].place.rows)
+        let tau = delays.map { Double($0[0][0]) } ?? script[line.number].tau
         return trials.map { trial in
             let rows = trial.place.rows
             let error = log2(trial.place.stepSize / Self.bestStep(rows: rows, tau: tau))
             let loss = 0.2 + 800 * (1 + tau / Self.toleratedTau) / rows * (1 + 0.2 * error * error)
-            return (rows, disturb(error > 3 ? .infinity : loss, trial, line))
+            return (rows, disturb(error > 3 ? .infinity : loss, trial, line.number))
         }
     }
 
-    func time(_ line: Int, rows: Double, seconds: Double?) throws -> (
-        rows: Double, seconds: Double, delays: [[UInt64]]?
+    func time(_ line: Line, rows: Double, seconds: Double?) throws -> (
+        rows: Double, seconds: Double, delays: Delays?
     ) {
-        let pace = script[line].secondsPerRow
-        try spend("timing", runs: 1, of: line, rows: min(rows, (seconds ?? .infinity) / pace))
+        let pace = script[line.number].secondsPerRow
+        try spend("timing", runs: 1, of: line.number, rows: min(rows, (seconds ?? .infinity) / pace))
         return (1, pace, nil)
     }
 
@@ -158,32 +159,32 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         return LineSpan(beforeSeconds: 1e-9 * lineNanoseconds.removeFirst(), afterSeconds: 1e-9 * lineNanoseconds[0])
     }
 
-    func makeRuns(tunings: [Int: StepSizeTuning]) {
-        for line in lines.indices where record.lengths[line] == nil && lines[line].runCount > 0 {
-            guard (try? spend("run", runs: 1, of: line, rows: rows[line])) != nil else { return }
-            record.lengths[line] = rows[line]
-            record.steps[line] = tunings[line]?.stepSize
+    func makeRuns(of lines: [Line]) {
+        for line in lines where record.lengths[line.number] == nil && line.hasRuns {
+            guard (try? spend("run", runs: 1, of: line.number, rows: line.rows)) != nil else { return }
+            record.lengths[line.number] = line.rows
+            record.steps[line.number] = line.tuning?.stepSize
         }
     }
 
-    func makeRepeats(_ orders: [(line: Int, count: Int, stepSize: Double?)]) throws {
+    func makeRepeats(_ orders: [RepeatOrder]) throws {
         for (line, count, stepSize) in orders {
-            let added = Double(count - (record.repeats[line] ?? 0))
-            let ofSingle = script[lines[line].single].secondsPerRow / script[line].secondsPerRow
-            try spend("pairs", runs: added * (1 + 2 * ofSingle), of: line, rows: rows[line])
-            record.repeats[line] = count
-            record.baselineSteps[line] = stepSize
+            let added = Double(count - (record.repeats[line.number] ?? 0))
+            let ofSingle = script[line.plan.single].secondsPerRow / script[line.number].secondsPerRow
+            try spend("pairs", runs: added * (1 + 2 * ofSingle), of: line.number, rows: line.rows)
+            record.repeats[line.number] = count
+            record.baselineSteps[line.number] = stepSize
         }
     }
 
-    func makeControls(of line: Int, seconds: Double) throws {
-        try spend("controls", runs: 3, of: line, rows: min(rows[line], Self.epochRows))
-        record.controls.insert(line)
+    func makeControls(of line: Line, seconds: Double) throws {
+        try spend("controls", runs: 3, of: line.number, rows: min(line.rows, Self.epochRows))
+        record.controls.insert(line.number)
     }
 
-    func save(_ races: [RaceResult?], _ tables: [LossTable], lacking: [String]) {
-        record.races = races
-        record.tables = tables
+    func save(_ results: [(line: Line, race: RaceResult?)], lacking: [String]) {
+        record.races = results.map(\.race)
+        record.tables = results.map(\.line.losses.table)
         record.lacking = lacking
     }
 }

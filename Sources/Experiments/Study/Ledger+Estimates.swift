@@ -1,0 +1,99 @@
+// Predicts how long the work of a line takes, from a few brief timings. One thread uses this code.
+
+import Measurement
+
+extension Ledger {
+    typealias Pace = (secondsPerRow: Double, secondsPerRun: Double)
+
+    /// A shorter timing would mostly show noise.
+    private static let shortestSeconds = 0.005
+    /// On a busy machine, several runs in a row may wait this long for a core. Shorter timings get more retries.
+    private static let secondsOfWait = 0.02
+    private static let mostRetries = 4
+    /// A timing must last this many times as long as setting up a run. Load can double the time of that alone, and a
+    /// long run would then seem to take a hundred times as long as it does.
+    private static let leastSetUps = 4.0
+    /// A timing stays far shorter than the run that it predicts: at most this share of it, and this many epochs.
+    private static let longestTiming = (share: 0.125, epochs: 4.0)
+    /// Each timing is 2 to 8 times as long as the one before. The first ones are too noisy to extrapolate further.
+    private static let growth = 2.0...8.0
+    /// At least this share of a timing counts as training, so that a slow set-up cannot make rows seem free.
+    private static let leastShareOfTraining = 0.25
+    /// A timed trial takes this share of the step size `auto`, because a trial that diverges would end early.
+    private static let safeShareOfStep = 0.0625
+    /// Besides the run itself, a repeat trains one worker twice, and times it for a fifth of a run.
+    private static let singleRunsOfRepeat = 2.2
+
+    func seconds(ofTrials count: Int, of line: Line, rows: Double) -> Double {
+        let pace = paceOfTrials(line)
+        let turns = (Double(count) / Double(line.plan.width)).rounded(.up)
+        return turns * (pace.secondsPerRun + rows * pace.secondsPerRow)
+    }
+
+    func secondsOfTraining(_ line: Line, rows: Double) -> Double {
+        min(line.plan.mostSeconds, rows * paceOfRuns(line).secondsPerRow)
+    }
+
+    func secondsOfRun(_ line: Line, rows: Double) -> Double {
+        paceOfRuns(line).secondsPerRun + secondsOfTraining(line, rows: rows)
+    }
+
+    /// The time of `count` repeats of each long run.
+    func seconds(ofRepeats count: Int, of line: Line) -> Double {
+        let ofSingle = Self.singleRunsOfRepeat * secondsOfRun(line.single, rows: line.rows)
+        return Double(count * line.plan.runCount) * (secondsOfRun(line, rows: line.rows) + ofSingle)
+    }
+
+    private func paceOfRuns(_ line: Line) -> Pace {
+        if line.plan.hasTrials && !line.plan.isReplayed { return paceOfTrials(line) }
+        let pace = line.paceOfRuns ?? measure(line) { try trials.time(line, rows: $0, seconds: nil).rows }
+        line.paceOfRuns = pace
+        return pace
+    }
+
+    /// A replay takes as long as a trial of the single worker.
+    private func paceOfTrials(_ line: Line) -> Pace {
+        let losses = line.plan.isReplayed ? line.single.losses : line.losses
+        if let known = losses.pace { return known }
+        let pace = measure(line) { rows in
+            let place = LossTable.Place(rows: rows, stepSize: Self.safeShareOfStep * line.plan.automaticStep)
+            return try trials.make([(place, 0)], of: line, delays: line.plan.isReplayed ? [[0, 1]] : nil)[0].rows
+        }
+        losses.pace = pace
+        return pace
+    }
+
+    /// Times ever longer runs, until training outweighs setting them up. A pause of the machine can spoil a timing, so
+    /// the last one is repeated. A line that fails here counts as free: its real work will report the error.
+    private func measure(_ line: Line, _ train: (_ rows: Double) throws -> Double) -> Pace {
+        var setUp = Double.infinity
+        func time(_ rows: Double) throws -> (rows: Double, seconds: Double) {
+            let begin = now()
+            let used = try train(rows)
+            let seconds = now() - begin
+            setUp = min(setUp, seconds)
+            return (max(1, used), seconds)
+        }
+        let longest = min(Self.longestTiming.share * line.plannedRows, Self.longestTiming.epochs * line.plan.epochRows)
+        let mostRows = max(Self.growth.lowerBound * line.plan.fewestRows, longest)
+        var rows = line.plan.fewestRows
+        var growth = Self.growth.upperBound
+        var enough: Double { Self.shortestSeconds + Self.leastSetUps * setUp }
+        func isEnough(_ seconds: Double) -> Bool { rows == mostRows || seconds > enough }
+        guard let first = try? time(rows) else { return (0, 0) }
+        while true {
+            rows = min(mostRows, growth * rows)
+            guard var last = try? time(rows) else { return (0, 0) }
+            for retry in 0..<Self.mostRetries
+            where isEnough(last.seconds) && (retry == 0 || last.seconds < Self.secondsOfWait) {
+                if let again = try? time(rows) { last.seconds = min(last.seconds, again.seconds) }
+            }
+            if isEnough(last.seconds) {
+                let added = max(last.seconds - setUp, Self.leastShareOfTraining * last.seconds)
+                return (added / max(last.rows - first.rows, last.rows / 2), setUp)
+            }
+            let needed = (enough / (last.seconds - setUp)).rounded(.up)
+            growth = min(Self.growth.upperBound, max(Self.growth.lowerBound, needed))
+        }
+    }
+}

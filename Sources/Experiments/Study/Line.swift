@@ -1,0 +1,83 @@
+// Holds all that a study knows about one line. One thread uses this code.
+
+import Measurement
+
+/// One algorithm with N workers: its plan, its progress and its results so far.
+final class Line: Hashable {
+    /// The table of losses that all lines with the same trials share.
+    final class Losses {
+        var table: LossTable
+        /// How long a trial takes; nil until `Ledger` has timed some.
+        var pace: Ledger.Pace?
+
+        init(_ identity: RunIdentity) { table = LossTable(identity) }
+    }
+
+    /// The position in the study's plan.
+    let number: Int
+    let plan: LinePlan
+    let losses: Losses
+    private var otherSingle: Line?
+    private unowned let trials: any StudyTrials
+
+    // What the budget has decided.
+
+    /// The length of the long runs.
+    var length: LinePlan.Length
+    /// Whether the line is too slow to tune, even at its shortest length.
+    var isLeftUntuned = false
+    /// How long a long run takes, if that differs from a trial; nil until `Ledger` has timed some.
+    var paceOfRuns: Ledger.Pace?
+
+    // Results. Each search may be repeated with more seeds, and then replaces its result.
+
+    /// The step size of the long runs.
+    var tuning: StepSizeTuning?
+    /// The rows per second in each round of timings, and the time of a cache line around it, as far as that is known.
+    var speeds: [Double] = []
+    var spans: [LineSpan] = []
+    var rowsToTarget: RowsToTarget?
+    /// The rows to the target by the first search. Other lines begin their searches there.
+    var firstRows: Double?
+    var tolerated: ToleratedDelay?
+    /// Where the latest searches have ended. The next ones begin there.
+    var placeOfRows, placeOfDelay: LossTable.Place?
+    /// Why the line has left the race.
+    var omission: String?
+
+    private init(_ number: Int, _ plan: LinePlan, _ losses: Losses, _ trials: any StudyTrials) {
+        self.number = number
+        self.plan = plan
+        self.losses = losses
+        self.trials = trials
+        length = plan.lengths[0]
+    }
+
+    /// A line for each plan.
+    static func all(_ plans: [LinePlan], _ trials: any StudyTrials) -> [Line] {
+        let losses = Dictionary(plans.map { ($0.identity, Losses($0.identity)) }) { first, _ in first }
+        let lines = plans.enumerated().map { number, plan in
+            Line(number, plan, losses[plan.identity] ?? Losses(plan.identity), trials)
+        }
+        for line in lines where line.plan.single != line.number { line.otherSingle = lines[line.plan.single] }
+        return lines
+    }
+
+    /// The line that has one worker of this algorithm, and no delays.
+    var single: Line { otherSingle ?? self }
+    var isSingle: Bool { otherSingle == nil }
+    var hasRuns: Bool { plan.runCount > 0 }
+
+    /// The rows of a long run, and the rows that it would have without a budget.
+    var rows: Double { length.rows }
+    var plannedRows: Double { plan.lengths[0].rows }
+
+    /// What the long runs have so far.
+    var progress: LineProgress { trials.progress(of: self) }
+
+    /// The counted work of a trial. Unlike a time, it is the same on every machine.
+    func work(rows: Double) -> Double { plan.work.perTrial + rows * plan.work.perRow * (1 + progress.passOverRows) }
+
+    static func == (a: Line, b: Line) -> Bool { a === b }
+    func hash(into hasher: inout Hasher) { hasher.combine(number) }
+}

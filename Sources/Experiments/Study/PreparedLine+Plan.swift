@@ -1,0 +1,104 @@
+// Derives the plain values of a study's line from its checked runs.
+
+import DataRows
+import Losses
+import Measurement
+import Messaging
+import Platform
+import Training
+
+extension PreparedLine {
+    /// A model with fewer operations in a step is replayed on one thread. Its workers are no faster than that, and its
+    /// trials are too short for them to overlap.
+    private static let fewOperations = 2e4
+
+    /// The plan of this line, which has the place `number` in `lines`. At most `mostAtOnce` trials run at the same time.
+    func plan(number: Int, in lines: [PreparedLine], mostAtOnce: Int) -> LinePlan {
+        let run = firstRun
+        let recipe = TrialRecipe(run)
+        var plan = LinePlan(single: single ?? number, race: entersRace ? run.identity.ofRace : nil)
+        plan.runCount = role == .run ? runs.count : 0
+        plan.seed = run.options.seed
+        plan.epochRows = Double(run.problem.rowCount)
+        plan.fewestRows = recipe.fewestRows
+        plan.lengths = lengths(fewestRows: recipe.fewestRows)
+        plan.storedLength = storedLength
+        plan.mostSeconds = (run.options.clock.kind.isVirtual ? nil : run.options.maxSeconds) ?? .infinity
+        plan.automaticStep = run.needs.stepSize
+        plan.hasGivenStep = hasGivenStep
+        plan.isTuned = run.isTuned && !hasGivenStep
+        plan.repeatCount = scope.repeatCount
+        plan.hasGivenRepeats = hasGivenRepeats && plan.repeatCount > 0
+        plan.hasControls = scope.explainsRun
+        plan.isQuick = isQuick
+        plan.isModelled = run.options.clock.kind.isModel
+        plan.mayBeTimedFirst = mayBeTimedFirst
+        describeTrials(in: &plan, recipe, single: lines[plan.single].runs[0], mostAtOnce: mostAtOnce)
+        describeLoss(in: &plan, recipe)
+        plan.work = countedWork(isReplayed: plan.isReplayed, recipe)
+        return plan
+    }
+
+    /// Says which threads make the trials, and which lines share them.
+    private func describeTrials(in plan: inout LinePlan, _ recipe: TrialRecipe, single: PreparedRun, mostAtOnce: Int) {
+        let run = firstRun
+        let isPlain = run.needs.isPlainSGDWithDelays && !run.hasHostedParts
+        let isSmall = run.problem.operationsPerRow * Double(run.options.rowsPerUpdate) < Self.fewOperations
+        let differsFromSingle =
+            run.identity.without([.seed, .straggler]) != single.identity.without([.seed, .straggler])
+        plan.hasTrials = run.needs.mayBeRepeated && recipe.mayAnneal
+        plan.hasDelays = run.workers > 1 && !run.options.algorithm.facts.isSerial || differsFromSingle
+        // The delays of a straggler belong to its rows, which a histogram does not show.
+        plan.isReplayed = isPlain && !run.callsHost && (!plan.hasDelays || isSmall && run.identity[.straggler] == nil)
+        plan.longestDelay = isPlain && run.needs.hasTwin ? recipe.longestDelay : 0
+        let plain = recipe.replaying([[0, 1]])
+        plan.width = (plan.isReplayed ? plain : recipe).width(most: mostAtOnce)
+        // With one worker, many algorithms are the same plain SGD, so their trials are made once.
+        let trial = (isPlain && !plan.hasDelays ? plain : recipe).complete(rows: plan.lengths[0].rows, step: 1, seed: 0)
+        plan.identity = run.identity.ofRace
+        plan.identity.add(trial)
+        for setting in [.seed, "code", .targetLoss] + (plan.hasDelays ? [.workers, .placement] : []) as [Setting] {
+            plan.identity[setting] = run.identity[setting]
+        }
+    }
+
+    /// Says which rows judge the trials, and where their loss begins.
+    private func describeLoss(in plan: inout LinePlan, _ recipe: TrialRecipe) {
+        let run = firstRun
+        plan.target = RaceTarget(
+            loss: run.options.targetLoss ?? 0, isOnTestRows: run.problem.summary.test != nil,
+            isSample: recipe.judgesSample, isGiven: run.options.targetLoss != nil)
+        let builtIn = plan.isTuned || entersRace ? run.problem as? any SampledProblem : nil
+        plan.constantLoss = plan.target.isOnTestRows ? builtIn?.constantLoss : builtIn?.constantTrainingLoss
+        plan.continuesModel = run.options.startParameters != nil
+    }
+
+    /// Very rough nanoseconds. They decide the planned seeds, so they must not be measured, nor changed lightly.
+    private enum Work {
+        static let ofTrial = 1e6
+        static let ofRow = 100.0
+        static let operationsInUnit = 10.0
+        static let ofMessage = 1e3
+        static let ofCallToHost = 3e5
+        /// Training on a row takes as long as judging this many.
+        static let judgedRowsPerRow = 3.0
+        /// A sample has one of this many rows.
+        static let rowsPerSampledRow = 8.0
+    }
+
+    private func countedWork(isReplayed: Bool, _ recipe: TrialRecipe) -> (perRow: Double, perTrial: Double) {
+        let run = firstRun
+        let problem = run.problem
+        // One thread simulates all messages of a collective, and a ring has N for each worker.
+        let isSimulatedRing = run.options.clock.kind.isVirtual && run.options.algorithm.facts.isDataParallel
+        let messages = isReplayed || run.needs.isInPlace ? 0 : isSimulatedRing ? Double(run.workers) : 1
+        let ofStep = run.callsHost ? Work.ofCallToHost : Work.ofMessage * messages
+        let ofRow = Work.ofRow + problem.operationsPerRow / Work.operationsInUnit
+        let judgedRows =
+            Double(problem.summary.test?.rows ?? problem.rowCount) / (recipe.judgesSample ? Work.rowsPerSampledRow : 1)
+        return (
+            ofRow + ofStep / Double(run.options.rowsPerUpdate),
+            Work.ofTrial + judgedRows * ofRow / Work.judgedRowsPerRow + Double(problem.parameterCount)
+        )
+    }
+}

@@ -1,0 +1,51 @@
+// Defines all training that a study asks for, so that tests can script it.
+
+import Measurement
+
+/// What the long runs of a line have so far.
+struct LineProgress {
+    /// Whether runs are missing, and no other has fixed their step size.
+    var awaitsStep = false
+    var isTuned = false
+    /// False for a single worker outside the table, and if another program makes the run that would hold the result.
+    var hasPlaceForResult = true
+    var rowsPerSecond: Double?
+    /// The counted work of passes over the whole model, divided by that of the rows.
+    var passOverRows = 0.0
+    /// The fewest repeats of a run that can get more; nil if there is no such run.
+    var repeatCount: Int?
+    var lacksControls = false
+    /// The result of the race that a resumed record holds.
+    var stored: RaceResult?
+}
+
+/// Trains for a study, and saves its results. Calls throw if a stop is requested.
+protocol StudyTrials: AnyObject {
+    typealias Trial = (place: LossTable.Place, seed: Int)
+    /// Pairs of a tau and its count.
+    typealias Delays = [[UInt64]]
+    /// The baselines of the repeats take `stepSize`, if the study has tuned it.
+    typealias RepeatOrder = (line: Line, count: Int, stepSize: Double?)
+
+    var isStopped: Bool { get }
+    func progress(of line: Line) -> LineProgress
+    /// The tables that the records of a resumed study hold.
+    var tables: [LossTable] { get }
+    /// The step size that the user has given, or that their search finds.
+    func givenStep(of line: Line) throws -> Double
+
+    /// Makes complete runs of one length. With `delays`, one thread replays them. A diverged loss is not finite.
+    func make(_ trials: [Trial], of line: Line, delays: Delays?) throws -> [(rows: Double, loss: Double)]
+    /// Trains as the long runs do, on about `rows`. These are expected to take `seconds`, if that is known.
+    func time(_ line: Line, rows: Double, seconds: Double?) throws -> (rows: Double, seconds: Double, delays: Delays?)
+    /// Runs `round`, and returns the time of a cache line before and after it; nil without several real cores.
+    func watchingDistance(during round: () -> Void) -> LineSpan?
+    /// Makes the missing long runs of these lines, with their `tuning`.
+    func makeRuns(of lines: [Line]) throws
+    /// Completes the repeats of each line to its count.
+    func makeRepeats(_ orders: [RepeatOrder]) throws
+    func makeControls(of line: Line, seconds: Double) throws
+
+    /// Adds the results so far to the records. `lacking` names the work for which the budget had no time.
+    func save(_ results: [(line: Line, race: RaceResult?)], lacking: [String])
+}

@@ -1,0 +1,71 @@
+// Measures the rows per second of a study's lines. One thread uses this code, and nothing else trains meanwhile.
+
+import Measurement
+import Platform
+
+/// Times the lines in turns, so that a change of the machine's speed affects all.
+struct Timings {
+    /// The fewest rounds that have a median and an error, and the rounds that a study wants.
+    static let firstRounds = 3
+    static let allRounds = 6
+
+    /// A longer timing adds less precision than another round does.
+    private static let longestSeconds = 0.05
+    /// A round takes at most this share of the budget, so that all rounds take a tenth.
+    private static let shareOfRound = 1.0 / 60
+    /// Every speed-up is divided by the speed of a single worker, so a quick study gives each this share.
+    private static let shareOfQuickSingle = 1.0 / 40
+    /// With fewer steps of each worker, a timing would show only their start.
+    private static let fewestSteps = 64.0
+
+    /// All lines that are to be timed, now or later.
+    let lines: [Line]
+    let ledger: Ledger
+
+    /// Completes the speeds of `chosen` to `rounds`. On a modelled clock, one run is enough. If the cores are moved, up
+    /// to as many rounds again replace those that then do not count.
+    func time(_ chosen: [Line], rounds: Int) throws {
+        for round in 0..<2 * rounds {
+            let lacksRounds = round < rounds || chosen.contains { $0.spans.count == round && $0.usualRounds < rounds }
+            let due = chosen.filter { $0.speeds.count == round && (round == 0 || !$0.plan.isModelled) }
+            guard lacksRounds, !due.isEmpty else { continue }
+            var outcome = Result<Void, any Error>.success(())
+            let span = ledger.trials.watchingDistance { outcome = Result { try due.forEach(timeOnce) } }
+            for line in due where line.speeds.count > round && line.spans.count == round {
+                if let span { line.spans.append(span) }
+            }
+            try outcome.get()
+        }
+    }
+
+    private func timeOnce(_ line: Line) throws {
+        if line.plan.isModelled, let known = line.progress.rowsPerSecond {
+            line.speeds = [known]
+            return
+        }
+        try line.race(in: ledger) {
+            try ledger.allow(ledger.secondsOfRun(line, rows: timedRows(of: line)))
+            let rows = timedRows(of: line)
+            let seconds = rows < line.rows ? ledger.secondsOfTraining(line, rows: rows) : nil
+            let end = try ledger.trials.time(line, rows: rows, seconds: seconds)
+            if end.seconds > 0 { line.speeds.append(end.rows / end.seconds) }
+        }
+    }
+
+    private func timedRows(of line: Line) -> Double {
+        if line.plan.isModelled { return line.rows }
+        let isQuickSingle = line.plan.isQuick && line.isSingle
+        let share = isQuickSingle ? Self.shareOfQuickSingle : Self.shareOfRound / Double(lines.count)
+        let rows = min(Self.longestSeconds, share * ledger.budget) / ledger.secondsOfTraining(line, rows: 1)
+        let least = min(line.rows, Self.fewestSteps * line.plan.fewestRows)
+        return min(line.plannedRows, max(rows, least))
+    }
+}
+
+extension Line {
+    /// The speed in the first rounds. Later ones depend on the budget, so they must not steer a search.
+    var firstSpeed: Double? { speeds.prefix(Timings.firstRounds).median }
+
+    /// The number of rounds in which the cores had their usual distance.
+    fileprivate var usualRounds: Int { DistanceStates(spans)?.usual.rounds.count ?? 0 }
+}
