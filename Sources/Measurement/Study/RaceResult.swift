@@ -45,6 +45,16 @@ package struct RowsToTarget: Codable, Sendable, Equatable {
 
     /// The geometric mean.
     package var meanRows: Double { MeanRatio(rows)?.value ?? .nan }
+
+    /// The standard error of the logarithm of these rows over `other`, and the seeds behind it. Luck that the two share
+    /// cancels. Nil for results without resamples.
+    package func error(over other: RowsToTarget) -> (relative: Double, seeds: Int)? {
+        guard let seeds = [seeds, other.seeds].compactMap(\.self).min(), seeds > 1 else { return nil }
+        // If the shortest trial reaches the target, it does so in each resample.
+        let count = (resampledRows ?? other.resampledRows)?.count ?? 0
+        let both = [self, other].map { $0.resampledRows ?? Array(repeating: $0.meanRows, count: count) }
+        return TargetCrossing.relativeError(of: zip(both[0], both[1]).map(/), seeds: seeds).map { ($0, seeds) }
+    }
 }
 
 /// The constant delay at which plain SGD needs twice the rows that it needs without delays.
@@ -65,6 +75,7 @@ package struct ToleratedDelay: Codable, Sendable, Equatable {
 package struct RaceResult: Codable, Sendable, Equatable {
     package static let noTime = "\(Setting("budget")) left no time to search for it; raise it"
     package static let onlySpeeds = "\(Setting("quick")) measures only tau and the speeds"
+    package static let notFastest = "other numbers of workers were faster"
     package static let noCompleteRuns = "the step size of this algorithm cannot fall to 0"
 
     package var target: RaceTarget?
@@ -81,6 +92,11 @@ package struct RaceResult: Codable, Sendable, Equatable {
     package var omission: String?
     /// True if the budget has left time for fewer trials or timings than planned; otherwise nil.
     package var lacksTrials: Bool?
+    /// The seeds that `own` is to have, chosen once from the spread of the planned seeds. Nil until these are made.
+    package var chosenSeeds: Int?
+
+    /// Whether the study has ended before `own` had the chosen seeds.
+    package var lacksSeeds: Bool { own?.isLowerBound == false && own?.seeds ?? 0 < chosenSeeds ?? 0 }
 
     package init() {}
 }

@@ -85,7 +85,12 @@ struct PriceVerdict {
     private var onOtherParts: String? {
         let cause = line.workers > 1 ? "\(line.workers) workers" : "the delays"
         let steps = line.record.isTuned ? "the step size that \(cause) need" : "shortening the steps"
-        let parts = [(steps, repeats.effectOfSteps), ("the order of the rows", repeats.effectOfOrder)]
+        // The twin keeps the workers' states, and the second twin has one worker with one state.
+        let order =
+            line.hasSeparateStates
+            ? "a separate optimizer state for each worker, together with the order of the rows,"
+            : "the order of the rows"
+        let parts = [(steps, repeats.effectOfSteps), (order, repeats.effectOfOrder)]
         let clauses = parts.compactMap { name, change -> String? in
             guard let change, case .difference(let ratio, _) = LossPercent(change.ratio) else { return nil }
             return "\(name) \(Self.changes(by: ratio))"

@@ -55,6 +55,9 @@ public struct StudyRow: Codable, Sendable {
     public let priceHighPercent: Double?
     public let shorterStepsPercent: Double?
     public let rowOrderPercent: Double?
+    /// True if each worker has its own state of the optimizer; otherwise nil. `rowOrderPercent` then includes the cost
+    /// of these separate states, which is usually most of it.
+    public let hasSeparateStates: Bool?
     public let stalenessCostPercent: Double?
     /// The ends of the 95% interval of the cost of staleness.
     public let stalenessCostLowPercent: Double?
@@ -109,6 +112,7 @@ public struct StudyRow: Codable, Sendable {
         priceHighPercent = percent(price?.interval?.upperBound)
         shorterStepsPercent = percent(line.repeats.effectOfSteps?.ratio.value)
         rowOrderPercent = percent(line.repeats.effectOfOrder?.ratio.value)
+        hasSeparateStates = line.hasSeparateStates ? true : nil
         stalenessCostPercent = percent(cost?.value)
         stalenessCostLowPercent = percent(cost?.interval?.lowerBound)
         stalenessCostHighPercent = percent(cost?.interval?.upperBound)

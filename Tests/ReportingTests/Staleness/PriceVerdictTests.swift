@@ -197,4 +197,17 @@ import Testing
         #expect(figure.table?.matches(of: /,(\d),0\.\d,2,0,true,/).map(\.1) == ["8", "8"])
         #expect(figure.curves.map { $0.label.hasSuffix("(waited for cores)") } == [false, true])
     }
+
+    @Test(arguments: ["own", "shared"]) func `separate optimizer states are named as a part of the price`(state: String)
+        throws
+    {
+        var run = try run([1, 1].map { repeated($0, twin: 1, oneWorker: 0.8) })
+        run.figures["optimizerState"] = state
+        let cause =
+            state == "own"
+            ? "A separate optimizer state for each worker, together with the order of the rows,"
+            : "The order of the rows"
+        #expect(StalenessFindings([run]).sentences[0].contains("\(cause) raises the loss by 25%."))
+        #expect(StudyReport([run]).rows[0].hasSeparateStates == (state == "own" ? true : nil))
+    }
 }
