@@ -97,9 +97,13 @@ final class RunScheduler {
         }
     }
 
-    func run(_ call: Call) throws {
-        for index in runs.indices where records[index]?.status == .interrupted { records[index] = nil }
-        func isMissing(_ index: Int) -> Bool { records[index] == nil && !skipped.contains(index) }
+    /// Makes the missing runs among the indices `only`. Default: among all.
+    func run(_ call: Call, only: Set<Int>? = nil) throws {
+        let wanted = only ?? Set(runs.indices)
+        for index in wanted where records[index]?.status == .interrupted { records[index] = nil }
+        func isMissing(_ index: Int) -> Bool {
+            records[index] == nil && wanted.contains(index) && !skipped.contains(index)
+        }
         func makeMissing(_ indices: [Int]) throws {
             let jobs = indices.filter(isMissing).map { index in
                 Job(index: index) { result, team in

@@ -15,40 +15,56 @@ extension [PreparedRun] {
     func makeSideBySide(
         width: Int, stop: StopRequest, _ take: ([(index: Int, result: TrainingResult)]) -> Void
     ) throws {
-        try makeSideBySide(width: width, stop: stop, by: { try $0.make(team: $1, stop: $2) }, take)
+        try SideBySide().make(self, width: width, stop: stop, by: { try $0.make(team: $1, stop: $2) }, take)
     }
-
 }
 
-extension Array where Element: Sendable {
-    /// Executes the runs by calling `make`, `width` at a time. Each call gets a team of one thread.
-    func makeSideBySide<Result: Sendable>(
-        width: Int, stop: StopRequest, by make: @Sendable (Element, WorkerTeam, StopRequest) throws -> Result,
+/// Threads that make one job each at a time. They are kept between calls, because starting them can take longer than
+/// the trials of a study. They are not pinned, so that they share the machine with other programs.
+final class SideBySide: Sendable {
+    private let team = Locked(WorkerTeam?.none)
+    /// For each thread of `team`, the team of one thread that evaluates its jobs.
+    private let evaluators = Locked([Int: WorkerTeam]())
+
+    /// Executes `jobs` by calling `make`, `width` at a time. Each call gets a team of one thread. `take` is called
+    /// periodically on the calling thread, with the jobs that have ended since its last call.
+    func make<Job: Sendable, Result: Sendable>(
+        _ jobs: [Job], width: Int, stop: StopRequest,
+        by make: @Sendable (Job, WorkerTeam, StopRequest) throws -> Result,
         _ take: ([(index: Int, result: Result)]) -> Void
     ) throws {
+        let used = min(width, jobs.count)
         let queue = Locked((next: 0, ended: [(index: Int, result: Result)](), failure: (any Error)?.none))
         func collect() {
             var ended: [(index: Int, result: Result)] = []
-            queue.withLock { Swift.swap(&ended, &$0.ended) }
+            queue.withLock { swap(&ended, &$0.ended) }
             take(ended)
         }
-        // The threads are not pinned, so that they share the machine with other programs.
-        try WorkerTeam(placement: .unpinned(workers: Swift.min(width, count))).run(
-            { _ in
+        try threads(atLeast: used).run(
+            { rank in
+                guard rank < used else { return }
                 do {
-                    let evaluator = try WorkerTeam(placement: .unpinned(workers: 1))
+                    let evaluator = try evaluators.withLock { $0[rank] } ?? WorkerTeam(placement: .unpinned(workers: 1))
+                    evaluators.withLock { $0[rank] = evaluator }
                     while !stop.isRequested {
                         let next = queue.withLock { queue in
                             defer { queue.next += 1 }
-                            return queue.failure == nil ? queue.next : count
+                            return queue.failure == nil ? queue.next : jobs.count
                         }
-                        guard next < count else { return }
-                        let result = try make(self[next], evaluator, stop)
+                        guard next < jobs.count else { return }
+                        let result = try make(jobs[next], evaluator, stop)
                         queue.withLock { $0.ended.append((next, result)) }
                     }
                 } catch { queue.withLock { $0.failure = $0.failure ?? error } }
             }, whileWaiting: collect, every: 0.02)
         collect()
         if let failure = queue.withLock({ $0.failure }) { throw failure }
+    }
+
+    private func threads(atLeast count: Int) throws(InputError) -> WorkerTeam {
+        if let known = team.withLock({ $0 }), known.count >= count { return known }
+        let larger = try WorkerTeam(placement: .unpinned(workers: count))
+        team.withLock { $0 = larger }
+        return larger
     }
 }

@@ -69,7 +69,7 @@ final class StepLadder {
         if losses[rung] == nil {
             let rungs = Array(order.drop { $0 != rung }.filter { losses[$0] == nil }.prefix(width))
             let trials = rungs.map { first.starting(at: stepSize(at: $0), momentum: momentum) }
-            try trials.makeSideBySide(width: width, stop: stop, by: Self.losses) { ended in
+            try SideBySide().make(trials, width: width, stop: stop, by: Self.losses) { ended in
                 for (index, found) in ended {
                     losses[rungs[index]] = .some(found?.end)
                     if rungs[index] == 0, !constantLoss.isFinite, let found { constantLoss = found.start ?? found.end }

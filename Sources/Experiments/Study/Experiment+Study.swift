@@ -35,7 +35,7 @@ extension Experiment {
         let call = RunScheduler.Call(
             mostAtOnce: mostAtOnce, stop: stop, checkpoint: nil, observer: ExperimentObserver())
         let trials = TrainedStudy(plan.lines, scheduler, call)
-        let plans = plan.lines.enumerated().map { $1.plan(number: $0, in: plan.lines, mostAtOnce: mostAtOnce) }
+        let plans = plan.lines.enumerated().map { $1.plan(number: $0, in: plan, mostAtOnce: mostAtOnce) }
         let owner = Study(plans, trials, budget: plan.budget, on: plan.clock)
         study = (plan, owner, trials)
         var shortened: [(run: PreparedRun, length: ChosenDefaults.Shortening)] = []

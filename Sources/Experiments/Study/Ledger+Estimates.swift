@@ -57,7 +57,8 @@ extension Ledger {
         if let known = losses.pace { return known }
         let pace = measure(line) { rows in
             let place = LossTable.Place(rows: rows, stepSize: Self.safeShareOfStep * line.plan.automaticStep)
-            return try trials.make([(place, 0)], of: line, delays: line.plan.isReplayed ? [[0, 1]] : nil)[0].rows
+            let order = TrialOrder(line: line, trials: [(place, 0)], delays: line.plan.isReplayed ? [[0, 1]] : nil)
+            return try trials.make([order])[0].get()[0].rows
         }
         losses.pace = pace
         return pace

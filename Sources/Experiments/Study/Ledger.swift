@@ -10,8 +10,7 @@ package let realClock: BudgetClock = { Double(monotonicNanoseconds()) / 1e9 }
 
 /// The only part of a study that reads a clock.
 ///
-/// Work is asked for in an order that does not depend on the budget, and the first refusal ends its stage. Such a stage
-/// is charged its whole share. So a larger budget never leaves less time for a later stage.
+/// Work is asked for in the order of its importance. A piece that does not fit is skipped, and later ones may still fit.
 final class Ledger {
     struct OutOfTime: Error {}
 
@@ -21,7 +20,7 @@ final class Ledger {
     private let start: Double
     private var end: Double
     private var endOfStage = Double.infinity
-    private(set) var hasRefused = false
+    private var refusals = 0
 
     init(budget: Double, _ trials: any StudyTrials, on clock: @escaping BudgetClock) {
         self.budget = budget
@@ -38,26 +37,29 @@ final class Ledger {
         set { end = now() + newValue }
     }
 
-    /// Lets `work` take `share` of the time that is left.
-    func stage(share: Double, _ work: () throws -> Void) rethrows {
-        let left = max(0, secondsLeft)
-        endOfStage = now() + share * left
-        hasRefused = false
+    /// Lets `work` take `share` of the time that is left. Returns whether all its pieces have fitted.
+    @discardableResult func stage(share: Double, _ work: () throws -> Void) rethrows -> Bool {
+        let before = refusals
+        endOfStage = now() + share * max(0, secondsLeft)
+        defer { endOfStage = .infinity }
         try work()
-        if hasRefused { secondsLeft = min(secondsLeft, (1 - share) * left) }
-        endOfStage = .infinity
+        return refusals == before
     }
 
-    /// Throws unless work of this length may begin. Outside a stage, only a stop request prevents it.
+    /// Whether work of this length would end within its stage. Outside a stage, there is time for all work.
+    func hasTime(for seconds: @autoclosure () -> Double) -> Bool {
+        !endOfStage.isFinite || now() < endOfStage && seconds() <= endOfStage - now()
+    }
+
+    /// Throws unless work of this length may begin.
     func allow(_ seconds: @autoclosure () -> Double) throws(OutOfTime) {
         if trials.isStopped { throw OutOfTime() }
-        guard endOfStage.isFinite else { return }
-        hasRefused = hasRefused || now() >= endOfStage || seconds() > endOfStage - now()
-        if hasRefused { throw OutOfTime() }
+        if hasTime(for: seconds()) { return }
+        refusals += 1
+        throw OutOfTime()
     }
 
-    /// Does `work`, unless the budget or a stop request ends it. Later work should still be attempted, because the
-    /// tables of a resumed study may hold all its trials.
+    /// Does `work`, unless the budget or a stop request ends it.
     func attempt(_ work: () throws -> Void) throws {
         do { try work() } catch  where error is OutOfTime || trials.isStopped {}
     }

@@ -18,6 +18,8 @@ final class Line: Hashable {
     let plan: LinePlan
     let losses: Losses
     private var otherSingle: Line?
+    /// For a rival: the line whose cores it uses in another way.
+    private(set) var rivalOf: Line?
     private unowned let trials: any StudyTrials
 
     // What the budget has decided.
@@ -28,6 +30,8 @@ final class Line: Hashable {
     var isLeftUntuned = false
     /// How long a long run takes, if that differs from a trial; nil until `Ledger` has timed some.
     var paceOfRuns: Ledger.Pace?
+    /// The seeds that the line is to have in the end; nil until the spread of its planned seeds is known.
+    var chosenSeeds: Int?
 
     // Results. Each search may be repeated with more seeds, and then replaces its result.
 
@@ -39,11 +43,17 @@ final class Line: Hashable {
     var rowsToTarget: RowsToTarget?
     /// The rows to the target by the first search. Other lines begin their searches there.
     var firstRows: Double?
-    var tolerated: ToleratedDelay?
+    /// The rows to the target by the planned seeds. These alone decide whether the line gets more.
+    var rowsOfPlannedSeeds: RowsToTarget?
+    var tolerated: (delay: ToleratedDelay, seeds: Int)?
     /// Where the latest searches have ended. The next ones begin there.
     var placeOfRows, placeOfDelay: LossTable.Place?
     /// Why the line has left the race.
     var omission: String?
+    /// The error with which one of its trials has ended.
+    var failure: (any Error)?
+    /// See `LineProgress`. It is 0 until the long runs have counted it.
+    var passOverRows = 0.0
 
     private init(_ number: Int, _ plan: LinePlan, _ losses: Losses, _ trials: any StudyTrials) {
         self.number = number
@@ -59,7 +69,10 @@ final class Line: Hashable {
         let lines = plans.enumerated().map { number, plan in
             Line(number, plan, losses[plan.identity] ?? Losses(plan.identity), trials)
         }
-        for line in lines where line.plan.single != line.number { line.otherSingle = lines[line.plan.single] }
+        for line in lines {
+            line.otherSingle = line.plan.single == line.number ? nil : lines[line.plan.single]
+            line.rivalOf = line.plan.rivalOf.map { lines[$0] }
+        }
         return lines
     }
 
@@ -76,7 +89,7 @@ final class Line: Hashable {
     var progress: LineProgress { trials.progress(of: self) }
 
     /// The counted work of a trial. Unlike a time, it is the same on every machine.
-    func work(rows: Double) -> Double { plan.work.perTrial + rows * plan.work.perRow * (1 + progress.passOverRows) }
+    func work(rows: Double) -> Double { plan.work.perTrial + rows * plan.work.perRow * (1 + passOverRows) }
 
     static func == (a: Line, b: Line) -> Bool { a === b }
     func hash(into hasher: inout Hasher) { hasher.combine(number) }

@@ -12,6 +12,11 @@ struct LinePlan {
     var single = 0
     /// The lines with the same value race to one target; nil if this line does not race.
     var race: RunIdentity?
+    /// The lines of one algorithm, with any N, have the same value.
+    var algorithm = ""
+    var workers = 1
+    /// For a rival: the number of the line whose cores it uses in another way.
+    var rivalOf: Int?
     /// The number of long runs, one for each seed. A rival has none, nor has a single worker outside the table.
     var runCount = 1
     /// The lowest seed of the runs. The seeds of the trials follow from it.
@@ -38,8 +43,11 @@ struct LinePlan {
     var hasControls = false
     /// Whether the study only measures the line's tau and speed.
     var isQuick = false
+    var triesHalfSteps = true
+    var mayGetMoreSeeds = true
 
     var isModelled = false
+    var isVirtual = false
     /// Whether trials may run before a host program has seen the plan.
     var mayBeTimedFirst = true
     /// Whether the step size can fall to 0 within a run of any length.
@@ -61,6 +69,6 @@ struct LinePlan {
     var constantLoss: Double?
     var continuesModel = false
 
-    /// On a modelled clock, the budget must not change a run. Given repeats need their tuned baseline.
-    var mustBeTuned: Bool { isTuned && (isModelled || hasGivenRepeats) }
+    /// On the virtual clock, the budget must not change a run. Given repeats need their tuned baseline.
+    var mustBeTuned: Bool { isTuned && (isVirtual || hasGivenRepeats) }
 }

@@ -5,10 +5,17 @@ import Measurement
 import Platform
 import Training
 
-/// Makes each trial when it is first asked for. A search sees only the trials that it asks for, so its result does not
-/// depend on what else a table holds.
+/// Orders each trial when it is first needed, so these functions must run within `TrialQueue.complete`. A search sees
+/// only the trials that it asks for, so its result does not depend on what else a table holds.
 struct LossSearch {
     typealias Place = LossTable.Place
+
+    /// The step sizes that a search tries. The raw value is the distance between their binary logarithms.
+    enum Grid: Double {
+        case powersOfTwo = 1
+        /// The best step size is often just below one that diverges, so powers of two can miss it by far.
+        case halfSteps = 0.5
+    }
 
     /// The most times that a search changes its step size.
     private static let mostMoves = 30
@@ -25,6 +32,7 @@ struct LossSearch {
 
     let lines: [Line]
     let ledger: Ledger
+    let queue: TrialQueue
     private var trials: any StudyTrials { ledger.trials }
 
     // MARK: Losses
@@ -36,13 +44,7 @@ struct LossSearch {
         }
         if !missing.isEmpty {
             let delays = try places[0].tau.map { [[$0, 1]] } ?? delays(of: line)
-            try ledger.allow(ledger.seconds(ofTrials: missing.count, of: line, rows: places[0].rows))
-            // A stop request loses the trials of one call.
-            for some in line.plan.width > 1 ? [missing] : missing.map({ [$0] }) {
-                for (trial, end) in zip(some, try trials.make(some, of: line, delays: delays)) {
-                    line.losses.table.append(end.loss, usedRows: end.rows, at: trial.place)
-                }
-            }
+            try queue.wait(for: TrialOrder(line: line, trials: missing, delays: delays))
         }
         return places.map { line.losses.table[$0].losses.prefix(seeds).map { $0 ?? .infinity } }
     }
@@ -67,7 +69,7 @@ struct LossSearch {
             // Real workers need longer than simulated ones to show their usual delays.
             let usual = max(Self.stepsOfDelays.usual * plan.fewestRows, plan.isModelled ? 0 : plan.epochRows)
             let rows = max(min(line.rows, usual), Self.stepsOfDelays.least * plan.fewestRows)
-            try ledger.allow(ledger.secondsOfRun(line, rows: rows))
+            try queue.allowAlone(seconds: ledger.secondsOfRun(line, rows: rows))
             line.losses.table.delays = try trials.time(line, rows: rows, seconds: nil).delays ?? []
         }
         let counted = (line.losses.table.delays ?? []).filter { $0.count == 2 && $0[1] > 0 }
@@ -76,26 +78,35 @@ struct LossSearch {
 
     // MARK: Step sizes
 
-    /// The step size with the lowest median loss, followed by its neighbours. It halves or doubles that of `start`.
-    func bestSteps(of line: Line, from start: Place, seeds: Int = Seeds.fewest) throws -> [Place] {
-        func places(_ steps: [Double]) -> [Place] {
-            steps.map { Place(rows: start.rows, stepSize: $0, tau: start.tau) }
+    /// The step size with the lowest median loss, followed by the next smaller and the next larger one. It moves along
+    /// `grid` from that of `start`.
+    func bestSteps(of line: Line, from start: Place, seeds: Int = Seeds.fewest, on grid: Grid = .powersOfTwo) throws
+        -> [Place]
+    {
+        if line.plan.hasGivenStep {
+            return [Place(rows: start.rows, stepSize: try trials.givenStep(of: line), tau: start.tau)]
         }
-        if line.plan.hasGivenStep { return places([try trials.givenStep(of: line)]) }
+        let unit = grid.rawValue
         let limits = Self.exponentsOfSteps
-        var step = exp2(min(limits.upperBound, max(limits.lowerBound, log2(start.stepSize).rounded())))
+        var exponent = min(limits.upperBound, max(limits.lowerBound, unit * (log2(start.stepSize) / unit).rounded()))
+        func place(moved moves: Double) -> Place {
+            let moved = exponent + moves * unit
+            // Users type these step sizes to repeat a trial, so a half step has few digits.
+            let stepSize = moved == moved.rounded() ? exp2(moved) : StepSize.rounded(exp2(moved))
+            return Place(rows: start.rows, stepSize: stepSize, tau: start.tau)
+        }
         for _ in 0..<Self.mostMoves {
-            let medians = try losses(of: line, at: places([step / 2, step, 2 * step]), seeds: seeds).compactMap(
-                \.midpointMedian)
-            if medians[0] < min(medians[1], medians[2]) || medians[1] == .infinity {
-                step /= 2
-            } else if medians[2] < medians[1] {
-                step *= 2
+            let medians = try losses(of: line, at: [-1, 0, 1].map(place), seeds: seeds).compactMap(\.midpointMedian)
+            let (smaller, own, larger) = (medians[0], medians[1], medians[2])
+            if smaller < min(own, larger) || own == .infinity {
+                exponent -= unit
+            } else if larger < own {
+                exponent += unit
             } else {
                 break
             }
         }
-        return places([step, step / 2, 2 * step])
+        return [0, -1, 1].map(place)
     }
 
     /// Where the searches of a table begin: at the best step size of one seed in short trials. One worker shows how far

@@ -12,11 +12,14 @@ extension PreparedLine {
     /// trials are too short for them to overlap.
     private static let fewOperations = 2e4
 
-    /// The plan of this line, which has the place `number` in `lines`. At most `mostAtOnce` trials run at the same time.
-    func plan(number: Int, in lines: [PreparedLine], mostAtOnce: Int) -> LinePlan {
+    /// The plan of this line, which has the place `number` in `study`. At most `mostAtOnce` trials run at the same time.
+    func plan(number: Int, in study: StudyPlan, mostAtOnce: Int) -> LinePlan {
         let run = firstRun
         let recipe = TrialRecipe(run)
         var plan = LinePlan(single: single ?? number, race: entersRace ? run.identity.ofRace : nil)
+        plan.algorithm = ([run.label] + run.varied.sorted(by: <).map { "\($0) \($1)" }).joined(separator: ", ")
+        plan.workers = run.workers
+        if case .rival(let other) = role { plan.rivalOf = other }
         plan.runCount = role == .run ? runs.count : 0
         plan.seed = run.options.seed
         plan.epochRows = Double(run.problem.rowCount)
@@ -31,9 +34,12 @@ extension PreparedLine {
         plan.hasGivenRepeats = hasGivenRepeats && plan.repeatCount > 0
         plan.hasControls = scope.explainsRun
         plan.isQuick = isQuick
+        plan.triesHalfSteps = study.defaults.triesHalfSteps
+        plan.mayGetMoreSeeds = study.defaults.addsSeeds
         plan.isModelled = run.options.clock.kind.isModel
+        plan.isVirtual = run.options.clock.kind.isVirtual
         plan.mayBeTimedFirst = mayBeTimedFirst
-        describeTrials(in: &plan, recipe, single: lines[plan.single].runs[0], mostAtOnce: mostAtOnce)
+        describeTrials(in: &plan, recipe, single: study.lines[plan.single].runs[0], mostAtOnce: mostAtOnce)
         describeLoss(in: &plan, recipe)
         plan.work = countedWork(isReplayed: plan.isReplayed, recipe)
         return plan
@@ -52,7 +58,7 @@ extension PreparedLine {
         plan.isReplayed = isPlain && !run.callsHost && (!plan.hasDelays || isSmall && run.identity[.straggler] == nil)
         plan.longestDelay = isPlain && run.needs.hasTwin ? recipe.longestDelay : 0
         let plain = recipe.replaying([[0, 1]])
-        plan.width = (plan.isReplayed ? plain : recipe).width(most: mostAtOnce)
+        plan.width = TrialRecipe.width(of: [plan.isReplayed ? plain : recipe], most: mostAtOnce)
         // With one worker, many algorithms are the same plain SGD, so their trials are made once.
         let trial = (isPlain && !plan.hasDelays ? plain : recipe).complete(rows: plan.lengths[0].rows, step: 1, seed: 0)
         plan.identity = run.identity.ofRace

@@ -1,12 +1,13 @@
 // Orders the repeats that measure the price of N workers, and the control runs. One thread uses this code.
 
 import Measurement
+import Platform
 
 /// The extra runs of the long runs. Their number never depends on their results, because repeats that stop when their
 /// spread happens to be small give intervals that are too narrow.
 struct Prices {
     /// All lines get each of these numbers of repeats before any gets the next. Two are the fewest with an error.
-    static let levels = [2, 4, 8, 16]
+    private static let levels = [2, 4, 8, 16]
     /// The control runs and the gradient error take about as long as this many epochs of their line.
     private static let epochsOfControls = 4.0
     /// The control runs of one line get at most this share of the time that is left.
@@ -28,15 +29,36 @@ struct Prices {
         return max(0, min(count, line.plan.repeatCount) - made)
     }
 
+    /// Makes the control runs and the first price of each algorithm's largest N, the quickest algorithm first.
+    func makeFirst(of lines: [Line]) throws {
+        let largest = lines.grouped(by: \.plan.algorithm).compactMap { $0.max { $0.plan.workers < $1.plan.workers } }
+        let open = largest.filter { lacksControls($0) || missingRepeats(upTo: Self.levels[0], of: $0) > 0 }
+        let seconds = open.map { ledger.secondsOfRun($0, rows: $0.rows) }
+        for (line, _) in zip(open, seconds).sorted(by: { $0.1 < $1.1 }) {
+            try makeControls(of: [line])
+            if !line.plan.hasGivenRepeats { try makeRepeats(of: [line], upTo: Self.levels[0]) }
+        }
+    }
+
+    /// Makes all control runs, and all repeats that the user has not asked for by their number.
+    func makeAll(of lines: [Line]) throws {
+        try makeControls(of: lines)
+        let open = lines.filter { !$0.plan.hasGivenRepeats }.sorted { $0.plan.workers > $1.plan.workers }
+        for count in Self.levels { try makeRepeats(of: open, upTo: count) }
+    }
+
     /// Completes the repeats of `lines` to `count`, as far as the budget allows.
     func makeRepeats(of lines: [Line], upTo count: Int) throws {
         var orders: [StudyTrials.RepeatOrder] = []
         for line in lines where missingRepeats(upTo: count, of: line) > 0 {
-            try ledger.attempt {
+            let order = {
+                // The queue repeats this closure after each trial for the baseline, so the last check follows them all.
+                let ordered = orders.map(\.line) + [line]
+                try ledger.allow(ordered.reduce(0) { $0 + seconds(ofRepeats: count, of: $1) })
                 let stepSize = try stepOfBaseline(of: line)
-                try ledger.allow((orders.map(\.line) + [line]).reduce(0) { $0 + seconds(ofRepeats: count, of: $1) })
                 orders.append((line, min(count, line.plan.repeatCount), stepSize))
             }
+            try search.queue.complete([(line, order)])
         }
         try ledger.attempt { try ledger.trials.makeRepeats(orders) }
     }
@@ -49,8 +71,10 @@ struct Prices {
         return try search.tuning(of: line.single, rows: rows).tuning.stepSize
     }
 
-    func makeControls(of lines: [Line]) throws {
-        for line in lines where line.plan.hasControls && line.progress.lacksControls {
+    private func lacksControls(_ line: Line) -> Bool { line.plan.hasControls && line.progress.lacksControls }
+
+    private func makeControls(of lines: [Line]) throws {
+        for line in lines where lacksControls(line) {
             try ledger.attempt {
                 let rows = min(line.rows, line.plan.epochRows)
                 try ledger.allow(Self.epochsOfControls * ledger.secondsOfRun(line, rows: rows))

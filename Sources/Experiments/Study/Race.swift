@@ -14,14 +14,22 @@ final class Race {
     private static let mostTimesOfBaseline = 2.0
     /// It still tries this many times the baseline's rows, to show what its delays cost.
     private static let leastRowsOfBaseline = 4.0
+    /// A rival is searched for at this many N. The second fastest may need fewer rows than the fastest.
+    private static let searchedRivals = 2
 
     /// The lines to search for, with their single workers.
     let lines: [Line]
     let search: LossSearch
     private let timings: Timings
     private(set) var targets: [RunIdentity?: Target] = [:]
+    /// The lines whose wave has begun.
+    private(set) var admitted: [Line] = []
+    /// Those with far more work than the lightest single worker.
+    private var heavyLines: Set<Line> = []
+    /// The lines of these waves that have long runs, whether they race or not.
+    private var withRuns: [Line] = []
 
-    /// The lines begin with the speeds that a resumed record holds.
+    /// The lines begin with the speeds and the chosen seeds that a resumed record holds.
     init(_ search: LossSearch) {
         let wanted = search.lines.filter { $0.plan.race != nil && $0.progress.hasPlaceForResult }
         // A finished study of version 0.7 has results without seeds, and no tables to extend.
@@ -35,8 +43,17 @@ final class Race {
             let ofOthers = search.lines.filter { $0.single == line }.compactMap(\.progress.stored?.singleSpeeds)
             line.speeds = stored?.ownSpeeds ?? ofOthers.first ?? []
             line.spans = stored?.lineSpans ?? []
+            line.chosenSeeds = stored?.chosenSeeds
         }
         for line in lines where !line.plan.hasTrials && !line.plan.isQuick { line.omission = RaceResult.noCompleteRuns }
+    }
+
+    /// Lets a wave of lines race, with their single workers and their rivals. Their long runs must have been made.
+    func admit(_ wave: [Line]) {
+        withRuns = (withRuns + wave).sorted { $0.number < $1.number }
+        let compared = withRuns + search.lines.filter { $0.rivalOf.map(withRuns.contains) == true }
+        admitted = lines.filter { line in compared.contains { $0 == line || $0.single == line } }
+        heavyLines = Set(search.lines.filter(isHeavy))
     }
 
     /// The result of a line; nil if it does not race. `reason` says why a search has not ended.
@@ -50,15 +67,16 @@ final class Race {
         result.singleSpeeds = line.single.speeds
         result.lineSpans = line.spans.isEmpty ? nil : line.spans
         result.isTuned = !line.plan.hasGivenStep
-        result.toleratedDelay = line.plan.longestDelay > 0 ? line.single.tolerated : nil
+        result.toleratedDelay = line.plan.longestDelay > 0 ? line.single.tolerated?.delay : nil
+        result.chosenSeeds = line.chosenSeeds
         result.omission = result.own == nil ? line.omission ?? reason : nil
         return result
     }
 
     // MARK: Speeds
 
-    func time(rounds: Int, withSlowLines: Bool) throws {
-        try timings.time(lines.filter { withSlowLines || !isSlowToTime($0) }, rounds: rounds)
+    func time(rounds: Int, withSlowLines: Bool) {
+        timings.time(admitted.filter { withSlowLines || !isSlowToTime($0) }, rounds: rounds)
     }
 
     /// Such a line is timed when its own search begins, because its timing could take the time of all other answers.
@@ -67,23 +85,34 @@ final class Race {
         line.plan.isModelled ? !line.hasRuns && !line.isSingle : heavyLines.contains(line)
     }
 
-    /// The lines with far more work than the lightest single worker.
-    private lazy var heavyLines = Set(
-        search.lines.filter { line in
-            workPerRow(of: line) >= Self.farMoreWork * (singles(beside: line).map(workPerRow).min() ?? .infinity)
-        })
+    /// Gives a slow line its first rounds, together with the other lines of its algorithm.
+    private func timeLate(_ line: Line) throws {
+        guard isSlowToTime(line) && line.lacksFirstRounds && line.omission == nil else { return }
+        try search.queue.requireFirstTurn()
+        timings.time(admitted.filter { $0.single == line.single }, rounds: Timings.firstRounds)
+        if line.lacksFirstRounds && line.omission == nil { throw Ledger.OutOfTime() }
+    }
+
+    private func isHeavy(_ line: Line) -> Bool {
+        workPerRow(of: line) >= Self.farMoreWork * (singles(beside: line).map(workPerRow).min() ?? .infinity)
+    }
 
     /// The work for each row, as a multiple of its gradient's. The long runs count it, so a single worker counts like
     /// the first line with runs that it serves.
-    private func workPerRow(of line: Line) -> Double {
-        1 + (search.lines.first { $0.single == line && $0.hasRuns } ?? line).progress.passOverRows
+    private func workPerRow(of line: Line) -> Double { 1 + (withRuns.first { $0.single == line } ?? line).passOverRows }
+
+    /// Whether a rival is one of the fastest among those of its algorithm. Its speed peaks at some N, and falls beyond.
+    private func isAmongFastest(_ rival: Line) throws(Ledger.OutOfTime) -> Bool {
+        guard let speed = rival.firstSpeed else { throw Ledger.OutOfTime() }
+        let others = admitted.filter { $0.rivalOf != nil && $0.single == rival.single }
+        return others.count { $0.firstSpeed ?? 0 > speed } < Self.searchedRivals
     }
 
     // MARK: The target and the baseline
 
     /// The single workers with trials whose algorithms have runs in the race of `line`.
     private func singles(beside line: Line) -> [Line] {
-        search.lines.filter { $0.plan.race == line.plan.race && $0.hasRuns }.map(\.single).filter(\.plan.hasTrials)
+        withRuns.filter { $0.plan.race == line.plan.race }.map(\.single).filter(\.plan.hasTrials)
             .distinct
     }
 
@@ -108,9 +137,13 @@ final class Race {
 
     /// Gives a line its `rowsToTarget`, with `seeds` seeds.
     func findRows(of line: Line, seeds: Int) throws {
-        if isSlowToTime(line) { try time(rounds: Timings.firstRounds, withSlowLines: true) }
-        if line.placeOfRows != nil, let known = line.rowsToTarget, known.seeds == seeds || known.isLowerBound { return }
+        let known = line.placeOfRows == nil ? nil : line.rowsToTarget
+        if let known, known.isLowerBound || known.seeds ?? 0 >= seeds { return }
+        try timeLate(line)
         try line.race(in: search.ledger) {
+            if line.rivalOf != nil, try !isAmongFastest(line) {
+                throw Target.Missing(description: RaceResult.notFastest)
+            }
             let setters = setters(for: line)
             if setters.isEmpty { throw Target.Missing(description: RaceResult.noCompleteRuns) }
             let target = try targets[line.plan.race] ?? Target(of: setters, search)
@@ -144,7 +177,8 @@ final class Race {
             line.rowsToTarget = rows
         }
         let isFirst = line.placeOfRows == nil
-        let (last, crossing) = try target.enclose(for: line, from: start, seeds: seeds, search) { rung in
+        let (last, crossing) = try target.enclose(for: line, from: start, isNear: !isFirst, seeds: seeds, search) {
+            rung in
             // This bound stays if the time runs out, or if no longer trial reaches the target.
             if isFirst && rung.missesWithAllSeeds { keep(rung, nil) }
             var next = rung.best
@@ -155,9 +189,9 @@ final class Race {
         if last.reaches || !isFirst { keep(last, crossing) }
         if isFirst && last.reaches { line.firstRows = line.rowsToTarget?.meanRows }
         line.placeOfRows = last.best
-        if line.rowsToTarget == nil && seeds == Seeds.planned(for: line) {
-            throw Target.Missing(description: "most of its trials missed the target")
-        }
+        guard seeds == Seeds.planned(for: line) else { return }
+        line.rowsOfPlannedSeeds = line.rowsToTarget
+        if line.rowsToTarget == nil { throw Target.Missing(description: "most of its trials missed the target") }
     }
 }
 
@@ -165,7 +199,9 @@ extension Line {
     /// Does `work`, unless the line has left the race. An error ends the race of this line alone.
     func race(in ledger: Ledger, _ work: () throws -> Void) throws {
         guard omission == nil else { return }
-        do { try work() } catch  where !(error is Ledger.OutOfTime) && !ledger.trials.isStopped {
+        do {
+            try work()
+        } catch  where !(error is Ledger.OutOfTime || error is TrialQueue.Waiting || ledger.trials.isStopped) {
             omission = error is CancellationError ? "its trials made no update" : "\(error)"
         }
     }

@@ -3,20 +3,28 @@
 /// Shortens the costliest line, again and again, until the long runs and their tuning fit their share of the budget.
 struct RunLengths {
     /// The larger part of the budget is for the searches, which give the answer.
-    static let shareOfBudget = 0.4
+    private static let shareOfBudget = 0.4
     /// The lines that can be shortened get this share even if the others take the whole budget.
     private static let leastShare = 0.1
     /// Tuning usually tries three step sizes with three seeds, and a few more with one seed.
     private static let tuningTrials = 12
+    /// The lines of one algorithm are equally long, so that their losses can be compared, unless one takes over this
+    /// many times as long for a row.
+    private static let farSlower = 4.0
+    /// If the runs exceed the budget, a line waits for a later wave if it takes over this many times as long as another.
+    private static let farCostlier = 8.0
+    /// It does not wait if its wave still fits this share of the budget.
+    private static let shareOfWave = 0.7
 
     private let lines: [Line]
     private let ledger: Ledger
-    /// Whether the runs as planned would have taken more than their share.
-    private(set) var wereTooLong = false
     /// The expected time of the runs that are still to be made, with their tuning and any given repeats.
     private(set) var seconds = 0.0
     /// The part of `seconds` that the runs themselves take.
     private(set) var secondsOfRuns = 0.0
+    /// The lines with runs, the quickest first. Each wave gets its answers before the next one begins. There is only
+    /// one, unless the runs exceed the budget.
+    private(set) var waves: [[Line]] = []
 
     /// Sets `length` and `isLeftUntuned` of each line.
     init(choosingFor lines: [Line], _ ledger: Ledger) {
@@ -28,31 +36,64 @@ struct RunLengths {
         if !missing.isEmpty { fit(timed) }
         seconds = missing.map(cost).reduce(0, +)
         secondsOfRuns = missing.map(secondsOfRuns(of:)).reduce(0, +)
+        waves = waves(of: missing)
         for line in lines { line.length = line.plan.storedLength ?? line.length }
-        // A single worker without runs is shortened like the longest line that it serves.
-        for single in lines where !single.hasRuns {
-            let served = lines.filter { $0.single == single && $0.hasRuns }
-            single.length.rows *= served.map { $0.rows / $0.plannedRows }.max() ?? 1
+        // A line without runs is shortened like the longest line that it is compared with.
+        for line in lines where !line.hasRuns {
+            let others = lines.filter { $0.hasRuns && ($0.single == line || $0 == line.rivalOf) }
+            line.length.rows *= others.map { $0.rows / $0.plannedRows }.max() ?? 1
         }
     }
 
-    private mutating func fit(_ timed: [Line]) {
+    private func fit(_ timed: [Line]) {
         var open = timed
         var allowed = Self.shareOfBudget * ledger.budget
         while case let costs = open.map(cost), costs.reduce(0, +) > allowed,
             let (line, cost) = zip(open, costs).max(by: { $0.1 < $1.1 })
         {
-            wereTooLong = true
+            let sameAlgorithm = open.filter { $0.plan.algorithm == line.plan.algorithm }
             if let shorter = line.plan.lengths.first(where: { $0.rows < line.rows }) {
-                line.length = shorter
+                shorten(line, to: shorter, with: sameAlgorithm)
             } else if line.plan.isTuned && !line.plan.mustBeTuned && !line.isLeftUntuned {
+                // Without its tuning, the line may be longer again, and so may those that were shortened with it.
                 line.isLeftUntuned = true
-                line.length = line.plan.lengths[0]
+                for other in sameAlgorithm { other.length = other.plan.lengths[0] }
             } else {
                 open.removeAll { $0 == line }
                 allowed = max(allowed - cost, Self.leastShare * ledger.budget)
             }
         }
+    }
+
+    /// Shortens `line`, and those of `others` that must stay equally long.
+    private func shorten(_ line: Line, to length: LinePlan.Length, with others: [Line]) {
+        line.length = length
+        for other in others where other.rows > length.rows && !isFarSlower(line, than: other) {
+            let lengths = other.plan.lengths
+            let nearest = lengths.first { $0.rows <= length.rows } ?? lengths[lengths.count - 1]
+            if nearest.rows < other.rows { shorten(other, to: nearest, with: others) }
+        }
+    }
+
+    private func isFarSlower(_ line: Line, than other: Line) -> Bool {
+        ledger.secondsOfTraining(line, rows: 1) > Self.farSlower * ledger.secondsOfTraining(other, rows: 1)
+    }
+
+    /// Divides the lines with runs into waves. Only those in `missing` take time.
+    private func waves(of missing: [Line]) -> [[Line]] {
+        let withRuns = lines.filter(\.hasRuns)
+        guard seconds > ledger.budget else { return [withRuns] }
+        // A line is compared with its single worker, so it cannot come before that.
+        func weight(of line: Line) -> Double { [line, line.single].filter(missing.contains).map(cost).max() ?? 0 }
+        var waves: [[Line]] = []
+        for line in missing.sorted(by: { weight(of: $0) < weight(of: $1) }) {
+            let wave = (waves.last ?? []) + [line]
+            let isAlike = weight(of: line) <= Self.farCostlier * weight(of: wave[0])
+            let fits = wave.map(cost).reduce(0, +) <= Self.shareOfWave * ledger.budget
+            if !waves.isEmpty && (isAlike || fits) { waves[waves.count - 1] = wave } else { waves.append([line]) }
+        }
+        let later = waves.dropFirst()
+        return [withRuns.filter { !later.joined().contains($0) }] + later
     }
 
     private func secondsOfRuns(of line: Line) -> Double {

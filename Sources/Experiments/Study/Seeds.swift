@@ -1,5 +1,6 @@
 // Decides how many seeds the searches of a line get.
 
+import Glibc
 import Measurement
 
 /// A search that stopped after lucky seeds would be biased, so these numbers are fixed before their seeds are tried.
@@ -17,12 +18,30 @@ enum Seeds {
     private static let longRunsOfCell = 5.0
     /// The trials near the target usually have this share of a long run.
     private static let shareOfTrial = 0.125
+    /// The relative standard error that "sooner" should not exceed.
+    private static let wantedError = 0.1
+    /// If the speeds are noisier than that, seeds cannot make up for it. They then only bring the rows to this error.
+    private static let leastErrorOfRows = 0.05
+    /// A normal value exceeds this with a probability of 2.5 percent.
+    private static let normalQuantile = 1.96
 
     /// The seeds that the counted work allows for the trials near the target.
     static func planned(for line: Line) -> Int { affordable(for: line, rows: shareOfTrial * line.plannedRows) }
 
     /// The seeds that test whether a long run's step size is safe. Three would often miss that a fifth of all diverge.
     static func atEdgeOfStability(of line: Line) -> Int { 2 * affordable(for: line, rows: line.plannedRows) - fewest }
+
+    /// The seeds with which "sooner" should get its wanted error, from the results of the planned seeds alone.
+    ///
+    /// This is Stein's two-stage rule. Few seeds may understate their spread, and Student's t allows for that.
+    static func needed(for own: RowsToTarget, over baseline: RowsToTarget, errorOfSpeed: Double) -> Int {
+        guard let (error, seeds) = own.error(over: baseline) else { return fewest }
+        guard hypot(error, errorOfSpeed) > wantedError else { return seeds }
+        let allowed = max(leastErrorOfRows * leastErrorOfRows, wantedError * wantedError - errorOfSpeed * errorOfSpeed)
+        let caution = StudentT.quantile(above: 0.025, freedom: Double(seeds - 1)) / normalQuantile
+        let needed = Double(seeds) * pow(caution * error, 2) / allowed
+        return levels.first { $0 >= seeds && Double($0) >= needed } ?? TargetCrossing.mostSeeds
+    }
 
     private static func affordable(for line: Line, rows: Double) -> Int {
         let trial = line.work(rows: rows)

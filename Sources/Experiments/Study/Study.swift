@@ -1,4 +1,5 @@
-// Makes a staleness study: decides what is measured, and in which order. One thread uses this code.
+// Makes a staleness study: decides what is measured, and in which order. README.md has the method. One thread uses this
+// code.
 
 import Measurement
 import Platform
@@ -12,6 +13,8 @@ final class Study {
     private static let mostShareOfRuns = 0.8
     /// The first answers leave a quarter of the time, so that a slow line cannot take all from the quick ones.
     private static let shareOfFirstAnswers = 0.75
+    /// The first prices leave half of the time to the seeds, without which the answer is often undecided.
+    private static let shareOfFirstPrices = 0.5
     /// A line's first answer is worth ten times the work of further seeds.
     private static let worthOfFirstAnswer = 10.0
     /// The time after which new results are saved again.
@@ -33,63 +36,142 @@ final class Study {
         lines = Line.all(plans, trials)
         ledger = Ledger(budget: budget, trials, on: clock)
         lengths = RunLengths(choosingFor: lines, ledger)
-        search = LossSearch(lines: lines, ledger: ledger)
+        search = LossSearch(lines: lines, ledger: ledger, queue: TrialQueue(ledger))
         prices = Prices(search: search)
+        search.queue.madeTrials = { [unowned self] in saveFromTimeToTime() }
     }
 
     /// The expected time of the whole study, if the work that it cannot do without exceeds the budget.
     var secondsOverBudget: Double? {
         let needed = ledger.secondsUsed + lengths.seconds
-        return needed > ledger.budget ? needed + Self.leastShare * ledger.budget : nil
+        // The searches of a first wave may use the whole budget.
+        let shares = lengths.waves.count > 1 ? 1 + Self.leastShare * Double(lengths.waves.count - 1) : Self.leastShare
+        return needed > ledger.budget ? needed + shares * ledger.budget : nil
     }
 
     /// Makes what is missing, the most important first. It ends when the plan is done or the budget is spent.
     func make() throws {
-        restoreTables()
+        restore()
         if lines[0].plan.isQuick { return try makeQuickly() }
         var lacking: [String] = []
         defer { save(reason: trials.isStopped ? "the study was interrupted" : RaceResult.noTime, lacking) }
 
-        try tune()
-        try trials.makeRuns(of: lines)
-        chargeRuns()
-        try ledger.stage(share: Self.shareOfFirstAnswers) {
-            try attempt { try race.time(rounds: Timings.firstRounds, withSlowLines: false) }
-            try makeSearches(isWhole: false)
+        for wave in lengths.waves {
+            try tune(wave)
+            try makeRuns(of: wave)
+            try ledger.stage(share: Self.shareOfFirstAnswers, makeFirstAnswers)
+            try ledger.stage(share: Self.shareOfFirstPrices) { try prices.makeFirst(of: lines) }
+            let hasTrials = try ledger.stage(share: 1, makePreciseAnswers)
+            let hasRepeats = try ledger.stage(share: 1) { try prices.makeAll(of: lines) }
+            race.chooseSeeds()
+            let hasSeeds = try ledger.stage(share: 1) { try search.queue.complete(race.searchesWithMoreSeeds) }
+            lacking = [("trials", hasTrials), ("repeats", hasRepeats), ("seeds", hasSeeds)].filter { !$1 }.map(\.0)
+            try prices.makeRepeats(of: wave.filter(\.plan.hasGivenRepeats), upTo: .max)
+            // The next wave may take hours.
+            if wave != lengths.waves.last { save(reason: Self.notEnded, lacking) }
         }
-        try ledger.stage(share: 1) {
-            try attempt { try race.time(rounds: Timings.firstRounds, withSlowLines: false) }
-            try makeSearches(isWhole: true)
-            try attempt { try race.time(rounds: Timings.allRounds, withSlowLines: true) }
-            if ledger.hasRefused { lacking.append("trials") }
-
-            let open = lines.filter { !$0.plan.hasGivenRepeats }
-            for count in Prices.levels {
-                try attempt { try prices.makeRepeats(of: open, upTo: count) }
-                try attempt { try prices.makeControls(of: count == Prices.levels[0] ? lines : []) }
-            }
-            if ledger.hasRefused { lacking.append("repeats") }
-        }
-        try prices.makeRepeats(of: lines.filter(\.plan.hasGivenRepeats), upTo: .max)
     }
 
     /// Makes the runs without tuning, and times the lines in turns.
     private func makeQuickly() throws {
         defer { save(reason: RaceResult.onlySpeeds, []) }
-        try trials.makeRuns(of: lines)
-        chargeRuns()
-        try ledger.stage(share: 1) {
-            try attempt { try race.time(rounds: Timings.firstRounds, withSlowLines: false) }
-            try attempt { try race.time(rounds: Timings.allRounds, withSlowLines: true) }
+        try makeRuns(of: lines.filter(\.hasRuns))
+        ledger.stage(share: 1) {
+            race.time(rounds: Timings.firstRounds, withSlowLines: false)
+            race.time(rounds: Timings.allRounds, withSlowLines: true)
         }
+    }
+
+    // MARK: The long runs
+
+    private func tune(_ wave: [Line]) throws {
+        func tune(_ some: [Line]) throws {
+            try search.queue.complete(
+                some.map { [search] line in
+                    (line, { line.tuning = try search.tuning(of: line, rows: line.rows).tuning })
+                })
+        }
+        let open = wave.filter { $0.plan.isTuned && $0.progress.awaitsStep }
+        try tune(open.filter(\.plan.mustBeTuned))
+        let share = max(Self.leastShare, Self.mostShareOfRuns - 2 * lengths.secondsOfRuns / ledger.budget)
+        try ledger.stage(share: share) {
+            // The slowest lines have been cut most, and come last.
+            try tune(open.filter { !$0.plan.mustBeTuned && !$0.isLeftUntuned }.sorted { $0.rows > $1.rows })
+        }
+    }
+
+    /// Makes the long runs of a wave, lets its lines race, and sets the time that they have for this.
+    private func makeRuns(of wave: [Line]) throws {
+        try trials.makeRuns(of: wave)
+        takeCountedWork()
+        race.admit(wave)
+        // Given repeats are made in any case, so their time is set aside.
+        let given = wave.filter(\.plan.hasGivenRepeats).map { prices.seconds(ofRepeats: .max, of: $0) }
+        ledger.secondsLeft = max(ledger.budget - given.reduce(ledger.secondsUsed, +), Self.leastShare * ledger.budget)
+    }
+
+    // MARK: The answers
+
+    /// Gives each line its speed and its rows to the target, with the fewest rounds and seeds.
+    private func makeFirstAnswers() throws {
+        race.time(rounds: Timings.firstRounds, withSlowLines: false)
+        try complete(race.admitted.map(firstSearch))
+    }
+
+    /// Adds the first answers that are still missing, the planned seeds, the tolerated tau and the other rounds.
+    private func makePreciseAnswers() throws {
+        race.time(rounds: Timings.firstRounds, withSlowLines: false)
+        try complete(race.admitted.flatMap { [firstSearch(of: $0)] + furtherSearches(of: $0) })
+        race.time(rounds: Timings.allRounds, withSlowLines: true)
+    }
+
+    /// A search, and how many trials of one epoch it is charged. That decides only its turn.
+    private typealias WeighedSearch = (trials: Double, search: TrialQueue.Search)
+
+    private func firstSearch(of line: Line) -> WeighedSearch {
+        let trials = Double(Seeds.fewest) / Self.worthOfFirstAnswer
+        return (trials, (line, { [race] in try race.findRows(of: line, seeds: Seeds.fewest) }))
+    }
+
+    private func furtherSearches(of line: Line) -> [WeighedSearch] {
+        let planned = Seeds.planned(for: line)
+        let usual = min(Seeds.usual, planned)
+        let ofRows = [usual, planned].map { [race] seeds -> WeighedSearch in
+            (Double(seeds), (line, { try race.findRows(of: line, seeds: seeds) }))
+        }
+        // The tolerated tau builds on the rows of the planned seeds, so it must not come before them.
+        let ofTau = [Seeds.fewest, usual].map { [race] seeds -> WeighedSearch in
+            (Double(planned), (line, { try race.findToleratedDelay(of: line, seeds: seeds) }))
+        }
+        return ofRows + ofTau
+    }
+
+    /// Makes the searches, those with the least counted work first.
+    private func complete(_ searches: [WeighedSearch]) throws {
+        func work(_ one: WeighedSearch) -> Double {
+            one.trials * one.search.line.work(rows: one.search.line.plan.epochRows)
+        }
+        try search.queue.complete(searches.sorted { work($0) < work($1) }.map(\.search))
     }
 
     // MARK: Saving and resuming
 
-    /// Does `work` unless the time is up, and saves the results from time to time.
-    private func attempt(_ work: () throws -> Void) throws {
-        try ledger.attempt(work)
-        if ledger.secondsUsed > savedAt + Self.secondsBetweenSaves { save(reason: "the study has not ended", []) }
+    private static let notEnded = "the study has not ended"
+
+    /// Gives each line the fullest table that a resumed record has for it.
+    private func restore() {
+        for table in trials.tables.sorted(by: { $0.trialCount < $1.trialCount }) {
+            lines.first { $0.plan.identity == table.identity }?.losses.table = table
+        }
+        takeCountedWork()
+    }
+
+    private func takeCountedWork() {
+        for line in lines { line.passOverRows = line.progress.passOverRows }
+    }
+
+    private func saveFromTimeToTime() {
+        if ledger.secondsUsed > savedAt + Self.secondsBetweenSaves { save(reason: Self.notEnded, []) }
     }
 
     private func save(reason: String, _ lacking: [String]) {
@@ -100,58 +182,5 @@ final class Study {
             return (line: line, race: result)
         }
         trials.save(results, lacking: lacking)
-    }
-
-    /// Gives each line the fullest table that a resumed record has for it.
-    private func restoreTables() {
-        for table in trials.tables.sorted(by: { $0.trialCount < $1.trialCount }) {
-            lines.first { $0.plan.identity == table.identity }?.losses.table = table
-        }
-    }
-
-    // MARK: The long runs
-
-    private func tune() throws {
-        func tune(_ some: [Line]) throws {
-            for line in some { try attempt { line.tuning = try search.tuning(of: line, rows: line.rows).tuning } }
-        }
-        let open = lines.filter { $0.plan.isTuned && $0.progress.awaitsStep }
-        try tune(open.filter(\.plan.mustBeTuned))
-        let share = max(Self.leastShare, Self.mostShareOfRuns - 2 * lengths.secondsOfRuns / ledger.budget)
-        try ledger.stage(share: share) {
-            // The slowest lines have been cut most, and come last.
-            try tune(open.filter { !$0.plan.mustBeTuned && !$0.isLeftUntuned }.sorted { $0.rows > $1.rows })
-        }
-    }
-
-    /// Sets the time for all that follows the long runs, apart from given repeats.
-    private func chargeRuns() {
-        let given = lines.filter(\.plan.hasGivenRepeats).map { prices.seconds(ofRepeats: .max, of: $0) }
-        let least = lengths.wereTooLong ? RunLengths.shareOfBudget * ledger.budget : 0
-        let charged = max(least, given.reduce(ledger.secondsUsed, +))
-        ledger.secondsLeft = max(ledger.budget - charged, Self.leastShare * ledger.budget)
-    }
-
-    // MARK: Searches
-
-    /// Searches for the rows needed with the fewest seeds, and if `isWhole` with all planned seeds and for the tolerated
-    /// tau. The least counted work comes first.
-    private func makeSearches(isWhole: Bool) throws {
-        let race = race
-        var searches: [(work: Double, make: () throws -> Void)] = []
-        for line in race.lines {
-            let work = line.work(rows: line.plan.epochRows)
-            let planned = Seeds.planned(for: line)
-            let usual = min(Seeds.usual, planned)
-            let ofFirst = Double(Seeds.fewest) * work / Self.worthOfFirstAnswer
-            searches.append((ofFirst, { try race.findRows(of: line, seeds: Seeds.fewest) }))
-            for seeds in [usual, planned] where isWhole {
-                searches.append((Double(seeds) * work, { try race.findRows(of: line, seeds: seeds) }))
-            }
-            for seeds in [Seeds.fewest, usual] where isWhole {
-                searches.append((Double(planned) * work, { try race.findToleratedDelay(of: line, seeds: seeds) }))
-            }
-        }
-        for search in searches.sorted(by: { $0.work < $1.work }) { try attempt(search.make) }
     }
 }

@@ -19,9 +19,19 @@ struct LineProgress {
     var stored: RaceResult?
 }
 
+/// Complete runs of one line and one length.
+struct TrialOrder {
+    let line: Line
+    let trials: [StudyTrials.Trial]
+    /// If set, one thread replays these delays, instead of the line's own workers.
+    let delays: StudyTrials.Delays?
+}
+
 /// Trains for a study, and saves its results. Calls throw if a stop is requested.
 protocol StudyTrials: AnyObject {
     typealias Trial = (place: LossTable.Place, seed: Int)
+    /// The rows that a trial has used, and its final loss. That of a diverged trial is not finite.
+    typealias End = (rows: Double, loss: Double)
     /// Pairs of a tau and its count.
     typealias Delays = [[UInt64]]
     /// The baselines of the repeats take `stepSize`, if the study has tuned it.
@@ -34,8 +44,8 @@ protocol StudyTrials: AnyObject {
     /// The step size that the user has given, or that their search finds.
     func givenStep(of line: Line) throws -> Double
 
-    /// Makes complete runs of one length. With `delays`, one thread replays them. A diverged loss is not finite.
-    func make(_ trials: [Trial], of line: Line, delays: Delays?) throws -> [(rows: Double, loss: Double)]
+    /// Makes all trials side by side, as far as cores and memory allow. Several orders must each need only one thread.
+    func make(_ orders: [TrialOrder]) -> [Result<[End], any Error>]
     /// Trains as the long runs do, on about `rows`. These are expected to take `seconds`, if that is known.
     func time(_ line: Line, rows: Double, seconds: Double?) throws -> (rows: Double, seconds: Double, delays: Delays?)
     /// Runs `round`, and returns the time of a cache line before and after it; nil without several real cores.

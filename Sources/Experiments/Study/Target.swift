@@ -98,8 +98,10 @@ struct Target {
         var missesWithAllSeeds: Bool { side.gaps.joined().allSatisfy { $0 > 0 } }
     }
 
-    func rung(of line: Line, near place: LossTable.Place, seeds: Int, _ search: LossSearch) throws -> Rung {
-        let places = try search.bestSteps(of: line, from: place, seeds: seeds)
+    func rung(of line: Line, near place: LossTable.Place, seeds: Int, on grid: LossSearch.Grid, _ search: LossSearch)
+        throws -> Rung
+    {
+        let places = try search.bestSteps(of: line, from: place, seeds: seeds, on: grid)
         let gaps = try search.losses(of: line, at: places, seeds: seeds).map { $0.map(gap) }
         let lowest = gaps.compactMap(\.midpointMedian).min() ?? 0
         let used = line.losses.table[places[0]].usedRows
@@ -118,20 +120,31 @@ struct Target {
 
     /// Moves from rung to rung, until one misses the target and its neighbour reaches it. `next` returns a harder place
     /// for a rung that reaches the target, and an easier one otherwise. It returns nil at the end of the ladder.
+    ///
+    /// Powers of two lead near the target, unless `start` is already there. Half steps then give the result.
     func enclose(
-        for line: Line, from start: LossTable.Place, seeds: Int, _ search: LossSearch, next: (Rung) -> LossTable.Place?
+        for line: Line, from start: LossTable.Place, isNear: Bool, seeds: Int, _ search: LossSearch,
+        next: (Rung) -> LossTable.Place?
     ) throws -> (last: Rung, crossing: TargetCrossing?) {
-        var last = try rung(of: line, near: start, seeds: seeds, search)
-        while let place = next(last) {
-            let other = try rung(of: line, near: place, seeds: seeds, search)
-            if other.reaches && !last.reaches {
-                return (other, TargetCrossing(missing: last.side, reaching: other.side))
+        func walk(from start: LossTable.Place, on grid: LossSearch.Grid) throws -> (Rung, TargetCrossing?) {
+            var last = try rung(of: line, near: start, seeds: seeds, on: grid, search)
+            while let place = next(last) {
+                let other = try rung(of: line, near: place, seeds: seeds, on: grid, search)
+                if other.reaches != last.reaches {
+                    let (missing, reaching) = last.reaches ? (other, last) : (last, other)
+                    return (reaching, TargetCrossing(missing: missing.side, reaching: reaching.side))
+                }
+                last = other
             }
-            if last.reaches && !other.reaches {
-                return (last, TargetCrossing(missing: other.side, reaching: last.side))
-            }
-            last = other
+            return (last, nil)
         }
-        return (last, nil)
+        if isNear { return try walk(from: start, on: line.finestGrid) }
+        let (last, crossing) = try walk(from: start, on: .powersOfTwo)
+        return crossing != nil && line.plan.triesHalfSteps
+            ? try walk(from: last.best, on: .halfSteps) : (last, crossing)
     }
+}
+
+extension Line {
+    var finestGrid: LossSearch.Grid { plan.triesHalfSteps ? .halfSteps : .powersOfTwo }
 }

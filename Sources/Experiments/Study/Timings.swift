@@ -24,17 +24,16 @@ struct Timings {
 
     /// Completes the speeds of `chosen` to `rounds`. On a modelled clock, one run is enough. If the cores are moved, up
     /// to as many rounds again replace those that then do not count.
-    func time(_ chosen: [Line], rounds: Int) throws {
+    func time(_ chosen: [Line], rounds: Int) {
         for round in 0..<2 * rounds {
             let lacksRounds = round < rounds || chosen.contains { $0.spans.count == round && $0.usualRounds < rounds }
             let due = chosen.filter { $0.speeds.count == round && (round == 0 || !$0.plan.isModelled) }
-            guard lacksRounds, !due.isEmpty else { continue }
-            var outcome = Result<Void, any Error>.success(())
-            let span = ledger.trials.watchingDistance { outcome = Result { try due.forEach(timeOnce) } }
+            guard lacksRounds, due.contains(where: { $0.omission == nil }) else { continue }
+            // A line that the budget refuses is not due in later rounds, and the others go on without it.
+            let span = ledger.trials.watchingDistance { for line in due { try? timeOnce(line) } }
             for line in due where line.speeds.count > round && line.spans.count == round {
                 if let span { line.spans.append(span) }
             }
-            try outcome.get()
         }
     }
 
@@ -65,6 +64,8 @@ struct Timings {
 extension Line {
     /// The speed in the first rounds. Later ones depend on the budget, so they must not steer a search.
     var firstSpeed: Double? { speeds.prefix(Timings.firstRounds).median }
+
+    var lacksFirstRounds: Bool { speeds.count < (plan.isModelled ? 1 : Timings.firstRounds) }
 
     /// The number of rounds in which the cores had their usual distance.
     fileprivate var usualRounds: Int { DistanceStates(spans)?.usual.rounds.count ?? 0 }

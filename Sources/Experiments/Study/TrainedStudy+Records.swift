@@ -61,7 +61,7 @@ extension TrainedStudy {
         let own = table.records.indices.filter { table.records[$0] != nil && !table.skipped.contains($0) }
         guard let fallback = own.first else { return }
         let notes = lacking.isEmpty ? [] : [Note(Self.onBudget + lacking.listed("and") + " than planned")]
-        let withRivals = results.map(\.line).filter { ![.run, .single].contains(prepared($0).role) }.map(holder(of:))
+        let withRivals = results.map(\.line).filter { $0.rivalOf != nil }.map(holder(of:))
         for index in own {
             // A study that is resumed with more workers may have another rival.
             if !withRivals.isEmpty && !withRivals.contains(index) { table.records[index]?.rival = nil }

@@ -18,6 +18,7 @@ final class TrainedStudy: StudyTrials {
     /// The runs that get no more repeats: those whose repeats have failed, and those of earlier versions.
     var closedRuns: Set<Int> = []
     private var teams: (threads: [Placement?], team: WorkerTeam, ranks: WorkerTeam?)?
+    private let sideBySide = SideBySide()
 
     init(_ lines: [PreparedLine], _ table: RunScheduler, _ call: RunScheduler.Call) {
         self.lines = lines
@@ -42,7 +43,7 @@ final class TrainedStudy: StudyTrials {
         guard clock.kind.isModel, clock.computeSeconds == nil, !clock.straggler.isTrace else { return run }
         // Otherwise each trial would measure the time of a minibatch, and get another value.
         let own = TrialRecipe(run)
-        let seconds = try train([own.timed(rows: own.fewestRows)], own, evaluating: [])[0].computeSeconds
+        let seconds = try train(own.timed(rows: own.fewestRows), own).computeSeconds
         table.computeSeconds[RunScheduler.Minibatch(run)] = seconds
         return table.withKnownComputeTime(run)
     }
@@ -54,13 +55,20 @@ final class TrainedStudy: StudyTrials {
 
     // MARK: Trials
 
-    func make(_ trials: [Trial], of line: Line, delays: Delays?) throws -> [(rows: Double, loss: Double)] {
-        let itself = TrialRecipe(try run(of: line))
-        let own = delays.map(itself.replaying) ?? itself
-        let options = trials.map { own.complete(rows: $0.place.rows, step: $0.place.stepSize, seed: $0.seed) }
-        table.trialCount += trials.count
-        let stage = prepared(line).hasGivenStep ? Stage.controls : .tuning
-        return try stage.time { try train(options, own, evaluating: own.figures) }.map { ($0.rows, $0.loss) }
+    func make(_ orders: [TrialOrder]) -> [Result<[End], any Error>] {
+        let prepared = orders.map { order in Result { try trials(of: order) } }
+        let ready = prepared.compactMap { try? $0.get() }
+        table.trialCount += ready.reduce(0) { $0 + $1.runs.count }
+        let stage = orders[0].line.plan.hasGivenStep ? Stage.controls : .tuning
+        var results = stage.time { train(ready) }[...]
+        return prepared.map { $0.flatMap { _ in results.removeFirst() }.map { $0.map { ($0.rows, $0.loss) } } }
+    }
+
+    private func trials(of order: TrialOrder) throws -> Trials {
+        let own = TrialRecipe(try run(of: order.line))
+        let recipe = order.delays.map(own.replaying) ?? own
+        let runs = order.trials.map { recipe.complete(rows: $0.place.rows, step: $0.place.stepSize, seed: $0.seed) }
+        return Trials(recipe: recipe, runs: runs, figures: recipe.figures)
     }
 
     func time(_ line: Line, rows: Double, seconds: Double?) throws -> (
@@ -72,7 +80,7 @@ final class TrainedStudy: StudyTrials {
         let limit = run.needs.isInPlace ? seconds : nil
         var options = own.timed(rows: limit == nil ? rows : run.usualRows)
         options.maxSeconds = limit
-        let result = try Stage.controls.time { try train([options], own, evaluating: [])[0] }
+        let result = try Stage.controls.time { try train(options, own) }
         return (result.rows, result.seconds, result.delays)
     }
 
@@ -95,27 +103,57 @@ final class TrainedStudy: StudyTrials {
         return span
     }
 
-    /// The runs must differ only in their seeds and first step sizes.
-    private func train(_ runs: [TrainingOptions], _ own: TrialRecipe, evaluating figures: EvaluationFigures) throws
-        -> [TrialResult]
-    {
-        call.observer.progress(nil)
-        let most = TrialResult.mostStepSizes(own.problem, workers: own.workers, runs[0])
-        let passes = Array(runs.indices).grouped { runs[$0].seed }.flatMap { $0.count <= most ? [$0] : $0.map { [$0] } }
-        let width = passes.count > 1 ? own.width(most: call.mostAtOnce) : 1
-        let results = try make(passes, width: width, on: own.threads) { pass, team, ranks, stop in
-            try TrialResult.all(
-                own.problem, workers: own.workers, pass.map { runs[$0] }, evaluating: figures, team: team, ranks: ranks,
-                stop: stop)
+    // MARK: Threads
+
+    /// Runs that differ only in their seeds and first step sizes.
+    private struct Trials: Sendable {
+        let recipe: TrialRecipe
+        let runs: [TrainingOptions]
+        /// The rows on which their final models are judged.
+        let figures: EvaluationFigures
+
+        /// The indices of the runs that share each pass over the rows.
+        var passes: [[Int]] {
+            let most = TrialResult.mostStepSizes(recipe.problem, workers: recipe.workers, runs[0])
+            return Array(runs.indices).grouped { runs[$0].seed }.flatMap { $0.count <= most ? [$0] : $0.map { [$0] } }
         }
-        return zip(passes.joined(), results.joined()).sorted { $0.0 < $1.0 }.map(\.1)
+    }
+
+    /// Makes one run alone on the machine, and evaluates nothing.
+    private func train(_ options: TrainingOptions, _ recipe: TrialRecipe) throws -> TrialResult {
+        try train([Trials(recipe: recipe, runs: [options], figures: [])])[0].get()[0]
+    }
+
+    /// Returns the results of each element of `all`, or its first error.
+    private func train(_ all: [Trials]) -> [Result<[TrialResult], any Error>] {
+        call.observer.progress(nil)
+        let passes = all.enumerated().flatMap { owner, trials in trials.passes.map { (owner: owner, runs: $0) } }
+        guard !passes.isEmpty else { return [] }
+        // The width depends on the memory that is free now.
+        let width = passes.count > 1 ? TrialRecipe.width(of: all.map(\.recipe), most: call.mostAtOnce) : 1
+        let outcomes = Result {
+            try make(passes, width: width, on: all[0].recipe.threads) { pass, team, ranks, stop in
+                let own = all[pass.owner]
+                return Result {
+                    try TrialResult.all(
+                        own.recipe.problem, workers: own.recipe.workers, pass.runs.map { own.runs[$0] },
+                        evaluating: own.figures, team: team, ranks: ranks, stop: stop)
+                }
+            }
+        }
+        return all.indices.map { owner in
+            Result {
+                let own = try zip(passes, outcomes.get()).filter { $0.0.owner == owner }
+                return try own.flatMap { try zip($0.runs, $1.get()) }.sorted { $0.0 < $1.0 }.map(\.1)
+            }
+        }
     }
 
     /// Makes `jobs` one after the other on `threads`, or `width` at a time on one thread each.
-    private func make<Job: Sendable, Result: Sendable>(
+    private func make<Job: Sendable, Outcome: Sendable>(
         _ jobs: [Job], width: Int, on threads: (team: Placement, ranks: Placement?)?,
-        by make: @Sendable (Job, WorkerTeam, WorkerTeam?, StopRequest) throws -> Result
-    ) throws -> [Result] {
+        by make: @Sendable (Job, WorkerTeam, WorkerTeam?, StopRequest) throws -> Outcome
+    ) throws -> [Outcome] {
         guard width > 1 else {
             let wanted = [threads?.team, threads?.ranks]
             if teams?.threads != wanted { teams = nil }
@@ -124,8 +162,8 @@ final class TrainedStudy: StudyTrials {
             teams = (wanted, team, ranks)
             return try jobs.map { try make($0, team, ranks, call.stop) }
         }
-        var results: [Int: Result] = [:]
-        try jobs.makeSideBySide(width: width, stop: call.stop) { job, team, stop in
+        var results: [Int: Outcome] = [:]
+        try sideBySide.make(jobs, width: width, stop: call.stop) { job, team, stop in
             try make(job, team, nil, stop)
         } _: { ended in
             for (index, result) in ended { results[index] = result }
@@ -146,7 +184,7 @@ final class TrainedStudy: StudyTrials {
                 table.runs[index].origin.notes.append(Note(note))
             }
         }
-        try table.run(call)
+        try table.run(call, only: Set(lines.flatMap(runs(of:))))
         // A single worker that a straggler slows down needs a control run for its speed-up.
         let disturbed = lines.filter { prepared($0).runs[0].workers == 1 }.flatMap(repeatableRuns)
         try? explain(disturbed.filter { $1.identity?[.straggler] != nil }.map { ($0.index, StudyScope()) })

@@ -67,9 +67,11 @@ struct TrialRecipe: Sendable {
             && (try? TrainingRun.firstStepSize(of: problem, workers: workers, shortest)) != nil
     }
 
-    /// How many runs can be made at the same time.
-    func width(most: Int) -> Int {
-        threads != nil || callsHost ? 1 : RunScheduler.width(most, bytes: bytes, workers: workers)
+    /// How many runs of these recipes can be made at the same time.
+    static func width(of recipes: [TrialRecipe], most: Int) -> Int {
+        guard recipes.allSatisfy({ $0.threads == nil && !$0.callsHost }) else { return 1 }
+        return RunScheduler.width(
+            most, bytes: recipes.map(\.bytes).max() ?? 0, workers: recipes.map(\.workers).max() ?? 1)
     }
 
     /// The longest delay that a replay can hold in memory. It may have to keep a model for each step of the delay.

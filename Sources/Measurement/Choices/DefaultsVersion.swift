@@ -54,6 +54,11 @@ package struct DefaultsVersion: Sendable, BitwiseCopyable {
         package var tunesSteps = true
         package var findsRowsNeeded = true
         package var hasRival = true
+        package var timesRivalAtEachN = true
+        /// Whether step sizes between the powers of two are tried near the target.
+        package var triesHalfSteps = true
+        /// Whether time that is left goes into more seeds for imprecise answers.
+        package var addsSeeds = true
         /// Whether the budget shortens each line on its own, and whether it shortens the algorithms that take rounds.
         package var shortensEachLine = true
         package var shortensRounds = true
@@ -82,6 +87,9 @@ package struct DefaultsVersion: Sendable, BitwiseCopyable {
     private mutating func restoreValues(of release: Release) {
         switch release {
         case .v08:
+            study.timesRivalAtEachN = false
+            study.triesHalfSteps = false
+            study.addsSeeds = false
             study.holdsOutFlights = false
             study.batchSizeOfSparseNetworks = nil
         case .v07:

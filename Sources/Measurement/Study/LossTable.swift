@@ -14,6 +14,8 @@ package struct LossTable: Codable, Sendable, Equatable {
             self.stepSize = stepSize
             self.tau = tau
         }
+
+        fileprivate var order: (UInt64, Double, Double) { (tau ?? 0, rows, stepSize) }
     }
 
     package struct Cell: Codable, Sendable, Equatable {
@@ -38,8 +40,10 @@ package struct LossTable: Codable, Sendable, Equatable {
 
     /// Adds the trial of a cell's next seed.
     package mutating func append(_ loss: Double, usedRows: Double, at place: Place) {
-        let index = cells.firstIndex { $0.place == place } ?? cells.count
-        if index == cells.count { cells.append(Cell(place: place)) }
+        let known = cells.firstIndex { $0.place == place }
+        // Sorted cells do not show in which order the cores made the trials.
+        let index = known ?? cells.firstIndex { place.order < $0.place.order } ?? cells.count
+        if known == nil { cells.insert(Cell(place: place), at: index) }
         cells[index].losses.append(loss.isFinite ? loss : nil)
         if loss.isFinite && cells[index].usedRows == 0 { cells[index].usedRows = usedRows }
     }

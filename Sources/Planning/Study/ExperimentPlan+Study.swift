@@ -67,6 +67,9 @@ extension VariantData {
 }
 
 extension ExperimentPlan {
+    /// A note warns of control runs that need this many times the memory of training, unless the amount is trifling.
+    private static let surprisingMemory = (factor: 3, leastBytes: 32 << 20)
+
     /// The lines of the study. They keep the lengths that the `stored` runs have.
     mutating func planStudy(resuming stored: [RunRecord]) throws -> StudyPlan {
         let request = series[0].loaded.request
@@ -81,7 +84,7 @@ extension ExperimentPlan {
         if request.budget != nil && !needsBudget {
             throw InputError(
                 at: Setting("budget"),
-                "can shorten nothing here: it needs repeats, or runs of default length on the native clock")
+                "can shorten nothing here: it needs repeats, or runs of default length on the native or the wall clock")
         }
         for (index, (loaded, runs)) in series.enumerated() {
             lines[index].mayBeTimedFirst = runs[0].mayBeTimed && (needsBudget || request.problem == nil)
@@ -91,7 +94,7 @@ extension ExperimentPlan {
         }
         if series.allSatisfy({ $0.loaded.request.algorithms.purpose == .staleness }) {
             for own in series.indices.map(\.self).grouped(by: { series[$0].loaded.number }) {
-                try addRival(of: own, to: &lines)
+                try addRivals(of: own, to: &lines)
             }
         }
         let points = Set(series.map(\.loaded.request.names.swept)).count
@@ -149,28 +152,45 @@ extension ExperimentPlan {
         lines.append(single)
     }
 
-    /// Adds the best other use of the cores of a variant's lines, unless the user has named the algorithms. It has the
-    /// most workers that get cores of their own.
-    private func addRival(of numbers: [Int], to lines: inout [PreparedLine]) throws {
+    /// Adds the best other use of the cores of a variant's lines, unless the user has named the algorithms. On real
+    /// threads, its speed peaks at some N, so it gets a line for each N whose workers have cores of their own.
+    private func addRivals(of numbers: [Int], to lines: inout [PreparedLine]) throws {
         let loaded = series[numbers[0]].loaded
-        let parallel = numbers.reversed().filter { lines[$0].entersRace && lines[$0].runs[0].workers > 1 }
-        let fitting = parallel.filter { lines[$0].runs[0].placement.oversubscription <= 1 }
-        guard loaded.request.algorithms.named == nil, loaded.request.data.defaults.study.hasRival,
-            let largest = fitting.max(by: { lines[$0].runs[0].workers < lines[$1].runs[0].workers })
-        else { return }
-        let run = lines[largest].runs[0]
-        let copies = run.options.algorithmWithCopies(of: run.problem, on: run.placement)
+        let defaults = loaded.request.data.defaults.study
+        guard loaded.request.algorithms.named == nil, defaults.hasRival else { return }
+        let parallel = numbers.filter { number in
+            let run = lines[number].runs[0]
+            return lines[number].entersRace && run.workers > 1 && run.placement.oversubscription <= 1
+        }
+        // At each N, the last algorithm gets the rival: that is hogwild, if the study has it.
+        let byWorkers = parallel.grouped { lines[$0].runs[0].workers }.compactMap(\.last)
+        let all = byWorkers.sorted { lines[$0].runs[0].workers < lines[$1].runs[0].workers }.map { number in
+            let run = lines[number].runs[0]
+            return (number: number, copies: run.options.algorithmWithCopies(of: run.problem, on: run.placement))
+        }
+        let alike = all.filter { ($0.copies == nil) == (all.last?.copies == nil) }
+        for (number, copies) in defaults.timesRivalAtEachN && loaded.request.clock == .native ? alike : all.suffix(1) {
+            try addRival(copies, of: number, loaded, to: &lines)
+        }
+    }
+
+    /// Adds `copies` as the rival of a line, or synchronous SGD if that is nil.
+    private func addRival(_ copies: Algorithm?, of number: Int, _ loaded: VariantData, to lines: inout [PreparedLine])
+        throws
+    {
+        let own = lines[number]
+        let run = own.runs[0]
         // If the rival cannot use the settings or does not fit into memory, the verdict speaks only of the other lines.
         guard
             let other = try? loaded.with(
                 copies ?? Algorithm(GradientAggregation.self), batchSize: run.options.batchSize),
             let runs = try? other.series(workers: run.workers, team: run.placement)[0]
         else { return }
-        var rival = PreparedLine(runs, role: .rival(of: largest))
+        var rival = PreparedLine(runs, role: .rival(of: number))
         rival.entersRace = true
-        rival.hasGivenStep = lines[largest].hasGivenStep
-        rival.isQuick = lines[largest].isQuick
-        rival.single = lines[largest].single
+        rival.hasGivenStep = own.hasGivenStep
+        rival.isQuick = own.isQuick
+        rival.single = own.single
         lines.append(rival)
         // One worker of synchronous SGD has its own speed.
         if copies == nil { try addSingle(of: lines.count - 1, other, to: &lines) }
@@ -188,6 +208,14 @@ extension ExperimentPlan {
         try memory.requireFit(
             at: run.problem.summary.train.name, "a study of \(run.options.algorithm.name) at N = \(run.workers)")
         line.peakBytes = memory.peakBytes
+        if line.scope.explainsRun, memory.bytes / Self.surprisingMemory.factor > run.memoryBytes,
+            memory.bytes > Self.surprisingMemory.leastBytes
+        {
+            let note =
+                "the control runs of \(run.options.algorithm.name) at N = \(run.workers) need up to "
+                + "\(Quantity.bytes(memory.bytes)) besides the data; training needs \(Quantity.bytes(run.memoryBytes))"
+            add([note], to: index..<index + 1)
+        }
         guard run.needs.hasTwin, line.scope.repeatCount > 0 else { return }
         let spare = max(0, (freeBytes ?? .max) - run.memoryBytes) / 2
         let updates = run.usualRows / Double(run.options.rowsPerUpdate)

@@ -17,7 +17,7 @@ extension VariantRequest {
         let isGiven =
             epochs != nil || commonOptions.steps != nil || commonOptions.rounds != nil
             || commonOptions.maxSeconds != nil
-        return !isGiven && (clock == .native || isQuick && clock.isModel)
+        return !isGiven && (clock == .native || clock == .wall || isQuick && clock.isModel)
     }
 
     /// The default budget for each point of a sweep, in seconds.

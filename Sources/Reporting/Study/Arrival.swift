@@ -101,14 +101,10 @@ struct Arrival {
         // A bound must hold even if the baseline was lucky.
         if own.isLowerBound { return MeasuredRatio(rows.value / (single.resampledRows?.max() ?? alone.value)) }
         if own == single { return MeasuredRatio() }
-        guard let seeds = [own.seeds, single.seeds].compactMap(\.self).min(), seeds > 1 else {
-            return MeasuredRatio(rows) / MeasuredRatio(alone)
-        }
-        // If the shortest trial reaches the target, it does so in each resample.
-        let count = (own.resampledRows ?? single.resampledRows)?.count ?? 0
-        let both = [own, single].map { $0.resampledRows ?? Array(repeating: $0.meanRows, count: count) }
-        let error = TargetCrossing.relativeError(of: zip(both[0], both[1]).map(/), seeds: seeds)
-        return MeasuredRatio(rows.value / alone.value, error: error, count: seeds)
+        // Up to version 0.7, each seed had its own rows, and there were no resamples.
+        guard own.seeds != nil || single.seeds != nil else { return MeasuredRatio(rows) / MeasuredRatio(alone) }
+        let error = own.error(over: single)
+        return MeasuredRatio(rows.value / alone.value, error: error?.relative, count: error?.seeds ?? 1)
     }
 
     /// The rows per second of a line, over those of the baseline's single worker.

@@ -20,7 +20,7 @@ struct RaceVerdict {
 
     /// The reasons why lines have no time to the target, each with the lines that it concerns.
     static func omissions(in lines: [StudiedLine]) -> [String] {
-        lines.filter { $0.race?.omission != nil }.grouped(by: \.race?.omission).map { own in
+        lines.filter { $0.race?.omission != nil && !$0.wasOnlyTimed }.grouped(by: \.race?.omission).map { own in
             let titles = own.titles(among: lines)
             let some = " for " + titles.prefix(3).joined(separator: "; ") + (titles.count > 3 ? " and others" : "")
             let which = own.count == lines.count ? "" : some
@@ -55,7 +55,7 @@ struct RaceVerdict {
     }
 
     /// Whether some line with several workers has no time to the target.
-    private var hasUnknown: Bool { lines.contains { $0.workers > 1 && $0.arrival?.sooner == nil } }
+    private var hasUnknown: Bool { lines.contains(where: \.lacksArrival) }
 
     private func onWinner(_ best: Standing) -> [String] {
         let others = Standing.ranked(lines).dropFirst()
@@ -80,7 +80,7 @@ struct RaceVerdict {
         let sharing = lines.filter { $0.workers > 1 && $0.sharesOneModel }
         let isAllSharing = named.count == sharing.count && named.allSatisfy(\.sharesOneModel)
         let subject = isAllSharing ? "Sharing one model is" : names.listed("and") + (names.count > 1 ? " are" : " is")
-        let scope = named.contains { $0.arrival?.sooner == nil } ? ", as far as it was measured" : ""
+        let scope = named.contains(where: \.lacksArrival) ? ", as far as it was measured" : ""
         let ofAlgorithm = isAllSharing || names.count > 1 ? " of \(best.line.label)" : ""
         let doubt = best.line.lackedCores ? " (which lacked cores)" : ""
         let workers = (named.count > 1 ? "at best, " : "") + "\(best.line.workers) workers\(ofAlgorithm)\(doubt)"
@@ -135,7 +135,17 @@ struct RaceVerdict {
 
     // MARK: What to try next
 
-    private var advice: [String] { [onTestRows, onExample].compactMap(\.self) }
+    private var advice: [String] { [onSeeds, onTestRows, onExample].compactMap(\.self) }
+
+    private var onSeeds: String? {
+        let cut = lines.filter { $0.race?.lacksSeeds == true }
+        guard let made = cut.compactMap(\.race?.own?.seeds).min(),
+            let chosen = cut.compactMap(\.race?.chosenSeeds).max()
+        else { return nil }
+        return
+            "The study ended before it had all seeds for an error of 10 percent: some rows needed rest on \(made) seeds "
+            + "instead of up to \(chosen). A larger \(Setting("budget")) makes the others."
+    }
 
     /// Test rows that differ from the training rows make the loss of a trial noisy. The study cannot tell whether they
     /// do, so this is only a suggestion.

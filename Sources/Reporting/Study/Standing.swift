@@ -70,6 +70,7 @@ struct Standing {
     private var doubt: (why: String, remedy: String) {
         let larger = "A larger \(Setting("budget")) may decide it"
         let lacksTrials = line.race?.lacksTrials == true
+        let lacksSeeds = lacksTrials || line.race?.lacksSeeds == true
         if isBound {
             let remedy = lacksTrials ? larger : "More \(Setting.epochs) allow longer ones"
             return ("their longest runs ended before the target", remedy)
@@ -77,7 +78,7 @@ struct Standing {
         let rowsVaryMore = line.arrival?.rowsNeeded.uncertainty ?? 1 > line.speedOverBaseline?.uncertainty ?? 1
         if rowsVaryMore {
             let remedy =
-                lacksTrials ? larger : "To decide it, see whether studies with other values of \(Setting.seed) agree"
+                lacksSeeds ? larger : "To decide it, see whether studies with other values of \(Setting.seed) agree"
             return ("the rows that they need vary too much between seeds", remedy)
         }
         let remedy =

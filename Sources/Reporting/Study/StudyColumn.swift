@@ -67,12 +67,14 @@ struct StudyColumn {
     private static func bound(_ ratio: Double) -> String { Quantity.shortest(ratio, digits: 2) + "x" }
 
     private static func arrival(of line: StudiedLine) -> String? {
+        if line.wasOnlyTimed { return "not tested; faster at other N" }
         guard let arrival = line.arrival, let sooner = arrival.sooner else { return nil }
         if arrival.own.isLowerBound {
             return sooner.value > 1
                 ? "undecided, at most \(bound(sooner.value)) sooner" : "over \(bound(1 / sooner.value)) later"
         }
-        if sooner.value == 1 && sooner.standardError == 0 {
+        // Simulated times can differ by less than the last digit shows.
+        if abs(sooner.value - 1) < 0.005 && sooner.standardError == 0 {
             return line.workers == 1 && line.name == arrival.baseline ? "best single worker" : "at the same time"
         }
         let text = Quantity.times(sooner.atLeastOne) + (sooner.value > 1 ? " sooner" : " later")

@@ -64,7 +64,7 @@ package struct StudyDetails {
     private var onTrials: [String] {
         let rivals = lines.filter(\.isRival).map {
             "To run \($0.label), use \(Setting.algorithm) \($0.algorithm)"
-        }
+        }.distinct
         let hasOwnTarget = lines.contains { $0.arrival?.target.isGiven == false }
         let target =
             "The target lies 95% of the way from a model that has learnt nothing to the best loss of one worker."

@@ -67,4 +67,34 @@ import Testing
         try #require(outcome.code == 0, "\(outcome.errors)")
         #expect(try StoredRun.all(in: workspace.text("record")).map { try $0.results() } == before)
     }
+
+    @Test(arguments: [("wall", true), ("virtual", false)])
+    func `the budget shortens runs on the wall clock, but not in virtual time`(clock: String, isShortened: Bool) throws
+    {
+        let line = "\(study) --clock \(clock) --latency 1us --compute 1us --batch-size 8 --budget 1ms --json record"
+        let outcome = try workspace.relaxed(line)
+        #expect(outcome.errors.contains("runs of asgd are shortened") == isShortened)
+        let rows = try StoredRun.all(in: workspace.text("record")).map { $0["samples"] ?? 0 }
+        #expect(rows.count == 2 && rows.allSatisfy { ($0 < 3_000) == isShortened }, "\(rows)")
+    }
+
+    @Test(arguments: ["--repeats", "--pairs"]) func `the repeats keep their former name`(option: String) throws {
+        #expect(try (workspace.runs("\(study) --epochs 1 \(option) 2")[1].json["pairs"] as? [Any])?.count == 2)
+    }
+
+    @Test(arguments: [(4_000_000, true), (1_000, false)])
+    func `a note gives the memory of control runs that need far more than training`(features: Int, isSaid: Bool) throws
+    {
+        try workspace.write("wide", (0..<512).map { "\($0 % 2) \($0 + 1):1 \(features):1\n" }.joined())
+        let line = "staleness wide --algorithm hogwild --workers 8 --epochs 1 --step-size 0.1 --repeats 0 --details"
+        let errors = try workspace.relaxed(line).errors.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        let amounts = errors.firstMatch(of: #/at N = 8 need up to ([\d.]+) MiB .* training needs ([\d.]+) MiB/#)
+        #expect((amounts != nil) == isSaid, "\(errors)")
+        // A model has 15.3 MiB. The controls may hold four more, besides that of the finished run.
+        guard let all = amounts.flatMap({ Double($0.1) }), let training = amounts.flatMap({ Double($0.2) }) else {
+            return
+        }
+        let added: Double = all - training
+        #expect((78.8...79.8).contains(added))
+    }
 }

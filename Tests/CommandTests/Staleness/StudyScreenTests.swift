@@ -280,4 +280,23 @@ import Testing
             workers)
         #expect(gains == counts + counts + [cores], "\(text)")
     }
+
+    @Test func `the answer says if the budget has stopped the seeds`() {
+        var runs = records([1, 2], rival: RaceResult())
+        runs[3].race?.own?.seeds = 8
+        #expect(!answer(runs).contains("rest on"))
+        runs[3].race?.chosenSeeds = 32
+        #expect(answer(runs).contains("rest on 8 seeds instead of up to 32. A larger --budget makes the others."))
+    }
+
+    @Test func `a rival that was only timed leaves no doubt`() throws {
+        var runs = records([1, 2, 4], rival: race(speedUp: 3))
+        var slower = race(speedUp: 1.5)
+        (slower.own, slower.omission) = (nil, RaceResult.notFastest)
+        runs[4].rival = RivalResult(algorithm: "hogwild:layout=frequent", race: slower)
+        let report = StudyReport(runs)
+        #expect(report.rivals.map(\.workers) == [2, 4] && report.rivals.map { $0.sooner != nil } == [false, true])
+        #expect(report.text.contains("not tested; faster at other N"))
+        #expect(!report.text.contains("unknown") && !answer(runs).contains("may be better"))
+    }
 }

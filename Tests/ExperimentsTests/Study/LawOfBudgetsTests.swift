@@ -29,8 +29,12 @@ import Testing
             #expect(own.seeds ?? 0 >= 3 && race.ownSpeeds?.count ?? 0 >= 3, comment)
             let share = own.meanRows / ScriptedTrials.rows(to: target.loss, tau: line.tau)
             // Interpolating is less exact if a short run has set the target.
-            let tolerance = target.isShortened == true ? 0.15 : 0.02
-            #expect(own.isLowerBound ? share < 1 : abs(share - 1) < tolerance, comment)
+            // The shortest one ends at twice the best loss, and gives 16 percent too few rows.
+            let isShortest = ofTarget == ScriptedTrials.epochRows / 16
+            let tolerance = isShortest ? 0.17 : target.isShortened == true ? 0.15 : 0.02
+            #expect(
+                own.isLowerBound ? share < 1 : abs(share - 1) < tolerance,
+                comment)
             if !own.isLowerBound { names.insert("sooner \(index)") }
             if let tolerated = race.toleratedDelay {
                 names.insert("tau \(index)")
@@ -40,14 +44,22 @@ import Testing
         return names
     }
 
-    @Test(arguments: [2, 128]) func `each value is right or absent, and a larger budget loses none`(cores: Int) throws {
+    /// The losses and the times to the target. These come first, so more time can only add to them. A price or a
+    /// tolerated tau can be lost instead: a slow line's answer that was skipped may now fit, and take their time.
+    private func firstAnswers(_ names: Set<String>) -> Set<String> {
+        names.filter { $0.hasPrefix("loss") || $0.hasPrefix("sooner") }
+    }
+
+    @Test(arguments: [2, 128]) func `each value is right or absent, and a larger budget loses no first answer`(
+        cores: Int
+    ) throws {
         var found: [Set<String>] = []
         for budget in (0...16).map({ pow(1_000, Double($0) / 16) }) {
             let trials = ScriptedTrials(cores: cores)
             let hasWarned = try trials.study(budget: budget)
             #expect(hasWarned || trials.seconds <= 1.3 * budget, "\(budget)")
             let names = try answers(of: trials, "\(budget) s")
-            #expect(found.last?.subtracting(names) ?? [] == [], "\(budget) s")
+            #expect(firstAnswers(found.last ?? []).subtracting(names) == [], "\(budget) s")
             found.append(names)
             if budget > 999 { #expect(trials.record.lacking.isEmpty && trials.seconds < 0.9 * budget) }
         }
@@ -64,7 +76,7 @@ import Testing
         let expected = try answers(of: whole, "undisturbed")
         let calls = whole.calls
         let stops = Set(calls.flatMap { [calls.firstIndex(of: $0), calls.lastIndex(of: $0)] }).compactMap(\.self)
-        #expect(Set(calls).count == (budget < 100 ? 3 : 7))
+        #expect(Set(calls).count == 7)
         for stop in stops + [(calls.firstIndex(of: "run") ?? 0) - 5] {
             let stopped = ScriptedTrials(cores: cores)
             stopped.stoppingCall = stop + 1
@@ -72,7 +84,7 @@ import Testing
             let resumed = ScriptedTrials(cores: cores)
             resumed.record = stopped.record
             try resumed.study(budget: budget)
-            #expect(try answers(of: resumed, "\(calls[stop])").isSuperset(of: expected))
+            #expect(try answers(of: resumed, "\(calls[stop])").isSuperset(of: firstAnswers(expected)))
             #expect(resumed.record.lengths == whole.record.lengths)
             guard budget > 100 else { continue }
             #expect(resumed.record == whole.record, "\(calls[stop])")
@@ -93,10 +105,10 @@ import Testing
         #expect(trials.calls.count == calls)
     }
 
-    @Test func `the answer comes before more seeds, the tolerated tau and prices`() throws {
+    @Test func `the answer comes first, then the largest N gets its price, and then come more seeds`() throws {
         let trials = ScriptedTrials(cores: 2)
         try trials.study()
-        let firsts = ["run", "timing", "more seeds", "tolerance", "pairs", "controls"].compactMap(
+        let firsts = ["run", "timing", "controls", "repeats", "more seeds", "tolerance"].compactMap(
             trials.calls.firstIndex)
         #expect(firsts.count == 6 && firsts == firsts.sorted())
         let stopped = ScriptedTrials(cores: 2)
@@ -129,6 +141,7 @@ import Testing
         let trials = ScriptedTrials(
             paces.map { [.init(workers: 1, secondsPerRow: 1e-6), .init(workers: 8, secondsPerRow: $0)] })
         for line in 0..<4 { trials.lines[line].isModelled = true }
+        trials.lines[3].rivalOf = 1
         for line in 2..<4 { trials.lines[line].runCount = 0 }
         trials.lines[3].work.perRow = 1e5
         try trials.study(budget: 60)

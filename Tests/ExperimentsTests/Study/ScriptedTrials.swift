@@ -39,6 +39,10 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     var record = Record()
     /// Changes the loss of a trial.
     var disturb: (_ loss: Double, Trial, _ line: Int) -> Double = { loss, _, _ in loss }
+    /// With delays, the best step size is 2^`offsetOfBestStep` times a power of two.
+    var offsetOfBestStep = 0.0
+    /// A step size that is off by a factor of 2 needs this share more rows.
+    var sharpness = 0.2
     /// The call at which a stop is requested.
     var stoppingCall = Int.max
     /// The time that setting up a run takes.
@@ -51,6 +55,10 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     var lineNanoseconds: [Double] = []
     /// The kind of each call so far.
     private(set) var calls: [String] = []
+    /// When each call other than trials has ended, such as `run 3`.
+    private(set) var events: [(name: String, seconds: Double)] = []
+    /// When each line first had its rows to the target in the record.
+    private(set) var secondsOfAnswers: [Int: Double] = [:]
     private(set) var seconds = 0.0
     private var hasLengths = false
 
@@ -62,6 +70,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
             for one in own {
                 var line = LinePlan(single: single, race: RunIdentity())
                 line.identity[.algorithm] = "\(lines.count)"
+                line.algorithm = "\(single)"
+                line.workers = one.workers
                 line.epochRows = Self.epochRows
                 line.fewestRows = Double(one.workers)
                 line.lengths = (0...6).map { (nil, 4 * Self.epochRows / exp2(Double($0))) }
@@ -108,12 +118,21 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         return Double.random(in: 0..<1, using: &random)
     }
 
+    private func secondsOfRun(_ line: Int, rows: Double) -> Double {
+        secondsOfSetUp + rows * script[line].secondsPerRow
+    }
+
     private func spend(_ kind: String, runs: Double, of line: Int, rows: Double) throws {
+        try spend(kind, seconds: runs * secondsOfRun(line, rows: rows))
+        events.append(("\(kind) \(line)", seconds))
+    }
+
+    private func spend(_ kind: String, seconds needed: Double) throws {
         calls.append(kind)
         if isStopped { throw CancellationError() }
         let pause = pauses.calls.contains(calls.count) ? pauses.seconds : 0
         let factor = !hasLengths ? 1 : kind == "trials" ? slowdown.ofTrials : slowdown.ofOthers
-        seconds += pause + factor * runs * (secondsOfSetUp + rows * script[line].secondsPerRow)
+        seconds += pause + factor * needed
     }
 
     // MARK: StudyTrials
@@ -132,17 +151,27 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
             stored: record.races.isEmpty ? nil : record.races[line.number])
     }
 
-    func make(_ trials: [Trial], of line: Line, delays: Delays?) throws -> [(rows: Double, loss: Double)] {
-        let kind = delays != nil ? "tolerance" : trials.contains { $0.seed > 2 } ? "more seeds" : "trials"
-        let turns = (Double(trials.count) / Double(line.plan.width)).rounded(.up)
-        try spend(kind, runs: turns, of: line.number, rows: trials[0].place.rows)
-        let tau = delays.map { Double($0[0][0]) } ?? script[line.number].tau
-        return trials.map { trial in
-            let rows = trial.place.rows
-            let error = log2(trial.place.stepSize / Self.bestStep(rows: rows, tau: tau))
-            let loss = 0.2 + 800 * (1 + tau / Self.toleratedTau) / rows * (1 + 0.2 * error * error)
-            return (rows, disturb(error > 3 ? .infinity : loss, trial, line.number))
+    func make(_ orders: [TrialOrder]) -> [Result<[End], any Error>] {
+        let isLater = orders[0].trials.contains { $0.seed > 2 }
+        let kind = orders[0].delays != nil ? "tolerance" : isLater ? "more seeds" : "trials"
+        // Each trial goes to the core that is free first.
+        var cores = [Double](repeating: 0, count: orders.map(\.line.plan.width).min() ?? 1)
+        for order in orders {
+            for trial in order.trials {
+                let first = cores.indices.min { cores[$0] < cores[$1] } ?? 0
+                cores[first] += secondsOfRun(order.line.number, rows: trial.place.rows)
+            }
         }
+        let spent = Result { try spend(kind, seconds: cores.max() ?? 0) }
+        return orders.map { order in spent.map { order.trials.map { end(of: $0, in: order) } } }
+    }
+
+    private func end(of trial: Trial, in order: TrialOrder) -> End {
+        let tau = order.delays.map { Double($0[0][0]) } ?? script[order.line.number].tau
+        let rows = trial.place.rows
+        let error = log2(trial.place.stepSize / Self.bestStep(rows: rows, tau: tau)) - (tau > 0 ? offsetOfBestStep : 0)
+        let loss = 0.2 + 800 * (1 + tau / Self.toleratedTau) / rows * (1 + sharpness * error * error)
+        return (rows, disturb(error > 3 ? .infinity : loss, trial, order.line.number))
     }
 
     func time(_ line: Line, rows: Double, seconds: Double?) throws -> (
@@ -171,7 +200,7 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         for (line, count, stepSize) in orders {
             let added = Double(count - (record.repeats[line.number] ?? 0))
             let ofSingle = script[line.plan.single].secondsPerRow / script[line.number].secondsPerRow
-            try spend("pairs", runs: added * (1 + 2 * ofSingle), of: line.number, rows: line.rows)
+            try spend("repeats", runs: added * (1 + 2 * ofSingle), of: line.number, rows: line.rows)
             record.repeats[line.number] = count
             record.baselineSteps[line.number] = stepSize
         }
@@ -186,5 +215,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         record.races = results.map(\.race)
         record.tables = results.map(\.line.losses.table)
         record.lacking = lacking
+        for (line, race) in results where race?.own != nil && secondsOfAnswers[line.number] == nil {
+            secondsOfAnswers[line.number] = seconds
+        }
     }
 }

@@ -1,0 +1,93 @@
+import Glibc
+import Measurement
+import Testing
+
+@testable import Experiments
+
+/// Half steps, and more seeds for imprecise answers.
+@Suite struct StudyPrecisionTests {
+    /// One worker and 51, which need twice the rows. Their counted work allows only three seeds.
+    private func twoLines(noise: Double, study: Int = 0) -> ScriptedTrials {
+        let trials = ScriptedTrials([[1, 51].map { .init(workers: $0, secondsPerRow: 1e-6) }])
+        for index in 0...1 { (trials.lines[index].work.perTrial, trials.lines[index].repeatCount) = (1e9, 0) }
+        trials.disturb = { loss, trial, line in
+            0.2 + (loss - 0.2) * exp(noise * (ScriptedTrials.luck(study, line, trial.seed) - 0.5))
+        }
+        return trials
+    }
+
+    private func results(_ trials: ScriptedTrials) throws -> (own: RowsToTarget, single: RowsToTarget, chosen: Int?) {
+        let race = try #require(trials.record.races[1])
+        return (try #require(race.own), try #require(race.single), race.chosenSeeds)
+    }
+
+    @Test(arguments: [0.5, -0.5], [true, false])
+    func `half steps find a best step size between two powers of two`(offset: Double, triesHalfSteps: Bool) throws {
+        let trials = twoLines(noise: 0)
+        (trials.offsetOfBestStep, trials.sharpness) = (offset, 1)
+        for index in 0...1 { trials.lines[index].triesHalfSteps = triesHalfSteps }
+        try trials.study()
+        let (own, single, _) = try results(trials)
+        // A step size that is off by sqrt(2) needs a quarter more rows.
+        #expect(abs(own.meanRows / single.meanRows - (triesHalfSteps ? 2 : 2.5)) < 0.05)
+        let tolerated = try #require(trials.record.races[0]?.toleratedDelay).tau
+        #expect(abs(tolerated / (triesHalfSteps ? 50 : 30) - 1) < 0.1, "\(tolerated)")
+    }
+
+    @Test func `time that is left brings the error below a tenth`() throws {
+        var errors: [Double] = []
+        for study in 0..<12 {
+            let trials = twoLines(noise: 0.8, study: study)
+            try trials.study()
+            let (own, single, chosen) = try results(trials)
+            #expect(own.seeds == chosen && single.seeds == chosen && trials.record.lacking.isEmpty)
+            errors.append(try #require(own.error(over: single)).relative)
+        }
+        #expect(errors.allSatisfy { $0 < 0.15 } && Double.mean(of: errors) < 0.1, "\(errors)")
+    }
+
+    @Test(arguments: [(0.05, true), (2, false)]) func `precise answers and old studies get no more seeds`(
+        noise: Double, mayGetMore: Bool
+    ) throws {
+        let trials = twoLines(noise: noise)
+        for index in 0...1 { trials.lines[index].mayGetMoreSeeds = mayGetMore }
+        try trials.study()
+        let (own, single, chosen) = try results(trials)
+        #expect(own.seeds == 3 && single.seeds == 3 && chosen == (mayGetMore ? 3 : nil))
+    }
+
+    @Test func `the later seeds have no say in their number`() throws {
+        let trials = twoLines(noise: 2)
+        let noisy = trials.disturb
+        trials.disturb = { loss, trial, line in trial.seed < 3 ? noisy(loss, trial, line) : loss }
+        try trials.study()
+        #expect(try results(trials).own.seeds == 32)
+    }
+
+    @Test(arguments: [(0.05, 0.0, 8), (0.11, 0, 16), (0.2, 0, 32), (0.09, 0.06, 16), (0.03, 0.3, 8)])
+    func `the seeds grow with the square of the error`(error: Double, ofSpeed: Double, expected: Int) {
+        func rows(spread: Double) -> RowsToTarget {
+            var rows = RowsToTarget(rows: [1], isLowerBound: false, isReplayed: false, stepSize: 1)
+            rows.seeds = 8
+            rows.resampledRows = (0..<128).map { exp($0.isMultiple(of: 2) ? spread : -spread) }
+            return rows
+        }
+        let own = rows(spread: error * (7.0 / 8).squareRoot())
+        #expect(Seeds.needed(for: own, over: rows(spread: 0), errorOfSpeed: ofSpeed) == expected)
+    }
+
+    @Test func `the budget may stop the seeds early, and a resumed study completes them`() throws {
+        let whole = twoLines(noise: 2)
+        let cut = twoLines(noise: 2)
+        for trials in [whole, cut] {
+            for index in 0...1 { trials.lines[index].mayBeTimedFirst = false }
+        }
+        try whole.study()
+        try cut.study(budget: 0.75 * whole.seconds)
+        let (own, _, chosen) = try results(cut)
+        #expect(chosen == 32 && own.seeds ?? 32 < 32 && cut.record.lacking == ["seeds"])
+        #expect(cut.record.races[1]?.lacksSeeds == true)
+        try cut.study()
+        #expect(cut.record == whole.record && cut.record.races[1]?.lacksSeeds == false)
+    }
+}
