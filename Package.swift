@@ -202,7 +202,7 @@ let package = Package(
                 "Theory", "Training", "Collectives", "Messaging", "Losses", "DataRows", "Measurement", "Reporting",
                 "Platform",
             ],
-            swiftSettings: cold),
+            exclude: ["Study/README.md"], swiftSettings: cold),
         .target(
             name: "RelaxedSGD",
             dependencies: [
