@@ -53,7 +53,8 @@ package struct BenchHarness {
     /// What other programs did to the first process of MPI that noticed them.
     private var loadOfProcesses: String?
 
-    /// `countsErrors` says whether the measurement of errors counts towards `mostSeconds`.
+    /// `countsErrors` says whether the measurement of errors counts towards `mostSeconds`. It does only if the user
+    /// has set that limit. A default limit is for the timed rounds alone, so that a large gradient costs no rounds.
     package init(
         rounds: Int, mostSeconds: Double = .infinity, countsErrors: Bool = true, stop: StopRequest,
         on machine: BenchMachine

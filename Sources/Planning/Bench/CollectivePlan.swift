@@ -200,6 +200,9 @@ struct CollectivePlan {
     }
 
     /// Gives a codec whose messages can be added the fastest plain AllReduce, unless the user has named both.
+    ///
+    /// These codecs are the sums in 16 bits and `low-rank`. A real clock cannot price routes, so there they get
+    /// `halving-doubling`.
     private func routed(_ collective: SweptCollective, workers: Int, over network: NetworkCost) throws(InputError)
         -> SweptCollective
     {
