@@ -1,6 +1,37 @@
 // hogwild: asynchronous SGD without a lock (section 4.1 of the book, second variant; Niu et al. 2011). Every worker
 // runs it, on the shared model or on a copy. Coordinates are relaxed atomics: updates may be lost, but values never
 // tear.
+//
+// This folder has two ways to train. `RunPlan.hasRowSteps` chooses between them.
+//
+// 1. `Hogwild` changes the model straight from a row, and stores no gradient. An update takes tens of nanoseconds, so
+//    its loops are compiled for each kind of model. It runs plain SGD on all built-in models except dense neural
+//    networks. It also runs Adagrad without clipping on single rows of a sparse linear model with one output.
+// 2. `GradientHogwild` runs all other cases, in which a gradient must be computed before it is applied. Either the
+//    model offers only whole gradients (a dense neural network, or a user's own model), or an optimizer or clipping
+//    changes the gradient first. This way has only the layout `shared`.
+//
+// For the first way, `HogwildTrainer` sets up the layout, and `Hogwild.run` takes the first loop that fits:
+//
+//     if the worker                                 it runs                  in
+//     has its own copy of parameters to merge       runOnCopy                Hogwild+Updates.swift
+//     measures the gradient error                   runComparingGradients    Hogwild+Measuring.swift
+//     measures tau, as it does by default           runMeasuringStaleness    Hogwild+Measuring.swift
+//     has a batch size of 1                         hogwildLoop              this file
+//     has minibatches                               runUpdates               Hogwild+Updates.swift
+//
+// `hogwildLoop` is the plainest form, so read it first. `runUpdates` is the general form: `runOnCopy` calls it between
+// two merges, and `runMeasuringStaleness` between two samples. Hogwild+Modified.swift adds injected delays, atomic
+// additions or a count of lost writes to the step that these loops take.
+//
+// The second way has one loop, `GradientLoop` in GradientHogwildTrainer.swift. It reads, computes and writes through
+// the first `WorkerGradient` that fits. The first two are not used with `atomic=yes`, or to measure the gradient error.
+//
+//     for                                           it uses                  which copies
+//     single sparse rows of a softmax or network    TableWorkerGradient      no parameters
+//     single ratings                                RatingWorkerGradient     no parameters
+//     other steps that skip the zeros of rows       SparseWorkerGradient     the parameters of its rows
+//     all other steps                               DenseWorkerGradient      the whole model
 
 internal import DataRows
 internal import Kernels
