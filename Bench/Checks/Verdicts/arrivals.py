@@ -36,16 +36,17 @@ def rows_to(target: float, study: Study, workers: int) -> float:
 
 
 def best_step(study: Study, workers: int, rows: int, step: float) -> float:
-    """The power of 2 with the lowest mean loss. The search begins at `step`."""
+    """The power of sqrt(2) with the lowest mean loss. The search begins at `step`."""
 
     @cache
     def loss(size: float) -> float:
         return float(final_losses(study, workers, rows, size, TUNING_SEEDS).mean())
 
-    while loss(step / 2) < loss(step) or loss(step) == math.inf:
-        step /= 2
-    while loss(2 * step) < loss(step):
-        step *= 2
+    for factor in (2, math.sqrt(2)):
+        while loss(step / factor) < loss(step) or loss(step) == math.inf:
+            step /= factor
+        while loss(factor * step) < loss(step):
+            step *= factor
     return step
 
 
