@@ -11,7 +11,7 @@ struct LinePlan {
     /// The number of the line that has one worker of this algorithm, and no delays.
     var single = 0
     /// The lines with the same value race to one target; nil if this line does not race.
-    var race: RunIdentity?
+    var raceKey: RunIdentity?
     /// The lines of one algorithm, with any N, have the same value.
     var algorithm = ""
     var workers = 1
@@ -43,8 +43,8 @@ struct LinePlan {
     var hasControls = false
     /// Whether the study only measures the line's tau and speed.
     var isQuick = false
-    var triesHalfSteps = true
-    var mayGetMoreSeeds = true
+    /// The method, which a resumed study of an earlier version keeps.
+    var defaults = DefaultsVersion().study
 
     var isModelled = false
     var isVirtual = false

@@ -16,7 +16,7 @@ extension PreparedLine {
     func plan(number: Int, in study: StudyPlan, mostAtOnce: Int) -> LinePlan {
         let run = firstRun
         let recipe = TrialRecipe(run)
-        var plan = LinePlan(single: single ?? number, race: entersRace ? run.identity.ofRace : nil)
+        var plan = LinePlan(single: single ?? number, raceKey: entersRace ? run.identity.ofRace : nil)
         plan.algorithm = ([run.label] + run.varied.sorted(by: <).map { "\($0) \($1)" }).joined(separator: ", ")
         plan.workers = run.workers
         if case .rival(let other) = role { plan.rivalOf = other }
@@ -34,8 +34,7 @@ extension PreparedLine {
         plan.hasGivenRepeats = hasGivenRepeats && plan.repeatCount > 0
         plan.hasControls = scope.explainsRun
         plan.isQuick = isQuick
-        plan.triesHalfSteps = study.defaults.triesHalfSteps
-        plan.mayGetMoreSeeds = study.defaults.addsSeeds
+        plan.defaults = study.defaults
         plan.isModelled = run.options.clock.kind.isModel
         plan.isVirtual = run.options.clock.kind.isVirtual
         plan.mayBeTimedFirst = mayBeTimedFirst

@@ -52,10 +52,12 @@ struct Prices {
         var orders: [StudyTrials.RepeatOrder] = []
         for line in lines where missingRepeats(upTo: count, of: line) > 0 {
             let order = {
-                // The queue repeats this closure after each trial for the baseline, so the last check follows them all.
+                // A single worker whose trials fail cannot be tuned, and the price would be unfair.
+                guard line.single.failure == nil else { return }
+                // The queue repeats this closure after each trial of that worker, so the last check follows them all.
                 let ordered = orders.map(\.line) + [line]
                 try ledger.allow(ordered.reduce(0) { $0 + seconds(ofRepeats: count, of: $1) })
-                let stepSize = try stepOfBaseline(of: line)
+                let stepSize = try stepOfOneWorker(of: line)
                 orders.append((line, min(count, line.plan.repeatCount), stepSize))
             }
             try search.queue.complete([(line, order)])
@@ -64,7 +66,7 @@ struct Prices {
     }
 
     /// The best step size of one worker for runs as long as those of `line`; nil unless the study tunes both.
-    private func stepOfBaseline(of line: Line) throws -> Double? {
+    private func stepOfOneWorker(of line: Line) throws -> Double? {
         guard line.plan.isTuned && line.single.plan.isTuned else { return nil }
         // Nearly equal lengths share their trials.
         let rows = RunRecord.areEquallyLong(line.rows, line.single.rows) ? line.single.rows : line.rows

@@ -4,10 +4,15 @@ import Measurement
 import Platform
 
 extension Race {
+    /// The report chooses the baseline from the final results. A single worker that is this close to the first may
+    /// still become it.
+    private static let closeToBaseline = 1.25
+
     /// Sets `chosenSeeds` for the lines that have all their planned seeds, and for their baselines.
     func chooseSeeds() {
-        for line in admitted where line.plan.mayGetMoreSeeds {
-            guard let own = line.rowsOfPlannedSeeds, !own.isLowerBound, let baseline = baseline(for: line),
+        for line in admitted where line.plan.defaults.addsSeeds {
+            guard let own = line.rowsOfPlannedSeeds, !own.isLowerBound,
+                case let baselines = possibleBaselines(for: line), let baseline = baselines.first,
                 let single = baseline.rowsOfPlannedSeeds
             else { continue }
             let seeds =
@@ -15,7 +20,7 @@ extension Race {
                 ?? Seeds.needed(for: own, over: single, errorOfSpeed: line.errorOfSpeed(over: baseline))
             line.chosenSeeds = max(seeds, own.seeds ?? seeds)
             // The luck of the baseline counts as much. Lines with the same trials must keep the same result.
-            for other in admitted where other.losses === baseline.losses || other.losses === line.losses {
+            for other in admitted where (baselines + [line]).contains(where: { $0.losses === other.losses }) {
                 other.chosenSeeds = max(seeds, other.chosenSeeds ?? Seeds.planned(for: other))
             }
         }
@@ -32,16 +37,17 @@ extension Race {
         }
     }
 
-    /// The single worker that reaches the target first, by its planned seeds.
-    private func baseline(for line: Line) -> Line? {
-        let singles = admitted.filter { $0.isSingle && $0.plan.race == line.plan.race }
+    /// The single worker that reaches the target first by its planned seeds, followed by those that are close.
+    private func possibleBaselines(for line: Line) -> [Line] {
+        let singles = admitted.filter { $0.isSingle && $0.plan.raceKey == line.plan.raceKey }
         let times = singles.compactMap { single -> (line: Line, seconds: Double)? in
             guard let rows = single.rowsOfPlannedSeeds, !rows.isLowerBound, let speed = single.speeds.median else {
                 return nil
             }
             return (single, rows.meanRows / speed)
         }
-        return times.min { $0.seconds < $1.seconds }?.line
+        let sorted = times.sorted { $0.seconds < $1.seconds }
+        return sorted.filter { $0.seconds <= Self.closeToBaseline * sorted[0].seconds }.map(\.line)
     }
 }
 

@@ -8,7 +8,7 @@ extension Race {
     func findToleratedDelay(of line: Line, seeds: Int) throws {
         let planned = Seeds.planned(for: line)
         guard line.isSingle, !line.plan.hasGivenStep, line.tolerated?.seeds ?? 0 < seeds,
-            let target = targets[line.plan.race], let own = line.rowsOfPlannedSeeds, !own.isLowerBound,
+            let target = targets[line.plan.raceKey], let own = line.rowsOfPlannedSeeds, !own.isLowerBound,
             let placeOfRows = line.placeOfRows
         else { return }
         let rows = (2 * own.meanRows).rounded()
@@ -18,7 +18,7 @@ extension Race {
         // The tolerated tau grows about like the square root of the updates.
         let guess = UInt64(exp2((log2(Double(longest)) / 2).rounded()))
         let start = line.placeOfDelay ?? LossTable.Place(rows: rows, stepSize: own.stepSize / 2, tau: guess)
-        try line.race(in: search.ledger) {
+        try line.unlessOmitted(in: search.ledger) {
             func rung(near place: LossTable.Place, seeds: Int) throws -> Target.Rung {
                 try target.rung(of: line, near: place, seeds: seeds, on: line.finestGrid, search)
             }

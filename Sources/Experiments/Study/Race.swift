@@ -31,12 +31,12 @@ final class Race {
 
     /// The lines begin with the speeds and the chosen seeds that a resumed record holds.
     init(_ search: LossSearch) {
-        let wanted = search.lines.filter { $0.plan.race != nil && $0.progress.hasPlaceForResult }
+        let wanted = search.lines.filter { $0.plan.raceKey != nil && $0.progress.hasPlaceForResult }
         // A finished study of version 0.7 has results without seeds, and no tables to extend.
         let open = wanted.filter { $0.progress.stored?.own == nil || $0.progress.stored?.own?.seeds != nil }
-        let races = Set(open.map(\.plan.race))
+        let races = Set(open.map(\.plan.raceKey))
         self.search = search
-        lines = search.lines.filter { races.contains($0.plan.race) && (wanted.contains($0) || $0.isSingle) }
+        lines = search.lines.filter { races.contains($0.plan.raceKey) && (wanted.contains($0) || $0.isSingle) }
         timings = Timings(lines: lines, ledger: search.ledger)
         for line in search.lines {
             let stored = line.progress.stored
@@ -60,7 +60,7 @@ final class Race {
     func result(of line: Line, reason: String) -> RaceResult? {
         guard lines.contains(line) else { return nil }
         var result = RaceResult()
-        result.target = targets[line.plan.race]?.record
+        result.target = targets[line.plan.raceKey]?.record
         result.own = line.rowsToTarget
         result.single = line.single.rowsToTarget
         result.ownSpeeds = line.speeds
@@ -97,9 +97,12 @@ final class Race {
         workPerRow(of: line) >= Self.farMoreWork * (singles(beside: line).map(workPerRow).min() ?? .infinity)
     }
 
-    /// The work for each row, as a multiple of its gradient's. The long runs count it, so a single worker counts like
-    /// the first line with runs that it serves.
-    private func workPerRow(of line: Line) -> Double { 1 + (withRuns.first { $0.single == line } ?? line).passOverRows }
+    /// The work for each row, as a multiple of its gradient's. Only long runs count it, so a single worker without
+    /// runs takes the count of a line that it serves.
+    private func workPerRow(of line: Line) -> Double {
+        let counted = withRuns.first { $0.single == line } ?? line
+        return 1 + counted.passOverRows
+    }
 
     /// Whether a rival is one of the fastest among those of its algorithm. Its speed peaks at some N, and falls beyond.
     private func isAmongFastest(_ rival: Line) throws(Ledger.OutOfTime) -> Bool {
@@ -112,7 +115,7 @@ final class Race {
 
     /// The single workers with trials whose algorithms have runs in the race of `line`.
     private func singles(beside line: Line) -> [Line] {
-        withRuns.filter { $0.plan.race == line.plan.race }.map(\.single).filter(\.plan.hasTrials)
+        withRuns.filter { $0.plan.raceKey == line.plan.raceKey }.map(\.single).filter(\.plan.hasTrials)
             .distinct
     }
 
@@ -140,14 +143,14 @@ final class Race {
         let known = line.placeOfRows == nil ? nil : line.rowsToTarget
         if let known, known.isLowerBound || known.seeds ?? 0 >= seeds { return }
         try timeLate(line)
-        try line.race(in: search.ledger) {
+        try line.unlessOmitted(in: search.ledger) {
             if line.rivalOf != nil, try !isAmongFastest(line) {
                 throw Target.Missing(description: RaceResult.notFastest)
             }
             let setters = setters(for: line)
             if setters.isEmpty { throw Target.Missing(description: RaceResult.noCompleteRuns) }
-            let target = try targets[line.plan.race] ?? Target(of: setters, search)
-            targets[line.plan.race] = target
+            let target = try targets[line.plan.raceKey] ?? Target(of: setters, search)
+            targets[line.plan.raceKey] = target
 
             var mostRows = Self.mostLengths * line.plannedRows
             let start: LossTable.Place
@@ -186,8 +189,13 @@ final class Race {
             let mayLengthen = rung.best.rows < mostRows && (rung.hasLearnt || rung.best.rows < line.plannedRows)
             return (rung.reaches ? next.rows >= line.plan.fewestRows : mayLengthen) ? next : nil
         }
-        if last.reaches || !isFirst { keep(last, crossing) }
-        if isFirst && last.reaches { line.firstRows = line.rowsToTarget?.meanRows }
+        if last.reaches {
+            keep(last, crossing)
+            line.firstRows = isFirst ? line.rowsToTarget?.meanRows : line.firstRows
+        } else if !isFirst {
+            // With only the first seeds, a bound needs all of them to miss. With more, their median is enough.
+            keep(last, nil)
+        }
         line.placeOfRows = last.best
         guard seeds == Seeds.planned(for: line) else { return }
         line.rowsOfPlannedSeeds = line.rowsToTarget
@@ -197,7 +205,7 @@ final class Race {
 
 extension Line {
     /// Does `work`, unless the line has left the race. An error ends the race of this line alone.
-    func race(in ledger: Ledger, _ work: () throws -> Void) throws {
+    func unlessOmitted(in ledger: Ledger, _ work: () throws -> Void) throws {
         guard omission == nil else { return }
         do {
             try work()

@@ -32,11 +32,11 @@ struct RunLengths {
         self.ledger = ledger
         let timed = lines.filter { $0.hasRuns && $0.plan.mayBeTimedFirst }
         let missing = timed.filter { $0.plan.storedLength == nil }
-        // The stored lines take part, so that a resumed study shortens the others as an undisturbed one does.
+        // The stored lines take part, so that a resumed study has the lengths and the waves of an undisturbed one.
         if !missing.isEmpty { fit(timed) }
         seconds = missing.map(cost).reduce(0, +)
         secondsOfRuns = missing.map(secondsOfRuns(of:)).reduce(0, +)
-        waves = waves(of: missing)
+        waves = missing.isEmpty ? [lines.filter(\.hasRuns)] : waves(of: timed)
         for line in lines { line.length = line.plan.storedLength ?? line.length }
         // A line without runs is shortened like the longest line that it is compared with.
         for line in lines where !line.hasRuns {
@@ -63,6 +63,10 @@ struct RunLengths {
                 allowed = max(allowed - cost, Self.leastShare * ledger.budget)
             }
         }
+        // A line that stayed at its shortest length has missed it if the others became longer again.
+        for line in timed where line.rows < line.plannedRows {
+            shorten(line, to: line.length, with: timed.filter { $0.plan.algorithm == line.plan.algorithm })
+        }
     }
 
     /// Shortens `line`, and those of `others` that must stay equally long.
@@ -79,14 +83,14 @@ struct RunLengths {
         ledger.secondsOfTraining(line, rows: 1) > Self.farSlower * ledger.secondsOfTraining(other, rows: 1)
     }
 
-    /// Divides the lines with runs into waves. Only those in `missing` take time.
-    private func waves(of missing: [Line]) -> [[Line]] {
+    /// Divides the lines with runs into waves. Those that were not `timed` are in the first.
+    private func waves(of timed: [Line]) -> [[Line]] {
         let withRuns = lines.filter(\.hasRuns)
-        guard seconds > ledger.budget else { return [withRuns] }
+        guard timed.map(cost).reduce(0, +) > ledger.budget else { return [withRuns] }
         // A line is compared with its single worker, so it cannot come before that.
-        func weight(of line: Line) -> Double { [line, line.single].filter(missing.contains).map(cost).max() ?? 0 }
+        func weight(of line: Line) -> Double { [line, line.single].filter(timed.contains).map(cost).max() ?? 0 }
         var waves: [[Line]] = []
-        for line in missing.sorted(by: { weight(of: $0) < weight(of: $1) }) {
+        for line in timed.sorted(by: { weight(of: $0) < weight(of: $1) }) {
             let wave = (waves.last ?? []) + [line]
             let isAlike = weight(of: line) <= Self.farCostlier * weight(of: wave[0])
             let fits = wave.map(cost).reduce(0, +) <= Self.shareOfWave * ledger.budget
@@ -117,7 +121,7 @@ struct RunLengths {
 
     /// The target needs trials of one worker. Unless these tune a line anyway, the first line that needs them pays.
     private func paysForTarget(_ line: Line) -> Bool {
-        let needsTarget = line.plan.race != nil && !line.plan.isQuick && line.plan.lengths.count > 1
+        let needsTarget = line.plan.raceKey != nil && !line.plan.isQuick && line.plan.lengths.count > 1
         let isTunedAnyway = line.single.hasRuns && line.single.plan.isTuned
         return needsTarget && !isTunedAnyway && line == lines.first { $0.single == line.single }
     }

@@ -18,9 +18,7 @@ enum Seeds {
     private static let longRunsOfCell = 5.0
     /// The trials near the target usually have this share of a long run.
     private static let shareOfTrial = 0.125
-    /// The relative standard error that "sooner" should not exceed.
-    private static let wantedError = 0.1
-    /// If the speeds are noisier than that, seeds cannot make up for it. They then only bring the rows to this error.
+    /// If the speeds are noisier than the wanted error, seeds cannot make up for it. They then only bring the rows to this error.
     private static let leastErrorOfRows = 0.05
     /// A normal value exceeds this with a probability of 2.5 percent.
     private static let normalQuantile = 1.96
@@ -36,6 +34,7 @@ enum Seeds {
     /// This is Stein's two-stage rule. Few seeds may understate their spread, and Student's t allows for that.
     static func needed(for own: RowsToTarget, over baseline: RowsToTarget, errorOfSpeed: Double) -> Int {
         guard let (error, seeds) = own.error(over: baseline) else { return fewest }
+        let wantedError = RaceResult.wantedError
         guard hypot(error, errorOfSpeed) > wantedError else { return seeds }
         let allowed = max(leastErrorOfRows * leastErrorOfRows, wantedError * wantedError - errorOfSpeed * errorOfSpeed)
         let caution = StudentT.quantile(above: 0.025, freedom: Double(seeds - 1)) / normalQuantile

@@ -63,7 +63,8 @@ final class Study {
             try ledger.stage(share: Self.shareOfFirstPrices) { try prices.makeFirst(of: lines) }
             let hasTrials = try ledger.stage(share: 1, makePreciseAnswers)
             let hasRepeats = try ledger.stage(share: 1) { try prices.makeAll(of: lines) }
-            race.chooseSeeds()
+            // The choice is final, so it must not rest on the half of the timings that a stop request has left.
+            if !trials.isStopped { race.chooseSeeds() }
             let hasSeeds = try ledger.stage(share: 1) { try search.queue.complete(race.searchesWithMoreSeeds) }
             lacking = [("trials", hasTrials), ("repeats", hasRepeats), ("seeds", hasSeeds)].filter { !$1 }.map(\.0)
             try prices.makeRepeats(of: wave.filter(\.plan.hasGivenRepeats), upTo: .max)
@@ -125,7 +126,7 @@ final class Study {
         race.time(rounds: Timings.allRounds, withSlowLines: true)
     }
 
-    /// A search, and how many trials of one epoch it is charged. That decides only its turn.
+    /// A search with its priority, which is its work in trials of one epoch. Less work comes first.
     private typealias WeighedSearch = (trials: Double, search: TrialQueue.Search)
 
     private func firstSearch(of line: Line) -> WeighedSearch {

@@ -34,7 +34,7 @@ protocol StudyTrials: AnyObject {
     typealias End = (rows: Double, loss: Double)
     /// Pairs of a tau and its count.
     typealias Delays = [[UInt64]]
-    /// The baselines of the repeats take `stepSize`, if the study has tuned it.
+    /// In the repeats, one worker takes `stepSize`, if the study has tuned it.
     typealias RepeatOrder = (line: Line, count: Int, stepSize: Double?)
 
     var isStopped: Bool { get }

@@ -33,7 +33,7 @@ struct Target {
     /// The loss of a model that has learnt nothing.
     private let start: Double
     /// The distance from the target down to the floor, a loss that very long runs would approach.
-    private let scale: Double
+    private var scale: Double
     /// The length of the longest trials that set the target.
     private let rows: Double
     private var allowedGap = 0.0
@@ -77,8 +77,10 @@ struct Target {
         log(max(Self.leastDistance, 1 + (min(loss, start) - record.loss) / scale)) - allowedGap
     }
 
-    /// The target for delayed trials, if `fresh` has twice the rows needed and no delays. If it ends above the shorter
-    /// trials that have `reached` the target, its seeds are unlucky, and the delayed trials share that luck.
+    /// The target for delayed trials. `fresh` has twice the rows needed and no delays, and the same seeds as they have.
+    ///
+    /// Suppose that the shorter trials have `reached` a gap of -0.1, and `fresh` ends at +0.2 although it is longer.
+    /// Then its seeds are unlucky by at least 0.3, and the delayed trials may miss the target by as much.
     /// If `reached` ends below `gapOfTwiceTheRows`, that may be its own luck, so it counts only as that gap.
     func eased(for fresh: Rung, after reached: Rung) -> Target {
         var eased = self
@@ -92,6 +94,8 @@ struct Target {
         let side: TargetCrossing.Side
         /// The lowest median.
         let gap: Double
+        /// The losses by step size and seed.
+        let losses: [[Double]]
         let hasLearnt: Bool
 
         var reaches: Bool { gap <= 0 }
@@ -102,11 +106,28 @@ struct Target {
         throws -> Rung
     {
         let places = try search.bestSteps(of: line, from: place, seeds: seeds, on: grid)
-        let gaps = try search.losses(of: line, at: places, seeds: seeds).map { $0.map(gap) }
+        let losses = try search.losses(of: line, at: places, seeds: seeds)
+        let gaps = losses.map { $0.map(gap) }
         let lowest = gaps.compactMap(\.midpointMedian).min() ?? 0
         let used = line.losses.table[places[0]].usedRows
         let position = place.tau.map { Double($0) } ?? (used > 0 ? used : place.rows)
-        return Rung(best: places[0], side: (position, gaps), gap: lowest, hasLearnt: lowest < gap(of: start))
+        return Rung(
+            best: places[0], side: (position, gaps), gap: lowest, losses: losses, hasLearnt: lowest < gap(of: start))
+    }
+
+    /// Where the loss crosses the target between two rungs.
+    ///
+    /// Twice the rows at best halve the distance to the floor. If the loss has fallen further, the floor must be lower
+    /// than was assumed. Without this correction, the rows needed would come out up to a sixth too few.
+    private func crossing(of line: Line, missing: Rung, reaching: Rung) -> TargetCrossing {
+        func loss(of rung: Rung) -> Double { min(start, rung.losses.compactMap(\.midpointMedian).min() ?? start) }
+        var fitted = self
+        if line.plan.defaults.lowersFloor && missing.best.tau == nil {
+            let floor = 2 * loss(of: reaching) - loss(of: missing)
+            fitted.scale = max(scale, record.loss - floor)
+        }
+        func side(of rung: Rung) -> TargetCrossing.Side { (rung.side.position, rung.losses.map { $0.map(fitted.gap) }) }
+        return TargetCrossing(missing: side(of: missing), reaching: side(of: reaching))
     }
 
     /// A place near the target, for a single worker that has set it. One seed is enough to pass the far shorter lengths.
@@ -132,7 +153,7 @@ struct Target {
                 let other = try rung(of: line, near: place, seeds: seeds, on: grid, search)
                 if other.reaches != last.reaches {
                     let (missing, reaching) = last.reaches ? (other, last) : (last, other)
-                    return (reaching, TargetCrossing(missing: missing.side, reaching: reaching.side))
+                    return (reaching, self.crossing(of: line, missing: missing, reaching: reaching))
                 }
                 last = other
             }
@@ -140,11 +161,11 @@ struct Target {
         }
         if isNear { return try walk(from: start, on: line.finestGrid) }
         let (last, crossing) = try walk(from: start, on: .powersOfTwo)
-        return crossing != nil && line.plan.triesHalfSteps
+        return crossing != nil && line.plan.defaults.triesHalfSteps
             ? try walk(from: last.best, on: .halfSteps) : (last, crossing)
     }
 }
 
 extension Line {
-    var finestGrid: LossSearch.Grid { plan.triesHalfSteps ? .halfSteps : .powersOfTwo }
+    var finestGrid: LossSearch.Grid { plan.defaults.triesHalfSteps ? .halfSteps : .powersOfTwo }
 }

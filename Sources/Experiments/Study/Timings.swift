@@ -42,7 +42,7 @@ struct Timings {
             line.speeds = [known]
             return
         }
-        try line.race(in: ledger) {
+        try line.unlessOmitted(in: ledger) {
             try ledger.allow(ledger.secondsOfRun(line, rows: timedRows(of: line)))
             let rows = timedRows(of: line)
             let seconds = rows < line.rows ? ledger.secondsOfTraining(line, rows: rows) : nil

@@ -8,23 +8,23 @@ import Training
 extension TrainedStudy {
     private static let onBudget = "\(Setting("budget")) left time for fewer "
 
-    /// The indices of a line's runs in the table.
-    func runs(of line: Line) -> Range<Int> { line.hasRuns ? table.series[line.number] : 0..<0 }
+    /// The indices of a line's runs in `longRuns`.
+    func runs(of line: Line) -> Range<Int> { line.hasRuns ? longRuns.series[line.number] : 0..<0 }
 
     /// The index of the run whose record holds the results of a line. A line without runs uses that of another line.
     private func holder(of line: Line) -> Int { holder(ofLine: line.number) }
 
     private func holder(ofLine number: Int) -> Int {
         switch lines[number].role {
-        case .run: table.series[number].lowerBound + lines[number].first
+        case .run: longRuns.series[number].lowerBound + lines[number].first
         case .rival(let other): holder(ofLine: other)
         case .single: holder(ofLine: lines.firstIndex { $0.single == number } ?? 0)
         }
     }
 
     private func finishedRuns(of line: Line) -> [(index: Int, record: RunRecord)] {
-        runs(of: line).filter { !table.skipped.contains($0) }.compactMap { index in
-            table.records[index].flatMap { $0.status != .interrupted && $0.updates > 0 ? (index, $0) : nil }
+        runs(of: line).filter { !longRuns.skipped.contains($0) }.compactMap { index in
+            longRuns.records[index].flatMap { $0.status != .interrupted && $0.updates > 0 ? (index, $0) : nil }
         }
     }
 
@@ -33,13 +33,13 @@ extension TrainedStudy {
     }
 
     func progress(of line: Line) -> LineProgress {
-        let held = table.records[holder(of: line)]
-        let records = runs(of: line).compactMap { table.records[$0] }.filter { $0.status != .interrupted }
+        let held = longRuns.records[holder(of: line)]
+        let records = runs(of: line).compactMap { longRuns.records[$0] }.filter { $0.status != .interrupted }
         let repeatable = repeatableRuns(of: line).map(\.record)
         var progress = LineProgress()
-        progress.awaitsStep = records.isEmpty && !table.skipped.isSuperset(of: runs(of: line))
+        progress.awaitsStep = records.isEmpty && !longRuns.skipped.isSuperset(of: runs(of: line))
         progress.isTuned = records.first?.tuning != nil
-        progress.hasPlaceForResult = !table.skipped.contains(holder(of: line))
+        progress.hasPlaceForResult = !longRuns.skipped.contains(holder(of: line))
         progress.repeatCount = repeatable.map(\.repeats.count).min()
         progress.lacksControls = repeatable.contains { $0.gradientError == nil && $0.controls == nil }
         switch prepared(line).role {
@@ -55,32 +55,31 @@ extension TrainedStudy {
         return progress
     }
 
-    var tables: [LossTable] { storedTables + table.records.flatMap { $0?.lossTables ?? [] } }
+    var tables: [LossTable] { storedTables + longRuns.records.flatMap { $0?.lossTables ?? [] } }
 
     func save(_ results: [(line: Line, race: RaceResult?)], lacking: [String]) {
-        let own = table.records.indices.filter { table.records[$0] != nil && !table.skipped.contains($0) }
+        let own = longRuns.records.indices.filter { longRuns.records[$0] != nil && !longRuns.skipped.contains($0) }
         guard let fallback = own.first else { return }
         let notes = lacking.isEmpty ? [] : [Note(Self.onBudget + lacking.listed("and") + " than planned")]
         let withRivals = results.map(\.line).filter { $0.rivalOf != nil }.map(holder(of:))
         for index in own {
             // A study that is resumed with more workers may have another rival.
-            if !withRivals.isEmpty && !withRivals.contains(index) { table.records[index]?.rival = nil }
-            table.records[index]?.lossTables = []
-            table.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.onBudget) }
-            table.records[index]?.notes += notes
+            if !withRivals.isEmpty && !withRivals.contains(index) { longRuns.records[index]?.rival = nil }
+            longRuns.records[index]?.lossTables = []
+            longRuns.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.onBudget) }
+            longRuns.records[index]?.notes += notes
         }
         for sharing in results.map(\.line).grouped(by: \.plan.identity) where sharing[0].losses.table.trialCount > 0 {
             let holder = holder(of: sharing[0])
-            table.records[own.contains(holder) ? holder : fallback]?.lossTables.append(sharing[0].losses.table)
+            longRuns.records[own.contains(holder) ? holder : fallback]?.lossTables.append(sharing[0].losses.table)
         }
         for (line, race) in results {
             for (index, record) in finishedRuns(of: line) {
-                table.records[index]?.estimatedMemoryBytes = record.estimatedMemoryBytes.map {
+                longRuns.records[index]?.estimatedMemoryBytes = record.estimatedMemoryBytes.map {
                     max($0, prepared(line).peakBytes)
                 }
             }
-            // A result of a resumed record stays until a search replaces it.
-            if let race, race.own != nil || line.progress.stored?.own == nil { save(race, of: line) }
+            if let race, race.mayReplace(line.progress.stored) { save(race, of: line) }
         }
         call.observer.amended()
     }
@@ -89,9 +88,18 @@ extension TrainedStudy {
     private func save(_ race: RaceResult, of line: Line) {
         let algorithm = prepared(line).firstRun.options.algorithm.description
         switch prepared(line).role {
-        case .run: table.records[holder(of: line)]?.race = race
-        case .rival: table.records[holder(of: line)]?.rival = RivalResult(algorithm: algorithm, race: race)
+        case .run: longRuns.records[holder(of: line)]?.race = race
+        case .rival: longRuns.records[holder(of: line)]?.rival = RivalResult(algorithm: algorithm, race: race)
         case .single: break
         }
+    }
+}
+
+extension RaceResult {
+    /// A resumed study repeats its searches from the fewest seeds on. Until they have caught up, the stored result stays.
+    func mayReplace(_ stored: RaceResult?) -> Bool {
+        guard let stored, let known = stored.own else { return true }
+        guard let own else { return false }
+        return target != stored.target || own.seeds ?? 0 >= known.seeds ?? 0
     }
 }

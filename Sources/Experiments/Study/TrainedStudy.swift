@@ -9,9 +9,9 @@ import Training
 /// The trials of a study on this machine.
 final class TrainedStudy: StudyTrials {
     let lines: [PreparedLine]
-    /// The first has the runs of the table, in the order of their lines. The second has those of the other lines,
+    /// The first has the long runs, in the order of their lines. The second has those of the other lines,
     /// which are never made. It only searches for their step sizes, if the user has asked for that.
-    let table, others: RunScheduler
+    let longRuns, others: RunScheduler
     var call: RunScheduler.Call
     /// The tables of interrupted runs in a resumed record.
     var storedTables: [LossTable] = []
@@ -19,12 +19,15 @@ final class TrainedStudy: StudyTrials {
     var closedRuns: Set<Int> = []
     private var teams: (threads: [Placement?], team: WorkerTeam, ranks: WorkerTeam?)?
     private let sideBySide = SideBySide()
+    /// Reading the free memory takes longer than a small trial, so it is read again only after a second.
+    private var room = TrialRecipe.Room()
 
-    init(_ lines: [PreparedLine], _ table: RunScheduler, _ call: RunScheduler.Call) {
+    init(_ lines: [PreparedLine], _ longRuns: RunScheduler, _ call: RunScheduler.Call) {
         self.lines = lines
-        self.table = table
+        self.longRuns = longRuns
         self.call = call
-        others = RunScheduler(lines.dropFirst(table.series.count).map(\.runs), on: table.machine, team: table.team)
+        others = RunScheduler(
+            lines.dropFirst(longRuns.series.count).map(\.runs), on: longRuns.machine, team: longRuns.team)
     }
 
     func prepared(_ line: Line) -> PreparedLine { lines[line.number] }
@@ -33,19 +36,19 @@ final class TrainedStudy: StudyTrials {
 
     /// A line's run with the lowest seed. With `isSearched`, it has the step size of the user's own search.
     private func run(of line: Line, isSearched: Bool = false) throws -> PreparedRun {
-        let scheduler = prepared(line).role == .run ? table : others
-        let seeds = scheduler.series[line.number - (scheduler === table ? 0 : table.series.count)]
-        others.computeSeconds = table.computeSeconds
+        let scheduler = prepared(line).role == .run ? longRuns : others
+        let seeds = scheduler.series[line.number - (scheduler === longRuns ? 0 : longRuns.series.count)]
+        others.computeSeconds = longRuns.computeSeconds
         if isSearched { try scheduler.findStepSizes(of: [seeds], call) }
         if isStopped { throw CancellationError() }
-        let run = table.withKnownComputeTime(scheduler.runs[seeds.lowerBound + prepared(line).first])
+        let run = longRuns.withKnownComputeTime(scheduler.runs[seeds.lowerBound + prepared(line).first])
         let clock = run.options.clock
         guard clock.kind.isModel, clock.computeSeconds == nil, !clock.straggler.isTrace else { return run }
         // Otherwise each trial would measure the time of a minibatch, and get another value.
         let own = TrialRecipe(run)
         let seconds = try train(own.timed(rows: own.fewestRows), own).computeSeconds
-        table.computeSeconds[RunScheduler.Minibatch(run)] = seconds
-        return table.withKnownComputeTime(run)
+        longRuns.computeSeconds[RunScheduler.Minibatch(run)] = seconds
+        return longRuns.withKnownComputeTime(run)
     }
 
     func givenStep(of line: Line) throws -> Double {
@@ -58,7 +61,7 @@ final class TrainedStudy: StudyTrials {
     func make(_ orders: [TrialOrder]) -> [Result<[End], any Error>] {
         let prepared = orders.map { order in Result { try trials(of: order) } }
         let ready = prepared.compactMap { try? $0.get() }
-        table.trialCount += ready.reduce(0) { $0 + $1.runs.count }
+        longRuns.trialCount += ready.reduce(0) { $0 + $1.runs.count }
         let stage = orders[0].line.plan.hasGivenStep ? Stage.controls : .tuning
         var results = stage.time { train(ready) }[...]
         return prepared.map { $0.flatMap { _ in results.removeFirst() }.map { $0.map { ($0.rows, $0.loss) } } }
@@ -129,8 +132,8 @@ final class TrainedStudy: StudyTrials {
         call.observer.progress(nil)
         let passes = all.enumerated().flatMap { owner, trials in trials.passes.map { (owner: owner, runs: $0) } }
         guard !passes.isEmpty else { return [] }
-        // The width depends on the memory that is free now.
-        let width = passes.count > 1 ? TrialRecipe.width(of: all.map(\.recipe), most: call.mostAtOnce) : 1
+        if monotonicNanoseconds() > room.nanoseconds + 1_000_000_000 { room = TrialRecipe.Room() }
+        let width = passes.count > 1 ? TrialRecipe.width(of: all.map(\.recipe), most: call.mostAtOnce, in: room) : 1
         let outcomes = Result {
             try make(passes, width: width, on: all[0].recipe.threads) { pass, team, ranks, stop in
                 let own = all[pass.owner]
@@ -178,13 +181,13 @@ final class TrainedStudy: StudyTrials {
         teams = nil
         for line in lines {
             for index in runs(of: line) {
-                if let tuning = line.tuning { table.runs[index].use(tuning) }
-                guard table.runs[index].lacksTuning, !isStopped else { continue }
+                if let tuning = line.tuning { longRuns.runs[index].use(tuning) }
+                guard longRuns.runs[index].lacksTuning, !isStopped else { continue }
                 let note = "\(Setting("budget")) left no time to tune some runs; raise it in a new study"
-                table.runs[index].origin.notes.append(Note(note))
+                longRuns.runs[index].origin.notes.append(Note(note))
             }
         }
-        try table.run(call, only: Set(lines.flatMap(runs(of:))))
+        try longRuns.run(call, only: Set(lines.flatMap(runs(of:))))
         // A single worker that a straggler slows down needs a control run for its speed-up.
         let disturbed = lines.filter { prepared($0).runs[0].workers == 1 }.flatMap(repeatableRuns)
         try? explain(disturbed.filter { $1.identity?[.straggler] != nil }.map { ($0.index, StudyScope()) })
@@ -215,8 +218,8 @@ final class TrainedStudy: StudyTrials {
 
     private func explain(_ orders: [(index: Int, scope: StudyScope)]) throws {
         let jobs = orders.compactMap { index, scope in
-            table.records[index].map {
-                (index: index, run: table.withKnownComputeTime(table.runs[index]), record: $0, scope: scope)
+            longRuns.records[index].map {
+                (index: index, run: longRuns.withKnownComputeTime(longRuns.runs[index]), record: $0, scope: scope)
             }
         }
         let width = jobs.allSatisfy(\.run.isIndependentOfLoad) ? jobs.map(\.run).width(most: call.mostAtOnce) : 1
@@ -235,7 +238,7 @@ final class TrainedStudy: StudyTrials {
                 }
             }
             for (job, record) in zip(some, records) {
-                table.records[job.index] = record
+                longRuns.records[job.index] = record
                 if record.repeats.count < job.scope.repeatCount { closedRuns.insert(job.index) }
             }
         }

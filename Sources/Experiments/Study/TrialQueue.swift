@@ -13,7 +13,7 @@ final class TrialQueue {
 
     /// With two passes over the rows for each core, few cores are idle at the end of a batch.
     private static let passesPerCore = 2
-    /// Later searches may make the first one of a batch wait this many times as long, or this share of the budget.
+    /// A batch may take four times as long as its first order alone, or else 0.5 percent of the budget.
     private static let mostDelay = (factor: 4.0, shareOfBudget: 0.005)
 
     private let ledger: Ledger

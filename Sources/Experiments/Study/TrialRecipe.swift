@@ -11,12 +11,21 @@ import Training
 struct TrialRecipe: Sendable {
     /// The most memory for the past models of a replay.
     private static let mostBytesOfDelays = 256 << 20
+    /// A delayed step takes at least a cache line.
+    private static let fewestFloatsOfStep = 16.0
     /// From this many rows on, a fixed eighth of them is enough to judge a trial.
     private static let manyRows = 100_000
     /// One delay in this many is shortened in a replay, because the longest would take most of the memory.
     private static let rarityOfLongDelays: UInt64 = 10_000
     /// A trial with fewer epochs is nearer to half an epoch than to a whole one.
     private static let leastWholeEpoch = 0.67
+
+    /// The memory that is free at one moment.
+    struct Room {
+        let bytes = availableMemoryBytes()
+        let addresses = availableAddressBytes()
+        let nanoseconds = monotonicNanoseconds()
+    }
 
     let problem: any MinibatchProblem
     private(set) var workers: Int
@@ -68,16 +77,17 @@ struct TrialRecipe: Sendable {
     }
 
     /// How many runs of these recipes can be made at the same time.
-    static func width(of recipes: [TrialRecipe], most: Int) -> Int {
+    static func width(of recipes: [TrialRecipe], most: Int, in room: Room = Room()) -> Int {
         guard recipes.allSatisfy({ $0.threads == nil && !$0.callsHost }) else { return 1 }
         return RunScheduler.width(
-            most, bytes: recipes.map(\.bytes).max() ?? 0, workers: recipes.map(\.workers).max() ?? 1)
+            most, bytes: recipes.map(\.bytes).max() ?? 0, workers: recipes.map(\.workers).max() ?? 1,
+            freeBytes: room.bytes, freeAddresses: room.addresses)
     }
 
     /// The longest delay that a replay can hold in memory. It may have to keep a model for each step of the delay.
     var longestDelay: UInt64 {
         let floats = problem.hasSparseGradients ? problem.operationsPerRow * Double(options.rowsPerUpdate) : .infinity
-        let bytes = 4 * max(16, min(floats, Double(problem.parameterCount)))
+        let bytes = 4 * max(Self.fewestFloatsOfStep, min(floats, Double(problem.parameterCount)))
         return UInt64(Double(Self.mostBytesOfDelays) / bytes)
     }
 
@@ -92,7 +102,7 @@ struct TrialRecipe: Sendable {
         var replay = self
         replay.workers = 1
         replay.threads = nil
-        // The models of four step sizes may share a pass.
+        // The models of four step sizes may share a pass, with four bytes for each parameter.
         replay.bytes += problem.parameterCount.multiplied(by: 16)
         replay.bytes += Int(Double(Self.mostBytesOfDelays) * Double(longest) / Double(max(1, longestDelay)))
         replay.options.algorithm = Algorithm(DelayedSGD.self)

@@ -73,6 +73,9 @@ package struct ToleratedDelay: Codable, Sendable, Equatable {
 
 /// What the search of a study has found for one algorithm with one worker count.
 package struct RaceResult: Codable, Sendable, Equatable {
+    /// The relative standard error of "sooner" that a study tries to reach.
+    package static let wantedError = 0.1
+
     package static let noTime = "\(Setting("budget")) left no time to search for it; raise it"
     package static let onlySpeeds = "\(Setting("quick")) measures only tau and the speeds"
     package static let notFastest = "other numbers of workers were faster"

@@ -14,13 +14,15 @@ package struct TargetCrossing {
     /// Beyond the two sides, the gap is assumed to fall by this much from one doubling to the next. That holds if the
     /// distance to the best loss falls like 1 / sqrt(rows). Most fall faster, so the error is rather too large.
     private static let usualFall = log(2.0) / 2
+    /// A resample may place the crossing this many doublings beyond the two sides.
+    private static let mostDoublingsBeyond = 2.0
 
-    private let missing: Side
-    private let reaching: Side
+    private let missing: SortedSide
+    private let reaching: SortedSide
 
     package init(missing: Side, reaching: Side) {
-        self.missing = missing
-        self.reaching = reaching
+        self.missing = SortedSide(missing)
+        self.reaching = SortedSide(reaching)
     }
 
     private var seedCount: Int { reaching.gaps[0].count }
@@ -44,16 +46,15 @@ package struct TargetCrossing {
     }
 
     private func position(seeds: [Int]) -> Double {
-        func gap(_ side: Side) -> Double {
-            side.gaps.compactMap { gaps in seeds.map { gaps[$0] }.midpointMedian }.min() ?? 0
-        }
-        let before = gap(missing)
-        let after = gap(reaching)
+        var counts = [Int](repeating: 0, count: seedCount)
+        for seed in seeds { counts[seed] += 1 }
+        let before = missing.lowestMedian(counts: counts)
+        let after = reaching.lowestMedian(counts: counts)
         let share =
             if before <= 0 {
-                max(-2, before / Self.usualFall)
+                max(-Self.mostDoublingsBeyond, before / Self.usualFall)
             } else if after > 0 {
-                1 + min(2, after / Self.usualFall)
+                1 + min(Self.mostDoublingsBeyond, after / Self.usualFall)
             } else {
                 before / (before - after)
             }
@@ -71,5 +72,32 @@ package struct TargetCrossing {
             if seed < seedCount { seeds.append(seed) }
         }
         return seeds
+    }
+}
+
+/// A side whose gaps are sorted once, so that the hundreds of medians of its resamples need no sorting.
+private struct SortedSide {
+    let position: Double
+    /// For each step size.
+    let gaps: [[(seed: Int, gap: Double)]]
+
+    init(_ side: TargetCrossing.Side) {
+        position = side.position
+        gaps = side.gaps.map { $0.enumerated().map { (seed: $0, gap: $1) }.sorted { $0.gap < $1.gap } }
+    }
+
+    /// The lowest median of any step size, if each seed counts as often as `counts` says. Their sum is their number.
+    func lowestMedian(counts: [Int]) -> Double {
+        gaps.lazy.map { sorted in
+            func gap(atRank rank: Int) -> Double {
+                var seen = 0
+                for (seed, gap) in sorted {
+                    seen += counts[seed]
+                    if seen > rank { return gap }
+                }
+                return .nan
+            }
+            return (gap(atRank: (counts.count - 1) / 2) + gap(atRank: counts.count / 2)) / 2
+        }.min() ?? 0
     }
 }

@@ -4,8 +4,13 @@ import Glibc
 import Measurement
 import Platform
 
-/// A ratio that is a product of independent measurements.
+/// A ratio that is a product of independent measurements. Unlike a `MeanRatio`, it is not the mean of one sample.
 struct MeasuredRatio {
+    /// A ratio whose interval stays within this factor of 1 is reported as a tie.
+    private static let nearOne = 1.1
+    /// Speeds on a real machine differ by this factor from one minute to the next.
+    private static let leastDifference = 1.05
+
     private(set) var value = 1.0
     /// The standard error of its logarithm, and half the width of that logarithm's 95% and 99% intervals.
     private var errors = [0.0, 0, 0]
@@ -43,11 +48,11 @@ struct MeasuredRatio {
     var uncertainty: Double { exp(2 * errors[1]) }
 
     /// Whether the whole interval lies within 10 percent of 1.
-    var isNearOne: Bool { abs(log(value)) + errors[1] < log(1.1) }
+    var isNearOne: Bool { abs(log(value)) + errors[1] < log(Self.nearOne) }
 
     /// Whether the ratio differs from 1 by over 5 percent, and its interval excludes 1. A lead needs the 99% interval,
     /// because a study compares many lines with its baseline, and reports the best.
-    var isClear: Bool { abs(log(value)) > max(errors[value > 1 ? 2 : 1], log(1.05)) }
+    var isClear: Bool { abs(log(value)) > max(errors[value > 1 ? 2 : 1], log(Self.leastDifference)) }
 }
 
 /// How one line compares with the baseline: the single worker, of any algorithm, that reaches the target first.
@@ -70,14 +75,14 @@ struct Arrival {
     static func baselines(of lines: [StudiedLine]) -> [StudiedLine?] {
         let races = lines.map(\.race)
         var baselines = [StudiedLine?](repeating: nil, count: lines.count)
-        for entrants in lines.indices.filter({ races[$0]?.target != nil }).grouped(by: { lines[$0].raceKey }) {
-            let times = entrants.compactMap { index -> (index: Int, seconds: Double)? in
+        for racing in lines.indices.filter({ races[$0]?.target != nil }).grouped(by: { lines[$0].raceKey }) {
+            let times = racing.compactMap { index -> (index: Int, seconds: Double)? in
                 guard let single = races[index]?.single, !single.isLowerBound else { return nil }
                 let handicap = lines[index].isRival ? Self.handicapOfRivals : 1
                 return lines[index].rowsPerSecondAlone.map { (index, handicap * single.meanRows / $0.value) }
             }
             guard let first = times.min(by: { $0.seconds < $1.seconds }) else { continue }
-            for index in entrants { baselines[index] = lines[first.index] }
+            for index in racing { baselines[index] = lines[first.index] }
         }
         return baselines
     }

@@ -7,6 +7,10 @@ import Platform
 struct RaceVerdict {
     /// With a larger relative error of the rows needed, no usual speed-up can be decided.
     private static let noisyRows = 0.15
+    /// A line that needs this many times the rows is noisy because of its delays, whatever the test rows are.
+    private static let manyMoreRows = 1.5
+    /// Within this share of N - 1, the delays of a line count as constant.
+    private static let toleranceOfTau = 0.1
 
     /// At least one has a time to the target.
     let lines: [StudiedLine]
@@ -120,15 +124,15 @@ struct RaceVerdict {
         let delays = "At batch size \(line.record.settings.batchSize)\(settings), simulated delays"
         if tolerated.isLowerBound { return "\(delays) up to tau = \(tolerated.text) do not double the rows needed." }
         // Fewer workers do not show that tau keeps growing with N. Uneven delays do not harm like a constant one.
-        let witness = lines.first { one in
+        let example = lines.first { one in
             let others = Double(one.workers - 1)
-            let hasMean = abs((one.meanTau?.value ?? 0) - others) <= 0.1 * others
-            let isEven = Double(one.p99Tau ?? 0) <= 1.1 * others + 1
+            let hasMean = abs((one.meanTau?.value ?? 0) - others) <= Self.toleranceOfTau * others
+            let isEven = Double(one.p99Tau ?? 0) <= (1 + Self.toleranceOfTau) * others + 1
             return one.race?.toleratedDelay == tolerated && others >= tolerated.tau && hasMean && isEven
         }
         let count = Quantity.rounded(max(10, tolerated.tau + 1), digits: 2)
         let near = tolerated.tau < 9 ? Quantity.fixed(tolerated.tau + 1, decimals: 0) : count
-        let workers = witness.map { "; \($0.name) has that tau near N = \(near)" } ?? ""
+        let workers = example.map { "; \($0.name) has that tau near N = \(near)" } ?? ""
         let about = tolerated.standardError == nil ? "about " : ""
         return "\(delays) of \(about)tau = \(tolerated.text) double the rows needed\(workers)."
     }
@@ -143,7 +147,7 @@ struct RaceVerdict {
             let chosen = cut.compactMap(\.race?.chosenSeeds).max()
         else { return nil }
         return
-            "The study ended before it had all seeds for an error of 10 percent: some rows needed rest on \(made) seeds "
+            "The study ended before it had all seeds for an error of \(LossPercent.percent(RaceResult.wantedError)): some rows needed rest on \(made) seeds "
             + "instead of up to \(chosen). A larger \(Setting("budget")) makes the others."
     }
 
@@ -152,9 +156,10 @@ struct RaceVerdict {
     private var onTestRows: String? {
         let identity = lines[0].record.identity
         let hasTestFile = arrival.target.isOnTestRows && identity?[.holdOut] == nil && identity?["problem"] == nil
-        // Lines that need many more rows are noisy because of their delays.
-        let errors = lines.compactMap(\.arrival).filter { !$0.own.isLowerBound && $0.rowsNeeded.value < 1.5 }
-            .map { $0.rowsNeeded.standardError / $0.rowsNeeded.value }
+        let errors = lines.compactMap(\.arrival).filter {
+            !$0.own.isLowerBound && $0.rowsNeeded.value < Self.manyMoreRows
+        }
+        .map { $0.rowsNeeded.standardError / $0.rowsNeeded.value }
         guard hasTestFile, errors.contains(where: { $0 > Self.noisyRows }) else { return nil }
         return "The rows needed vary much between seeds. If the test rows are unlike the training rows, "
             + "\(Setting.holdOut) 20% in their place gives a steadier target."

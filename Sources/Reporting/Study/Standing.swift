@@ -18,7 +18,7 @@ struct Standing {
         ranked(lines).grouped(by: \.line.name).map { $0[0] }
     }
 
-    /// The standing of each single line, the best first. A line that clearly pays comes before a less certain one
+    /// The standing of each line, the best first. A line that clearly pays comes before a less certain one
     /// with a higher value, because it answers the question.
     static func ranked(_ lines: [StudiedLine]) -> [Standing] {
         lines.compactMap(Standing.init).sorted {

@@ -5,6 +5,11 @@ import Platform
 
 /// One algorithm with N workers, as the records of a study show it.
 struct StudiedLine {
+    /// Two ways to sum the same loss differ by less than this share.
+    private static let roundingOfLoss = 1e-5
+    /// With two workers, a length in steps gives twice the rows. Whole minibatches alone never give this factor.
+    private static let muchLonger = 1.5
+
     /// The long runs, one for each seed. A rival has none.
     let runs: [RunRecord]
     /// The record that holds the line's results. It describes the data, the clock, N and the swept values.
@@ -138,7 +143,7 @@ struct StudiedLine {
         if !repeats.isEmpty { return repeats.compactMap(\.stale.loss) }
         // Under faults or with delays of its own, the run of one worker is not the baseline.
         let baselines = repeatsOfMostWorkers.compactMap(\.baseline?.loss)
-        let isBaseline = workers == 1 && baselines.contains { abs($0 - record.kept.loss) <= 1e-5 * $0 }
+        let isBaseline = workers == 1 && baselines.contains { abs($0 - record.kept.loss) <= Self.roundingOfLoss * $0 }
         return isBaseline ? baselines : []
     }
 
@@ -169,7 +174,7 @@ struct StudiedLine {
         guard let own = record.points.last?.epoch, let single = singles.first, single.status == .completed else {
             return false
         }
-        return hasBaselines && record.status == .completed && own > 1.5 * (single.points.last?.epoch ?? own)
+        return hasBaselines && record.status == .completed && own > Self.muchLonger * (single.points.last?.epoch ?? own)
     }
 
     /// The loss over that of one worker. Without repeats that have a baseline, it compares the runs themselves.

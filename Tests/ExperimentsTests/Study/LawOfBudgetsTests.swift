@@ -29,9 +29,7 @@ import Testing
             #expect(own.seeds ?? 0 >= 3 && race.ownSpeeds?.count ?? 0 >= 3, comment)
             let share = own.meanRows / ScriptedTrials.rows(to: target.loss, tau: line.tau)
             // Interpolating is less exact if a short run has set the target.
-            // The shortest one ends at twice the best loss, and gives 16 percent too few rows.
-            let isShortest = ofTarget == ScriptedTrials.epochRows / 16
-            let tolerance = isShortest ? 0.17 : target.isShortened == true ? 0.15 : 0.02
+            let tolerance = target.isShortened == true ? 0.15 : 0.02
             #expect(
                 own.isLowerBound ? share < 1 : abs(share - 1) < tolerance,
                 comment)

@@ -68,7 +68,7 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         for own in algorithms {
             let single = lines.count
             for one in own {
-                var line = LinePlan(single: single, race: RunIdentity())
+                var line = LinePlan(single: single, raceKey: RunIdentity())
                 line.identity[.algorithm] = "\(lines.count)"
                 line.algorithm = "\(single)"
                 line.workers = one.workers

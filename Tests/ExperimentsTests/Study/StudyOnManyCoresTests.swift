@@ -102,4 +102,22 @@ import Testing
         #expect(zip(counts, races).filter { $1.own != nil }.map(\.0) == searched)
         #expect(races.allSatisfy { $0.own != nil || $0.omission == RaceResult.notFastest })
     }
+
+    @Test func `a resumed study finishes its quick lines before it returns to the slow one`() throws {
+        func study() -> ScriptedTrials {
+            virtual(
+                [1e-7, 1e-3].map { [.init(workers: 1, secondsPerRow: 1e-7), .init(workers: 256, secondsPerRow: $0)] },
+                cores: 2)
+        }
+        let whole = study()
+        try whole.study(budget: 20)
+        let stopped = study()
+        stopped.stoppingCall = try #require(whole.calls.firstIndex(of: "more seeds"))
+        try stopped.study(budget: 20)
+        let resumed = study()
+        resumed.record = stopped.record
+        try resumed.study(budget: 20)
+        #expect(try #require(resumed.events.first { $0.name == "repeats 1" }).seconds < 20)
+        #expect(resumed.record == whole.record)
+    }
 }

@@ -25,7 +25,7 @@ import Testing
     func `half steps find a best step size between two powers of two`(offset: Double, triesHalfSteps: Bool) throws {
         let trials = twoLines(noise: 0)
         (trials.offsetOfBestStep, trials.sharpness) = (offset, 1)
-        for index in 0...1 { trials.lines[index].triesHalfSteps = triesHalfSteps }
+        for index in 0...1 { trials.lines[index].defaults.triesHalfSteps = triesHalfSteps }
         try trials.study()
         let (own, single, _) = try results(trials)
         // A step size that is off by sqrt(2) needs a quarter more rows.
@@ -50,7 +50,7 @@ import Testing
         noise: Double, mayGetMore: Bool
     ) throws {
         let trials = twoLines(noise: noise)
-        for index in 0...1 { trials.lines[index].mayGetMoreSeeds = mayGetMore }
+        for index in 0...1 { trials.lines[index].defaults.addsSeeds = mayGetMore }
         try trials.study()
         let (own, single, chosen) = try results(trials)
         #expect(own.seeds == 3 && single.seeds == 3 && chosen == (mayGetMore ? 3 : nil))
@@ -89,5 +89,40 @@ import Testing
         #expect(cut.record.races[1]?.lacksSeeds == true)
         try cut.study()
         #expect(cut.record == whole.record && cut.record.races[1]?.lacksSeeds == false)
+    }
+
+    /// The loss falls to 0.2, far below these targets.
+    @Test(arguments: [0.5, 0.6, 0.7]) func `the rows needed are right if the loss keeps falling fast`(loss: Double)
+        throws
+    {
+        let trials = twoLines(noise: 0)
+        for index in 0...1 {
+            trials.lines[index].target = RaceTarget(loss: loss, isOnTestRows: true, isSample: false, isGiven: true)
+        }
+        try trials.study()
+        let (own, single, _) = try results(trials)
+        #expect(abs(single.meanRows / ScriptedTrials.rows(to: loss, tau: 0) - 1) < 0.01)
+        #expect(abs(own.meanRows / ScriptedTrials.rows(to: loss, tau: 50) - 1) < 0.01)
+    }
+
+    @Test func `a stopped study chooses no seeds`() throws {
+        let whole = twoLines(noise: 2)
+        try whole.study()
+        let stopped = twoLines(noise: 2)
+        stopped.stoppingCall = try #require(whole.calls.lastIndex(of: "timing"))
+        try stopped.study()
+        #expect(try results(stopped).chosen == nil)
+    }
+
+    @Test func `a stored result stays until a resumed search has as many seeds`() {
+        func result(seeds: Int, target: Double = 1) -> RaceResult {
+            var result = RaceResult()
+            result.target = RaceTarget(loss: target, isOnTestRows: true, isSample: false, isGiven: false)
+            result.own = RowsToTarget(rows: [1], isLowerBound: false, isReplayed: false, stepSize: 1)
+            result.own?.seeds = seeds
+            return result
+        }
+        let found = [RaceResult(), result(seeds: 3), result(seeds: 32), result(seeds: 3, target: 2)]
+        #expect(found.map { $0.mayReplace(result(seeds: 32)) } == [false, false, true, true])
     }
 }
