@@ -125,6 +125,8 @@ struct Target {
         if line.plan.defaults.lowersFloor && missing.best.tau == nil {
             let floor = 2 * loss(of: reaching) - loss(of: missing)
             fitted.scale = max(scale, record.loss - floor)
+            // The loss of a built-in model is never negative. A lower floor would give too many rows.
+            if line.plan.constantLoss != nil && record.loss > 0 { fitted.scale = min(fitted.scale, record.loss) }
         }
         func side(of rung: Rung) -> TargetCrossing.Side { (rung.side.position, rung.losses.map { $0.map(fitted.gap) }) }
         return TargetCrossing(missing: side(of: missing), reaching: side(of: reaching))
