@@ -23,6 +23,9 @@ struct SysfsReader {
         return (present.union(online), online)
     }
 
+    /// The CPUs that the boot option `isolcpus` keeps out of the default affinity.
+    func isolatedCPUs() -> Set<Int> { files.list(Self.cpuFolder + "/isolated") ?? [] }
+
     /// The CPUs and memory nodes that the process may use according to `proc/self/status`.
     func processStatus() -> (cpus: Set<Int>?, memoryNodes: Set<Int>?) {
         let lines = files.lines("/proc/self/status") ?? []

@@ -85,6 +85,8 @@ public struct Topology: Sendable, Equatable, Codable {
     public let cpuQuota: Double?
     /// The number of CPUs that Slurm has granted. Slurm does not always enforce it.
     var grantedCPUs: Int?
+    /// The CPUs that the kernel has isolated. They are not encoded.
+    var isolatedCPUs: Set<Int> = []
     /// Whether memory can be placed on nodes. For a topology read from copied files, this is true if it has more than
     /// one node.
     public let numaAvailable: Bool
@@ -191,6 +193,7 @@ public struct Topology: Sendable, Equatable, Codable {
         numaAvailable = isThisMachine ? NUMA.isAvailable : numbers.count > 1
         // With a single node, it does not matter who places the memory.
         notices = limits.notices + (isThisMachine && numbers.count > 1 ? [NUMA.notice].compactMap { $0 } : [])
+        isolatedCPUs = reader.isolatedCPUs()
     }
 
     /// The number of physical cores of which this process may use at least one CPU.
@@ -211,6 +214,9 @@ public struct Topology: Sendable, Equatable, Codable {
     var coresBySpeed: [[Core]] {
         cpusBySpeed?.map(Set.init).map { cpus in cores.filter { $0.cpus.first.map(cpus.contains) ?? false } } ?? [cores]
     }
+
+    /// Whether a thread on `node` gets its memory from another node.
+    func hasRemoteMemory(on node: Int) -> Bool { !memoryNodes.isEmpty && !memoryNodes.contains(node) }
 
     /// The CPUs of each last-level cache.
     package var lastCaches: [[Int]] {

@@ -2,7 +2,8 @@
 
 /// The fast cores that no other program uses.
 struct FreeCores {
-    private let cores: [UsableCore]
+    /// The cores whose own node has usable memory, and the others.
+    private let local, remote: [UsableCore]
     /// The caches that a free core would share with another program.
     private let busyCaches: Set<Int?>
     private let usesSiblings: Bool
@@ -13,15 +14,23 @@ struct FreeCores {
         let fastest = topology.cpusBySpeed?.map(Set.init).first { cpus in usable.contains { cpus.contains($0.cpus[0]) }
         }
         let cacheOf = topology.lastCacheOfCPU
-        cores = usable.filter { !taken.contains($0.cpus[0]) && fastest?.contains($0.cpus[0]) != false }
+        let cores = usable.filter { !taken.contains($0.cpus[0]) && fastest?.contains($0.cpus[0]) != false }
+        local = cores.filter { !topology.hasRemoteMemory(on: $0.node) }
+        remote = cores.filter { topology.hasRemoteMemory(on: $0.node) }
         busyCaches = Set(taken.map { cacheOf[$0] })
         self.usesSiblings = usesSiblings
     }
 
     /// The CPUs for `workers` workers that span the fewest sockets, then nodes, then caches. Ties go to caches that no
-    /// other program uses. Nil if too few cores are free.
+    /// other program uses. Cores with remote memory take only the remaining workers. Nil if too few cores are free.
     func closestCPUs(for workers: Int) -> [Int]? {
-        guard room(on: cores) >= workers else { return nil }
+        guard room(on: local + remote) >= workers else { return nil }
+        let near = min(workers, room(on: local))
+        return closestCPUs(for: near, among: local) + closestCPUs(for: workers - near, among: remote)
+    }
+
+    private func closestCPUs(for workers: Int, among cores: [UsableCore]) -> [Int] {
+        if workers == 0 { return [] }
         let chosen = closest(among: cores, for: workers, levels: [{ $0.package }, { $0.node }, { $0.cache }])
         return Array(chosen.flatMap { usesSiblings ? $0.cpus : [$0.cpus[0]] }.prefix(workers))
     }

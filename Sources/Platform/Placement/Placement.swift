@@ -159,6 +159,12 @@ public struct Placement: Sendable, Equatable, Encodable {
         {
             notices.append("other programs keep some CPUs busy, so the \(count) workers span \(excess)")
         }
+        if case let remote = self.workers.filter({ $0.node.map(topology.hasRemoteMemory) == true }), !remote.isEmpty {
+            notices.append(
+                "the memory of \(remote.count) of \(count) worker\(count == 1 ? "" : "s") is remote, because this process "
+                    + "has memory only on node\(topology.memoryNodes.count == 1 ? "" : "s") "
+                    + CPUList.format(topology.memoryNodes))
+        }
         let usable = topology.usableCoreCount
         if workers == nil, !rule.hasOwnCPUs, count < usable, count == topology.grantedCPUs {
             notices.append("SLURM_CPUS_PER_TASK sets the default number of workers to \(count)")

@@ -1,6 +1,7 @@
 // Defines the policies that distribute workers over a machine's CPUs.
 
 /// The order in which workers are assigned to CPUs. The named policies take fast cores before slow ones.
+/// `compact` and `physicalFirst` begin with the nodes whose memory the process may use.
 public enum PlacementPolicy: Sendable, Equatable, CustomStringConvertible {
     /// All SMT siblings of a core, then the next core of the node, then the next node.
     case compact
@@ -51,10 +52,13 @@ extension PlacementPolicy {
         let usable = Set(topology.usableCPUs)
         func usableCPUs(of core: Topology.Core) -> [Int] { core.cpus.filter { usable.contains($0) } }
         let kinds = topology.coresBySpeed
+        let localFirst = [false, true].flatMap { isRemote in
+            kinds.joined().filter { topology.hasRemoteMemory(on: $0.node) == isRemote }
+        }
         switch self {
         case .none: return []
-        case .compact: return kinds.joined().flatMap(usableCPUs)
-        case .physicalFirst: return kinds.joined().map(usableCPUs).inTurn()
+        case .compact: return localFirst.flatMap(usableCPUs)
+        case .physicalFirst: return localFirst.map(usableCPUs).inTurn()
         case .scatter:
             // Round 0 has the first CPU of every core, round 1 the second CPU of every core that has one, and so on.
             var rounds: [[[(core: Topology.Core, cpu: Int)]]] = []
@@ -77,26 +81,29 @@ extension PlacementPolicy {
             }
         case .explicit(let cpus):
             for cpu in cpus where !usable.contains(cpu) {
-                throw Self.refusal(of: cpu, on: topology)
+                throw Self.refusal(of: cpu, among: cpus, on: topology)
             }
             return cpus
         }
     }
 
-    private static func refusal(of cpu: Int, on topology: Topology) -> InputError {
-        let usable = CPUList.format(topology.usableCPUs)
-        if topology.offlineCPUs.contains(cpu) {
+    /// The error for a `cpu` of an explicit list that the process may not use, with the cause and a way out.
+    private static func refusal(of cpu: Int, among cpus: [Int], on topology: Topology) -> InputError {
+        func error(_ cause: String, or wayOut: String? = nil) -> InputError {
+            let usable = "CPUs among \(CPUList.format(topology.usableCPUs))"
             return InputError(
-                at: "the placement", found: "CPU \(cpu), which is offline", expected: "CPUs among \(usable)")
+                at: "the placement", found: "CPU \(cpu), which \(cause)",
+                expected: usable + (wayOut.map { "; or \($0)" } ?? ""))
         }
-        if topology.onlineCPUs.contains(cpu) {
-            return InputError(
-                at: "the placement", found: "CPU \(cpu), which this process's affinity or control group excludes",
-                expected: "CPUs among \(usable)")
+        if topology.offlineCPUs.contains(cpu) { return error("is offline", or: "have root run chcpu -e \(cpu)") }
+        guard topology.onlineCPUs.contains(cpu) else { return error("this machine does not have") }
+        // The control group comes first, because no affinity can override it.
+        if topology.cgroupCPUs?.contains(cpu) == false {
+            return error("this process's control group excludes", or: "give the job or container that CPU")
         }
-        return InputError(
-            at: "the placement", found: "CPU \(cpu), which this machine does not have", expected: "CPUs among \(usable)"
-        )
+        return error(
+            topology.isolatedCPUs.contains(cpu) ? "the kernel has isolated" : "this process's affinity excludes",
+            or: "start the program with taskset -c \(CPUList.format(Set(cpus).sorted()))")
     }
 }
 

@@ -67,8 +67,8 @@ struct Expectation {
         let topology = try DescribedMachine.nodeWithoutMemory().topology()
         #expect(topology.memoryNodes == [0, 1, 3])
         for expectation in [
-            Expectation("compact", [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 0], oversubscription: 2),
-            Expectation("physical-first", [0, 2, 4, 6, 8, 10, 12, 14, 1, 3]),
+            Expectation("compact", [0, 1, 2, 3, 4, 5, 6, 7, 12, 13, 14, 15, 8, 9, 10, 11, 0], oversubscription: 2),
+            Expectation("physical-first", [0, 2, 4, 6, 12, 14, 8, 10, 1, 3]),
             Expectation("scatter", [0, 4, 8, 12, 2, 6, 10, 14, 1, 5, 9, 13, 3, 7, 11, 15]),
             Expectation("none", [nil, nil]),
             Expectation("9-10,0", [9, 10, 0]),
@@ -134,7 +134,11 @@ struct Expectation {
         let placement = try Placement(.scatter, workers: 2, on: topology)
         #expect(placement.workers.map(\.node) == [0, 4])
         #expect(placement.workers.map(\.memoryNode) == [0, 0])
-        #expect(placement.notices == ["the control group limits CPU time to 1.5 CPUs, which 2 workers share"])
+        #expect(
+            placement.notices == [
+                "the memory of 1 of 2 workers is remote, because this process has memory only on nodes 0-3",
+                "the control group limits CPU time to 1.5 CPUs, which 2 workers share",
+            ])
     }
 
     @Test(arguments: [
@@ -177,7 +181,9 @@ struct Expectation {
     @Test func `what cannot be placed is refused with the reason`() throws {
         let offline = try DescribedMachine.offlineCores().topology()
         #expect(
-            throws: InputError(at: "the placement", found: "CPU 2, which is offline", expected: "CPUs among 0-1,3-4,7")
+            throws: InputError(
+                at: "the placement", found: "CPU 2, which is offline",
+                expected: "CPUs among 0-1,3-4,7; or have root run chcpu -e 2")
         ) { try Placement(.explicit([0, 2]), workers: 1, on: offline) }
         #expect(
             throws: InputError(
@@ -185,7 +191,7 @@ struct Expectation {
         ) { try Placement(.explicit([8]), workers: 1, on: offline) }
         let limited = try DescribedMachine.controlGroup(version: 2).topology()
         let excluded = #expect(throws: InputError.self) { try Placement(.explicit([4]), workers: 1, on: limited) }
-        #expect(excluded?.found == "CPU 4, which this process's affinity or control group excludes")
+        #expect(excluded?.found == "CPU 4, which this process's control group excludes")
         #expect(throws: InputError(at: "the number of workers", found: "0", expected: "at least 1")) {
             try Placement(.compact, workers: 0, on: offline)
         }
