@@ -4,6 +4,7 @@
 import ArgumentParser
 import CommandOptions
 import Compression
+import Datasets
 import Glibc
 import Graphs
 import MPILink
@@ -44,7 +45,10 @@ struct Relaxed: ParsableCommand {
     /// arguments or input. For any other exit code the verb throws `ExitCode`.
     static func run(on console: any Console) -> Int32 {
         let words = Array(console.commandLine.dropFirst())
-        return boundConsole.withValue(console) { StageClock().serve { InputFiles().serve { run(words) } } }
+        let files = InputFiles { (path, expected, limit) throws(InputError) in
+            try TextFile.decompressed(path, expected: expected, atMost: limit).bytes
+        }
+        return boundConsole.withValue(console) { StageClock().serve { files.serve { run(words) } } }
     }
 
     private static func run(_ words: [String]) -> Int32 {

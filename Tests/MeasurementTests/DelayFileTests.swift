@@ -14,7 +14,8 @@ import Testing
     }
 
     private func trace(_ text: String, run: Int? = nil) throws -> DelayTrace {
-        try DelayTrace(reading: scratch.file("f", text), run: run)
+        var notes: [String] = []
+        return try DelayTrace(reading: scratch.file("f", text), run: run, notes: &notes)
     }
 
     @Test(arguments: ["4\n0\n7", "tau\r\n4.0\r\n\r\n0.0\r\n7.0\r\n", "# delays\n4e0\n0\n7", ",0\n0,4\n1,0\n2,7"])
@@ -107,6 +108,38 @@ import Testing
         #expect(try trace(text) == .sequence([0, 1, 2]))
     }
 
+    @Test(arguments: [
+        "1,5\n,6\n2,7", "loss,tau,rank\n.5,5,9\n.4,1,3\n", ",0\n0,4\n1,0\n2,7", "1,4,2\n3,5,0", "2,2,2\n2,2,2\n2,2,2",
+        "tau,count\n0,3\n30,1\n", "rank,n,tau\n0,2,4\n1,1,4\n1,1,6\n", "4;\n0;\n;\n17;\n", "0,0,1\n0,1,2\n",
+        "Delays of the first run\n\n4 # slow\n0\n", (1...30).map { "0,\($0),\($0 + 2)\n" }.joined() + "0,31",
+    ]) func `a trace has the delays and the notes of the same file as a log`(text: String) throws {
+        let logged = try summary(text)
+        var notes: [String] = []
+        let delays: [Int] =
+            switch try DelayTrace(reading: scratch.file("f", text), notes: &notes) {
+            case .sequence(let delays): delays
+            case .histogram(let taus, let counts, _): zip(taus, counts).flatMap { repeatElement($0, count: Int($1)) }
+            }
+        #expect(!delays.isEmpty && delays.sorted() == logged.taus.joined().map { Int($0) }.sorted())
+        #expect(notes == logged.notes)
+    }
+
+    @Test func `a trace keeps the order of the lines, and may be made up`() throws {
+        #expect(try trace("worker,tau\n1,5\n0,2\n1,4\n") == .sequence([5, 2, 4]))
+        #expect(try trace("w0,w1\n1,5\n2,6\n") == .sequence([1, 5, 2, 6]))
+        #expect(try trace((0..<20).map { "\($0)\n" }.joined()) == .sequence(Array(0..<20)))
+    }
+
+    @Test func `both read UTF-16`() throws {
+        let bytes = "\u{FEFF}w0\tw1\r\n1\t5\r\n".utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
+        var notes: [String] = []
+        #expect(try DelayTrace(reading: scratch.file("f", bytes), notes: &notes) == .sequence([1, 5]))
+        #expect(
+            try StalenessSummary(delays: bytes, name: "f", notes: &notes).perWorker.map(\.histogram) == [
+                [[1, 1]], [[5, 1]],
+            ])
+    }
+
     private static let runs = [
         #"{"runs": [{"settings": {"algorithm": "a", "workers": 2, "seed": 1}, "staleness": {"histogram": [[1, 5]]}},"#
             + #"{"settings": {"algorithm": "a", "workers": N, "seed": 2}, "staleness": {"histogram": [[1, 2], [9, 3]]}}]}"#,
@@ -132,7 +165,7 @@ import Testing
     @Test(arguments: [
         (#"{"counts": "merge-delay", "histogram": [[1, 5]]}"#, "no values of tau"),
         (#"{"histogram": [[1000001, 5]]}"#, "tau 1000001"), (#"{"histogram": [[1]]}"#, "JSON without"),
-        ("2,2,2\n2,2,2\n2,2,2", "three columns"), ("1,2\n3,4", "\"1,2\""),
+        ("1,2\n3", "\"3\""), ("tau,count\n1000001,2", "tau 1000001"), ("a,b\n1,1000001", "tau 1000001"),
         ("table,index,value,count\nall,,x,1", "\"all,,x,1\""),
     ]) func `a file without usable delays is no trace`(text: String, found: String) {
         #expect(#expect(throws: InputError.self) { try trace(text) }?.found.hasPrefix(found) == true)

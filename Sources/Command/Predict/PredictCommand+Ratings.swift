@@ -36,7 +36,8 @@ extension PredictCommand {
         }
         let data = try read(input, for: model, reader)
         let user = try given.user.map { user throws(InputError) in
-            if let number = model.users.number(of: user) { return number }
+            let number = model.users.numbers(ofAnySpelling: NameTable([user]))[0]
+            if number != Rating.unknown { return Int(number) }
             throw InputError(
                 at: "\(Options.tools.user)", found: user.printable, expected: "a user of the training data")
         }

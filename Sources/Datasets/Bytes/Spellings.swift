@@ -81,6 +81,14 @@ package struct Spellings {
         return isWholeNumber(digits) ? digits : nil
     }
 
+    /// The one spelling that stands for all those which a column of categories joins; nil if that is `bytes` itself.
+    static func joined(_ bytes: some BidirectionalCollection<UInt8>) -> [UInt8]? {
+        if let digits = wholeNumber(bytes) { return digits }
+        guard mayVary(bytes) || isDecomposed(bytes) else { return nil }
+        let plain = key(composed(String(decoding: bytes, as: UTF8.self))).utf8
+        return plain.elementsEqual(bytes) ? nil : Array(plain)
+    }
+
     private static func spaced(_ text: String) -> String {
         let words = text.split { $0 == "\u{A0}" || $0 == "\u{202F}" }
         return words.isEmpty ? text : words.joined(separator: " ")

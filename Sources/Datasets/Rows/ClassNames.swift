@@ -42,7 +42,7 @@ extension SparseDataset {
             let chosen = own.places(ofLabels: positive)
             return try relabelled { chosen.contains(Int($0)) ? 1 : 0 }
         }
-        let numbers = known?.names.places(ofLabels: own) ?? own.map { Int($0) ?? Spellings.truthValue($0) }
+        let numbers = known?.names.places(ofLabels: own) ?? own.map { Int(whole: $0) ?? Spellings.truthValue($0) }
         if let unknown = numbers.firstIndex(of: nil) {
             throw InputError(
                 at: name, found: "the unknown label \(TextLines.shown(own[unknown]))",

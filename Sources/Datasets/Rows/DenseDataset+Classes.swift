@@ -18,10 +18,9 @@ extension DenseDataset {
         }
         let own = counts.map { count in classNames.map { $0[Int(count.label.value)] } ?? count.label.text }
         let names = names ?? own
-        let numbers = Spellings(names)
         var classes: [(label: Label, number: Float)] = []
-        for (count, text) in zip(counts, own) {
-            guard let number = numbers[text] else {
+        for (count, (text, number)) in zip(counts, zip(own, names.places(ofLabels: own))) {
+            guard let number else {
                 let known = names.prefix(20).joined(separator: ", ") + (names.count > 20 ? ", …" : "")
                 throw InputError(
                     at: name, found: "label \"\(text)\"", expected: "one of the model's \(names.count) classes \(known)"
@@ -93,7 +92,9 @@ extension [String] {
     /// of spelling are ignored.
     package func places(ofLabels labels: [String]) -> [Int?] {
         let places = Spellings(self)
-        return labels.map { places[$0] ?? Label(parsing: $0[...]).flatMap { places[$0.text] } }
+        func asNumber(_ text: String) -> String { Label(parsing: text)?.text ?? text }
+        let numbers = Spellings(map(asNumber))
+        return labels.map { places[$0] ?? places[asNumber($0)] ?? numbers[asNumber($0)] }
     }
 
     /// Merges these classes into a negative and a positive one, and returns the two names. Throws if a label in

@@ -21,7 +21,7 @@ extension PositiveRule {
     public init(parsing text: String) throws(InputError) {
         var labels: [Label] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            guard let label = Label(parsing: part) else {
+            guard let label = Label(parsing: part) ?? Spellings.truthValue(String(part)).map({ Label($0) }) else {
                 throw InputError(
                     at: .positive, found: "\"\(text)\"",
                     expected: "labels separated by commas, such as 2,3,4")

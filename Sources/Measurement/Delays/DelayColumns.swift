@@ -18,6 +18,8 @@ struct DelayColumns {
 
     /// The delays of each worker, in the order of the file.
     private(set) var byWorker: [Int: [UInt64]] = [:]
+    /// The delays of all workers, line by line; nil unless the caller has asked for them.
+    private(set) var inOrder: [UInt64]?
     /// For a histogram, the number of updates with each delay of `byWorker`. Otherwise empty.
     private(set) var counts: [Int: [UInt64]] = [:]
     /// A note on a column that was read as counts without being called so, or that may hold counts and was not used.
@@ -36,21 +38,22 @@ struct DelayColumns {
     private var weightedSum = 0.0
 
     /// Skips empty lines, comments after `#`, and missing values: columns may differ in length.
-    init(_ bytes: ArraySlice<UInt8>, name: String) throws(InputError) {
-        self = try Self(bytes, name: name, countPlace: nil)
+    init(_ bytes: ArraySlice<UInt8>, name: String, keepsOrder: Bool) throws(InputError) {
+        self = try Self(bytes, name: name, keepsOrder: keepsOrder, countPlace: nil)
         guard countPlace == nil, let first = possibleCounts.first else { return }
         let doubtful = LogColumns(header).doubtfulCount.flatMap { possibleCounts.contains($0) ? $0 : nil }
         let column = LogLine.shown(header[doubtful ?? first])
         // A histogram has each delay once.
         if let doubtful, byWorker.values.allSatisfy({ Set($0).count == $0.count }) {
-            self = try Self(bytes, name: name, countPlace: doubtful)
+            self = try Self(bytes, name: name, keepsOrder: keepsOrder, countPlace: doubtful)
             note = "the column \(column) was read as the number of updates with each delay"
         } else {
             note = "each line was read as one update; if the column \(column) counts updates, call it count"
         }
     }
 
-    private init(_ bytes: ArraySlice<UInt8>, name: String, countPlace: Int?) throws(InputError) {
+    private init(_ bytes: ArraySlice<UInt8>, name: String, keepsOrder: Bool, countPlace: Int?) throws(InputError) {
+        inOrder = keepsOrder ? [] : nil
         self.name = name
         self.countPlace = countPlace
         // Each field takes 8 bytes, in an array that needs up to three times as much while it grows.
@@ -131,6 +134,7 @@ struct DelayColumns {
                 counts[worker, default: []].append(UInt64(count))
             }
             byWorker[worker, default: []].append(UInt64(tau))
+            inOrder?.append(UInt64(tau))
         }
     }
 
@@ -161,9 +165,12 @@ struct DelayColumns {
         let areNumbered =
             names.allSatisfy { $0.contains(where: \.isNumber) } && Set(names.map { $0.filter(\.isLetter) }).count == 1
         return areNumbered || names.allSatisfy { $0.count == 1 }
-            || names.allSatisfy { name in
-                (delayNames.union(workerNames) + ["stale", "lag"]).contains { name.contains($0) }
-            }
+            || names.allSatisfy { name in mentionsDelays(name) || workerNames.contains { name.contains($0) } }
+    }
+
+    /// `text` is in lower case.
+    static func mentionsDelays(_ text: String) -> Bool {
+        (delayNames + ["stale", "lag"]).contains { text.contains($0) }
     }
 
     /// Whether the values look like a counter, not like delays: nearly every value exceeds the one eight lines above

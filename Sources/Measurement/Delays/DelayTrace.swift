@@ -12,37 +12,52 @@ package enum DelayTrace: Sendable, Equatable {
         "a whole number in each line, a log of updates, a record or a file of \(Setting.stalenessOut)"
     private static let longest = DelayDistribution.longest
 
-    /// Reads a column of delays, a log of updates, a run record or a file that `--staleness-out` wrote.
+    /// Reads whatever `staleness --log` reads, a run record, or a file that `--staleness-out` wrote. Adds notes on how
+    /// the file was understood.
     ///
     /// If the file has several settings, `run` selects one by its line in the table that the command printed, counted
     /// from 1. The seeds of that setting are pooled.
-    package init(reading path: String, run: Int? = nil) throws(InputError) {
-        let (name, all) = try InputFiles.contents(of: path, expected: Self.expected, atMost: TextLines.maximumBytes)
-        let bytes = all.dropFirst(all.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0)
+    package init(reading path: String, run: Int? = nil, notes: inout [String]) throws(InputError) {
+        let (name, all) = try InputFiles.unpackedContents(of: path, expected: Self.expected)
+        let bytes = try TextLines.utf8(of: all, name: name)
         let kind = DelayFile(bytes)
-        if let run, kind != .json, kind != .histograms {
-            throw InputError(at: name, found: "no runs for run=\(run) to choose from", expected: "a record")
-        }
-        // A trace has no place for notes, so a line that is cut off is an error.
-        var notes: [String] = []
-        if kind != .json, CutLine.removed(from: bytes, name: name, notes: &notes).count < bytes.count {
-            throw InputError(at: name, found: "a line that is cut off", expected: "whole lines; remove that line")
-        }
         switch kind {
         case .json: try self.init(StoredDelays.all(json: bytes, name: name), run: run, name: name)
-        case .histograms: try self.init(StoredDelays.all(csv: bytes, name: name), run: run, name: name)
-        case .log, .threeColumns:
-            let updates = try UpdateLogReader.updates(in: bytes, name: name)
-            if kind == .threeColumns, UpdateLogReader.repeatsVersions(updates) {
-                throw InputError(
-                    at: name, found: "three columns without a header, and the third repeats its values",
-                    expected: "one column of delays, or the header \(StalenessSummary.form)")
+        case .histograms:
+            // Our own program wrote the file in one piece, so a line that is cut off means that it is damaged.
+            var cutLines: [String] = []
+            guard CutLine.removed(from: bytes, name: name, notes: &cutLines).count == bytes.count else {
+                throw InputError(at: name, found: "a line that is cut off", expected: "whole lines; remove that line")
             }
-            let delays = updates.sorted { $0.write < $1.write }.map(\.tau)
-            try Self.check(largest: delays.max(), name: name)
-            self = .sequence(delays.map { Int($0) })
-        case .columns: self = .sequence(try Self.delays(TextLines(reading: path, expected: Self.expected)))
+            try self.init(StoredDelays.all(csv: bytes, name: name), run: run, name: name)
+        case .log, .threeColumns, .columns:
+            if let run {
+                throw InputError(at: name, found: "no runs for run=\(run) to choose from", expected: "a record")
+            }
+            do { self = try Self(text: bytes, name: name, notes: &notes) } catch {
+                // A trace may be made up, so its one column may count up or have any title, unlike measured delays.
+                guard kind == .columns, let delays = try? Self.delays(TextLines(reading: path, expected: Self.expected))
+                else { throw error }
+                self = .sequence(delays)
+            }
         }
+    }
+
+    private init(text: ArraySlice<UInt8>, name: String, notes: inout [String]) throws(InputError) {
+        let delays: [UInt64]
+        switch try DelayText(text, name: name, keepsOrder: true, notes: &notes) {
+        case .updates(let logged):
+            let updates = logged.sorted { $0.write < $1.write }
+            notes += StalenessSummary.notes(onSorted: updates, name: name)
+            delays = updates.map(\.tau)
+        case .columns(let columns) where columns.counts.isEmpty: delays = columns.inOrder ?? []
+        case .columns(let columns):
+            let pairs = columns.counts.flatMap { worker, counts in zip(columns.byWorker[worker] ?? [], counts) }
+            self = try Self.pooling(pairs.map { [$0, $1] }, run: nil, name: name)
+            return
+        }
+        try Self.check(largest: delays.max(), name: name)
+        self = .sequence(delays.map { Int($0) })
     }
 
     private init(_ runs: [StoredDelays], run: Int?, name: String) throws(InputError) {
@@ -55,13 +70,17 @@ package enum DelayTrace: Sendable, Equatable {
                     + (lines.count > 8 ? ", …" : ""))
         }
         let chosen = lines.isEmpty ? [] : lines[(run ?? 1) - 1]
-        let pairs = chosen.flatMap(\.histogram).filter { $0[1] > 0 }
-        let counts = Dictionary(pairs.map { ($0[0], Double($0[1])) }, uniquingKeysWith: +).sorted { $0.key < $1.key }
-        try Self.check(largest: counts.last?.key, name: name)
-        let source = chosen[0].label + (chosen.count > 1 ? ", \(chosen.count) seeds" : "")
-        self = .histogram(
-            taus: counts.map { Int($0.key) }, counts: counts.map(\.value),
-            run: chosen[0].label.isEmpty ? nil : source.printable)
+        let label = chosen.first?.label ?? ""
+        let source = label + (chosen.count > 1 ? ", \(chosen.count) seeds" : "")
+        self = try Self.pooling(chosen.flatMap(\.histogram), run: label.isEmpty ? nil : source.printable, name: name)
+    }
+
+    /// The histogram of pairs of a tau and its count, in which a tau may occur several times.
+    private static func pooling(_ pairs: [[UInt64]], run: String?, name: String) throws(InputError) -> DelayTrace {
+        let counted = pairs.filter { $0[1] > 0 }.map { ($0[0], Double($0[1])) }
+        let counts = Dictionary(counted, uniquingKeysWith: +).sorted { $0.key < $1.key }
+        try check(largest: counts.last?.key, name: name)
+        return .histogram(taus: counts.map { Int($0.key) }, counts: counts.map(\.value), run: run)
     }
 
     private static func check(largest: UInt64?, name: String) throws(InputError) {

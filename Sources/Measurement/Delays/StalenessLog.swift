@@ -30,7 +30,7 @@ extension StalenessSummary {
     public init(readingLog path: String, notes: inout [String]) throws(InputError) {
         let expected = "a line \(Self.form) for each update"
         let (name, bytes) = try TextLines.contents(of: path, expected: expected, atMost: Self.mostBytes)
-        let text = bytes[try ByteOrderMark.length(in: bytes, name: name)...]
+        let text = try TextLines.utf8(of: bytes, name: name)
         try self.init(log: CutLine.removed(from: text, name: name, notes: &notes), name: name, notes: &notes)
     }
 
@@ -43,50 +43,19 @@ extension StalenessSummary {
     /// Reads the bytes of a log as `init(readingLog:notes:)` does, or of a plain file of delays: one column, or one for
     /// each worker. Errors call it `name`.
     package init(delays all: [UInt8], name: String, notes: inout [String]) throws(InputError) {
-        let bytes = CutLine.removed(
-            from: all[try ByteOrderMark.length(in: all, name: name)...], name: name, notes: &notes)
-        switch DelayFile(bytes) {
-        case .json, .histograms:
-            throw InputError(at: name, found: "a summary of staleness", expected: Self.expectedDelays)
-        case .log: try self.init(log: bytes, name: name, notes: &notes)
-        case .columns: try self.init(DelayColumns(bytes, name: name), name: name, notes: &notes)
-        case .threeColumns: self = try Self.threeColumns(bytes, name: name, notes: &notes)
+        switch try DelayText(TextLines.utf8(of: all, name: name), name: name, keepsOrder: false, notes: &notes) {
+        case .updates(let updates): try self.init(updates, name: name, notes: &notes)
+        case .columns(let columns): try self.init(columns, name: name)
         }
     }
 
-    /// Reads three columns without a header. They are normally read as a log of updates. If many lines would then have
-    /// a write version below their read version, the columns are read as the delays of three workers instead.
-    private static func threeColumns(_ bytes: ArraySlice<UInt8>, name: String, notes: inout [String]) throws(InputError)
-        -> StalenessSummary
-    {
-        let updates: [LoggedUpdate]
-        do {
-            updates = try UpdateLogReader.updates(in: bytes, name: name)
-        } catch {
-            guard let columns = try? DelayColumns(bytes, name: name) else { throw error }
-            let pairs = Array(zip(columns.byWorker[1] ?? [], columns.byWorker[2] ?? []))
-            guard 20 * pairs.count(where: { $1 < $0 }) > max(20, pairs.count) else { throw error }
-            return try StalenessSummary(columns, name: name, notes: &notes)
-        }
-        if UpdateLogReader.repeatsVersions(updates) {
-            notes.append(
-                "\(name.printable): read as \(form). If the columns are the delays of three workers, add a header "
-                    + "such as w0,w1,w2")
-        }
-        return try StalenessSummary(updates, name: name, notes: &notes)
-    }
-
-    private init(_ columns: DelayColumns, name: String, notes: inout [String]) throws(InputError) {
+    private init(_ columns: DelayColumns, name: String) throws(InputError) {
         let workers = columns.byWorker.count
         try Self.check(workers: workers, name: name)
         let ids = columns.byWorker.keys.sorted()
         self.init(workers: ids) { rank in
             let counts = columns.counts[ids[rank]]
             return (columns.byWorker[ids[rank]] ?? []).enumerated().map { ($1, counts?[$0] ?? 1) }
-        }
-        if let note = columns.note { notes.append("\(name.printable): \(note)") }
-        if columns.hasColumnForEachWorker {
-            notes.append("\(name.printable): each column was read as the delays of one worker")
         }
     }
 
@@ -118,11 +87,16 @@ extension StalenessSummary {
         updates.sort { $0.write < $1.write }
         delayedBy = Self.delays(updates, workers: workers)
         overTime = Self.periods(updates)
-        if Self.countsOwnWrite(updates) {
-            notes.append(
-                "\(name.printable): no update has tau 0, although some ran alone. If writeVersion is the version after "
-                    + "the update, every tau is 1 too high; log the version before it")
-        }
+        notes += Self.notes(onSorted: updates, name: name)
+    }
+
+    /// Doubts about a log whose `updates` are sorted by write version.
+    static func notes(onSorted updates: [LoggedUpdate], name: String) -> [String] {
+        guard countsOwnWrite(updates) else { return [] }
+        return [
+            "\(name.printable): no update has tau 0, although some ran alone. If writeVersion is the version after "
+                + "the update, every tau is 1 too high; log the version before it"
+        ]
     }
 
     /// Whether `writeVersion` seems to be off by one, because it counts the update itself. `updates` must be sorted by

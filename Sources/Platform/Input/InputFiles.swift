@@ -5,8 +5,13 @@
 package final class InputFiles: Sendable {
     private static let bound = TaskLocal<InputFiles?>(wrappedValue: nil)
     private let known = Locked<[String: (name: String, bytes: [UInt8])]>([:])
+    private let unpack: Unpacker?
 
-    package init() {}
+    /// Reads a compressed file. This module has no decoders, so a front end supplies it.
+    package typealias Unpacker =
+        @Sendable (_ path: String, _ expected: String, _ limit: Int) throws(InputError) -> [UInt8]
+
+    package init(unpack: Unpacker? = nil) { self.unpack = unpack }
 
     /// The cache that `serve` has installed on this thread, if any.
     static var current: InputFiles? { bound.get() }
@@ -24,5 +29,15 @@ package final class InputFiles: Sendable {
         let found = try TextLines.contents(of: path, expected: expected, atMost: limit, beginning: magic)
         current?.known.withLock { $0[path] = found }
         return found
+    }
+
+    /// Like `contents`, but decompresses the file if it is compressed and the current cache has an `Unpacker`.
+    package static func unpackedContents(of path: String, expected: String) throws(InputError) -> (
+        name: String, bytes: [UInt8]
+    ) {
+        let found = try contents(of: path, expected: expected)
+        let head = Array(found.bytes.prefix(FileCompression.headBytes))
+        guard FileCompression(head: head) != nil, let unpack = current?.unpack else { return found }
+        return (found.name, try unpack(path, expected, TextLines.maximumBytes))
     }
 }

@@ -40,6 +40,12 @@ public struct TextLines: Sendable {
         self.init(text, name: name)
     }
 
+    /// The bytes of a text in UTF-8, without a byte order mark. Text in UTF-16 is converted.
+    package static func utf8(of bytes: [UInt8], name: String) throws(InputError) -> ArraySlice<UInt8> {
+        if let text = wideText(bytes) { return Array(text.utf8)[...] }
+        return bytes[try ByteOrderMark.length(in: bytes, name: name)...]
+    }
+
     /// Decodes UTF-16 with a byte order mark, which spreadsheets call "Unicode text". Returns nil for anything else.
     private static func wideText(_ bytes: [UInt8]) -> String? {
         let isLittleEndian = bytes.starts(with: [0xFF, 0xFE])

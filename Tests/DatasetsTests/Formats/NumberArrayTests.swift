@@ -120,7 +120,9 @@ import Testing
 
     @Test func `a NumPy array that cannot be used is refused`() throws {
         #expect(try fault("data", npy("|O", "(1,)", [0]))?.found.contains("Python objects") == true)
-        #expect(try fault("data", npy("<c8", "(1,)", [0, 0]))?.found == "an array of dtype '<c8'")
+        #expect(
+            try fault("data", npy("<c8", "(1,)", [0, 0]))?.found
+                == "an array of dtype '<c8', which holds complex numbers")
         #expect(try fault("data", npy("<f4", "()", [0, 0, 0, 0]))?.found == "a single number")
         #expect(try fault("data", npy("<f4", "(2, 1)", [0, 0, 0, 0]))?.found == "4 bytes of numbers")
         #expect(try fault("data", npy("<f4", "(1, 1)", [0, 0, 0, 0, 0]))?.found == "5 bytes of numbers")

@@ -188,6 +188,25 @@ private func line(_ data: RatingsDataset, _ row: Int) -> String {
         #expect(try line(read("101,7,2\n") { $0.like = (floats.users, floats.items) }, 0) == "101.0 7.0 2.0")
     }
 
+    @Test(arguments: [
+        ("1005", "1005.0"), ("1005.00", "1 005"), ("a\u{A0}b", "a b"), ("é", "e\u{301}"), ("True", "TRUE"),
+    ])
+    func `the spellings of one category are one user and one item`(first: String, second: String) throws {
+        let text = "user,item,rating\n\(first),x,1\n007,\(first),2\n\(second),\(second),3\n7,x,4\n"
+        for (workers, chunkBytes) in [(1, nil), (2, 8)] as [(Int, Int?)] {
+            let all = try read(text, workers: workers, chunkBytes: chunkBytes)
+            #expect((0..<4).map { [all[$0].user, all[$0].item] } == [[0, 0], [1, 1], [0, 1], [2, 0]])
+            #expect(Array(all.users[0].utf8) == Array(first.utf8))
+        }
+        let train = try read("user,item,rating\nu,x,1\n\(first),\(first),2\n")
+        let test = try read("user,item,rating\n\(second),\(second),3\n") { $0.like = (train.users, train.items) }
+        #expect(test[0].user == 1 && test[0].item == 1)
+
+        let former = try read(text) { $0.joinsSpellings = false }
+        let again = try read(text) { $0.like = (former.users, former.items) }
+        #expect((0..<4).map { again[$0].user } == [0, 1, 2, 3])
+    }
+
     @Test func `pairs that come twice are counted, here and in test rows`() throws {
         let train = try read("a,x,1\na,y,2\nb,x,3\na,x,4\na,x,5\n")
         #expect(try train.repeatedPairs() == 2 && train.nameNote == nil)

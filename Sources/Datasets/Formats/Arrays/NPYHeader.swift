@@ -78,6 +78,12 @@ struct NPYHeader {
         return values.count == 1 ? values[0] : nil
     }
 
+    /// What the letters of NumPy's other types stand for. Floats are among them only if their size is unusual.
+    private static let otherKinds: [Character: String] = [
+        "U": "text", "S": "text", "c": "complex numbers", "M": "dates", "m": "durations",
+        "f": "floats of another precision", "V": "raw bytes or a type such as bfloat16",
+    ]
+
     private static func type(_ description: Substring, name: String) throws(InputError) -> NumberType {
         let accepted = "numbers: f2, f4, f8, i1 to i8, u1 to u8 or bool"
         guard let quote = description.first, quote == "'" || quote == "\"",
@@ -97,7 +103,10 @@ struct NPYHeader {
         ]
         guard let letter = kindAndSize.first, let kind = kinds[letter], let size = Int(kindAndSize.dropFirst()),
             sizes[kind]!.contains(size)
-        else { throw InputError(at: name, found: "an array of dtype '\(code)'", expected: accepted) }
+        else {
+            let content = kindAndSize.first.flatMap { otherKinds[$0] }.map { ", which holds \($0)" } ?? ""
+            throw InputError(at: name, found: "an array of dtype '\(code)'\(content)", expected: accepted)
+        }
         return NumberType(kind: kind, byteCount: size, isBigEndian: order == ">")
     }
 }

@@ -24,16 +24,7 @@ struct NumberArray {
         _ name: String, shape: [Int], type: NumberType, isColumnMajor: Bool = false, asLabels: Bool = false,
         from bytes: ByteReader
     ) throws(InputError) -> NumberArray {
-        var count = 1
-        for extent in shape {
-            let (product, overflow) = count.multipliedReportingOverflow(by: extent)
-            count = overflow || product > Int.max / 8 ? -1 : product
-            if count <= 0 { break }
-        }
-        if shape.isEmpty || count <= 0 || shape[0] > Int(UInt32.max) {
-            let found = shape.isEmpty ? "a single number" : "an array of \(text(shape))"
-            throw InputError(at: name, found: found, expected: "an array with at least one row that fits into memory")
-        }
+        let count = try count(of: shape, name: name)
         bytes.keepsRemainders = asLabels
         let content = Content(name: name, shape: shape, type: type, count: count, isColumnMajor: isColumnMajor)
         let values: DenseValues =
@@ -43,13 +34,31 @@ struct NumberArray {
         return NumberArray(name: name, shape: shape, type: type, values: values, remainders: bytes.remainders)
     }
 
+    /// The number of elements. Throws if there are none, or too many.
+    private static func count(of shape: [Int], name: String) throws(InputError) -> Int {
+        func refusal(_ expected: String) -> InputError {
+            InputError(at: name, found: "an array of \(text(shape))", expected: expected)
+        }
+        if shape.isEmpty { throw InputError(at: name, found: "a single number", expected: "an array with rows") }
+        if shape[0] == 0 { throw refusal("at least one row") }
+        if shape.contains(0) { throw refusal("at least one column") }
+        var count = 1
+        for extent in shape {
+            let (product, overflow) = count.multipliedReportingOverflow(by: extent)
+            if overflow || product > Int.max / 8 { throw refusal("an array that fits into memory") }
+            count = product
+        }
+        if shape[0] > Int(UInt32.max) { throw refusal("at most \(UInt32.max) rows") }
+        return count
+    }
+
     /// Converts the numbers to labels for the `rowCount` rows of the file named `rows`. Throws unless there is exactly
     /// one number per row.
     func labels(ofRows rowCount: Int, in rows: String) throws(InputError) -> LabelPages {
         if columnCount != 1 {
             throw InputError(
                 at: name, found: "an array of \(Self.text(shape))",
-                expected: "one label for each of the \(rowCount) rows of \(rows)")
+                expected: "one label for each of the \(rowCount) rows of \(rows), in a single column")
         }
         if self.rowCount != rowCount {
             throw InputError(

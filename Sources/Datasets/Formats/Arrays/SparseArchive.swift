@@ -56,7 +56,9 @@ struct SparseArchive {
         let name = archive.name
         let shape = try archive.numbers("shape", in: 0...Int(UInt32.max) - 1) { $0 }
         guard shape.count == 2 else {
-            throw InputError(at: name, found: "a shape of \(shape.count) numbers", expected: "rows and columns")
+            throw InputError(
+                at: name, found: "a sparse array with \(shape.count) dimension\(shape.count == 1 ? "" : "s")",
+                expected: "rows and columns")
         }
         let rowCount = unsafe shape.pointer[0]
         let columnCount = unsafe shape.pointer[1]

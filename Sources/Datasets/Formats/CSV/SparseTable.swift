@@ -119,9 +119,11 @@ extension TableFields {
     /// Converts the labels to indices into `known`, the string classes of the training data.
     private func labels(as known: [String]?) throws(InputError) -> LabelPages {
         if known == classNames { return labels }
-        let numbers = Spellings(known ?? [])
+        let numbers = Spellings((known ?? []).map { Label(parsing: $0)?.text ?? $0 })
         // Map each class of this file to its index among the known classes, or to NaN if it is unknown.
-        let ofTexts = classNames?.map { numbers[$0].map(Float.init) ?? .nan }
+        let ofTexts = classNames.map { names in
+            (known?.places(ofLabels: names) ?? names.map(Spellings.truthValue)).map { $0.map(Float.init) ?? .nan }
+        }
         let indices = try labels.mapped { ofTexts?[Int($0.value)] ?? numbers[$0.text].map(Float.init) ?? .nan }
         let found = unsafe indices.buffer.pointer
         if let row = Blocks.firstIndex(of: rowCount, where: { unsafe found[$0].isNaN }) {

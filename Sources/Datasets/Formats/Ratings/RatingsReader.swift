@@ -29,6 +29,8 @@ public struct RatingsReader: Sendable {
         public var like: (users: NameTable, items: NameTable)?
         /// How the training data were read. These rules apply where the other options and the file do not decide.
         package var earlier: ReadingRules?
+        /// Whether the spellings that give one category in a table also give one user or item.
+        package var joinsSpellings = true
 
         public init() {}
     }
@@ -167,11 +169,12 @@ public struct RatingsReader: Sendable {
     private func number(
         _ chunks: inout [Chunk], in ratings: borrowing PageBuffer<Rating>
     ) -> (users: NameTable, items: NameTable, unknown: RatingsDataset.Unknown) {
-        if options.like == nil && chunks.count == 1 {
-            return (chunks[0].users, chunks[0].items, RatingsDataset.Unknown())
+        let users = numbering(chunks.map(\.users), like: options.like?.users)
+        let items = numbering(chunks.map(\.items), like: options.like?.items)
+        let keepsNames = users.names.count == chunks[0].users.count && items.names.count == chunks[0].items.count
+        if options.like == nil && chunks.count == 1 && keepsNames {
+            return (users.names, items.names, RatingsDataset.Unknown())
         }
-        let users = Self.numbering(chunks.map(\.users), like: options.like?.users)
-        let items = Self.numbering(chunks.map(\.items), like: options.like?.items)
         // Each chunk has its own rows.
         nonisolated(unsafe) let rows = unsafe ratings.pointer
         let unknownRatings = Atomic<Int>(0)
@@ -198,18 +201,21 @@ public struct RatingsReader: Sendable {
 
     /// Numbers the names of all chunks consistently. Returns the common table (`known`, if given), each chunk's mapping
     /// into that table, and the number of distinct names that `known` lacks.
-    private static func numbering(
+    private func numbering(
         _ tables: [NameTable], like known: NameTable?
     ) -> (names: NameTable, numbers: [[UInt32]], unknown: Int) {
+        let merged = tables.count > 1 ? MergedNames(tables.map(\.list)) : nil
+        let all = merged?.table ?? tables[0]
+        let places = merged?.numbersByList ?? [Array(0..<UInt32(all.count))]
+        func renumbered(_ numbers: [UInt32]) -> [[UInt32]] {
+            Blocks.elements(of: places.count, length: 1) { chunk in places[chunk].map { numbers[Int($0)] } }
+        }
         guard let known else {
-            let merged = MergedNames(tables.map(\.list))
-            return (merged.table, merged.numbersByList, 0)
+            guard options.joinsSpellings, let joined = all.joiningSpellings() else { return (all, places, 0) }
+            return (joined.table, renumbered(joined.numbers), 0)
         }
-        let found = Blocks.elements(of: tables.count, length: 1) { chunk in
-            let numbers = known.numbers(of: tables[chunk])
-            let unknown = numbers.indices.filter { numbers[$0] == Rating.unknown }
-            return (numbers: numbers, unknown: tables[chunk].list.selecting(unknown))
-        }
-        return (known, found.map(\.numbers), MergedNames(found.map(\.unknown)).table.count)
+        let numbers = options.joinsSpellings ? known.numbers(ofAnySpelling: all) : known.numbers(of: all)
+        let unknown = Blocks.matches(of: numbers.count) { numbers[$0] == Rating.unknown }
+        return (known, renumbered(numbers), unknown)
     }
 }

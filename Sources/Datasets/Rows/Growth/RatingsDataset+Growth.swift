@@ -43,8 +43,8 @@ extension RatingsDataset {
         throws(InputError)
         -> RatingsDataset
     {
-        let userNumbers = names.users.numbers(of: users)
-        let itemNumbers = names.items.numbers(of: items)
+        let userNumbers = names.users.numbers(ofAnySpelling: users)
+        let itemNumbers = names.items.numbers(ofAnySpelling: items)
         let ratings = try PageBuffer<Rating>(count: chosen.count, hugePages: true)
         let target = unsafe ratings.pointer
         func old(_ place: Int) -> Rating { self[chosen[chosen.index(chosen.startIndex, offsetBy: place)]] }
@@ -124,7 +124,7 @@ extension RatingsDataset {
 extension NameTable {
     /// These names, followed by those of `other` that are not among them in any spelling.
     fileprivate func adding(_ other: NameTable) -> NameTable {
-        let known = numbers(of: other)
+        let known = numbers(ofAnySpelling: other)
         let new = Blocks.indices(of: known.count) { known[$0] == Rating.unknown }
         return NameTable(distinct: NameList(joining: [list, other.list.selecting(new)]))
     }

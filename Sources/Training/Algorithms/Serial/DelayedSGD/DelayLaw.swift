@@ -26,6 +26,8 @@ struct DelayLaw: Sendable {
     private let kind: Kind
     /// The name of the recorded run from which these delays come, if the file gives one.
     private(set) var recordedRun: String?
+    /// Notes on how a file of delays was understood.
+    private(set) var notes: [String] = []
 
     /// Draws from pairs of a tau and its count, in increasing order of tau. Some count must be positive.
     init(histogram: [[UInt64]]) {
@@ -89,7 +91,10 @@ struct DelayLaw: Sendable {
             }
             kind = .table(DelayTable(law))
         case "trace":
-            switch try DelayTrace(reading: value, run: run) {
+            var found: [String] = []
+            let trace = try DelayTrace(reading: value, run: run, notes: &found)
+            notes = found
+            switch trace {
             case .sequence(let delays): kind = .trace(delays)
             case .histogram(let taus, let counts, let run):
                 kind = .table(DelayTable(taus: taus, weights: counts))

@@ -127,7 +127,9 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
                 "replayedRun", $0, text: "delays of \($0), with mean tau \(.number(law.mean, digits: 4))",
                 isRemark: true)
         }
-        return reports.flatMap(DelayProbe.figures) + [source].compactMap(\.self)
+        let text: FigureText = "\(law.notes.joined(separator: "; "))"
+        let notes = law.notes.isEmpty ? nil : AlgorithmFigure("traceNotes", law.notes, text: text, isRemark: true)
+        return reports.flatMap(DelayProbe.figures) + [source, notes].compactMap(\.self)
     }
 
     private func delay(_ t: UInt64) -> UInt64 { min(t, UInt64(law.delay(t, seed: plan.options.seed))) }

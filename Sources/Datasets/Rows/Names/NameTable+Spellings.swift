@@ -1,0 +1,39 @@
+// Joins the spellings of users and items by the rules for the categories of a table. One thread calls it, and all cores
+// work.
+
+internal import Platform
+
+extension NameTable {
+    /// The names as `Spellings.joined` writes them; nil if that changes none, as in most files.
+    private var joinedSpellings: NameList? {
+        unsafe list.withTexts { texts in
+            let changed = Blocks.firstIndex(of: count, length: Blocks.shortLength) {
+                unsafe Spellings.joined(texts[$0]) != nil
+            }
+            guard changed != nil else { return nil }
+            return NameList(count: count) { k, name in unsafe name += Spellings.joined(texts[k]) ?? Array(texts[k]) }
+        }
+    }
+
+    /// The table with only the first spelling of each name, and the new number of each name. Nil if nothing changes.
+    func joiningSpellings() -> (table: NameTable, numbers: [UInt32])? {
+        guard let merged = joinedSpellings.map({ MergedNames([$0]) }), merged.table.count < count else { return nil }
+        return (NameTable(distinct: list.selecting(merged.firsts)), merged.numbers)
+    }
+
+    /// Like `numbers(of:)`, but a name may have any spelling. An exact match takes priority, so a model that
+    /// distinguishes two spellings keeps doing so.
+    package func numbers(ofAnySpelling other: NameTable) -> [UInt32] {
+        let exact = numbers(of: other)
+        guard exact.contains(Rating.unknown) else { return exact }
+        let own = joinedSpellings
+        let others = other.joinedSpellings
+        if own == nil && others == nil { return exact }
+        // This table's names come first, so a known name first occurs at its number.
+        let merged = MergedNames([own ?? list, others ?? other.list])
+        return Blocks.elements(of: exact.count) { k in
+            let first = merged.firsts[Int(merged.numbers[count + k])]
+            return exact[k] == Rating.unknown && first < count ? UInt32(first) : exact[k]
+        }
+    }
+}
