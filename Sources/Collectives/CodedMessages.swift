@@ -130,6 +130,9 @@ public class CodedMessages {
     /// The bytes of the floats that were encoded, divided by the bytes of their messages; nil before the first message.
     package var compressionRatio: Double? { encodedBytes > 0 ? Double(uncompressedBytes) / Double(encodedBytes) : nil }
 
+    /// Nil unless vectors are averaged in `fp16`.
+    package internal(set) var halfRange: HalfRange?
+
     let seed: UInt64
     let sites: CompressionSites
     let messages: MessageSlots

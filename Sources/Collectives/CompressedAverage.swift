@@ -134,6 +134,7 @@ public final class CompressedAverage: CodedMessages {
         try super.init(
             sites: found, slots: slots, elements: elements, rank: rank, workers: workers, hasFeedback: hasFeedback,
             seed: seed, codecTime: codecTime)
+        if configuration.tree?.name == HalfCodec.facts(of: .fp16).name { halfRange = HalfRange() }
     }
 
     /// The largest possible size of one worker's encoded vector: all its messages together.
@@ -231,6 +232,10 @@ public final class CompressedAverage: CodedMessages {
         precondition(
             communicator.rank == rank && communicator.count == rankCount,
             "rank \(communicator.rank) of \(communicator.count), not \(rank) with \(workers) workers")
+        if halfRange != nil && rank < workers {
+            let scale: Float = if case .halves = scheme { share } else { 1 }
+            unsafe halfRange?.observe(vector, scale: scale)
+        }
         try exchange(over: communicator, body)
     }
 

@@ -55,9 +55,14 @@ protocol ExactPayload: Payload where Failure == FabricError {
     func send(_ head: Range<Int>, and tail: Range<Int>, to peer: Int) throws(FabricError)
     /// Receives such a message, and adds it to those elements or copies it there.
     func receive(_ head: Range<Int>, and tail: Range<Int>, from peer: Int, adding: Bool) throws(FabricError)
+    /// Adds the whole vector of `peer`, in a sum that several ranks compute. They all pass the same `number`, so that
+    /// they can round alike. Each such sum of an exchange has its own number.
+    func addAlike(from peer: Int, number: Int) throws(FabricError)
 }
 
 extension ExactPayload {
+    func addAlike(from peer: Int, number: Int) throws(FabricError) { try receive(whole, from: peer, adding: true) }
+
     func receive(_ chunk: Chunk, from peer: Int, adding: Bool) throws(FabricError) {
         try receive(chunk, from: peer, as: adding ? .term : .result, releasing: true)
     }

@@ -62,6 +62,10 @@ struct DoublingPosition {
         let other = index ^ 1 << round
         return other < foldedCount ? 2 * other + 1 : other + foldedCount
     }
+
+    /// The number of the partial sum that this rank has after a round. The sums are the nodes of a binary tree, and are
+    /// numbered as in a heap.
+    func sum(ofRound round: Int) -> Int { (1 << bits | index) >> (round + 1) }
 }
 
 extension ExactPayload {

@@ -64,7 +64,7 @@ package enum SumCollective: Sendable {
             try payload.folded { position in
                 for round in 0..<position.bits {
                     _ = try payload.post(payload.whole, to: position.peer(inRound: round))
-                    try payload.receive(payload.whole, from: position.peer(inRound: round), adding: true)
+                    try payload.addAlike(from: position.peer(inRound: round), number: position.sum(ofRound: round))
                 }
             }
         }

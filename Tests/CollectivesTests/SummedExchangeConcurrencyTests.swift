@@ -47,6 +47,29 @@ struct SummedExchangeConcurrencyTests {
         }
     }
 
+    /// Rounding to nearest would lose all the small terms.
+    @Test(arguments: routes.filter { $0 != .summed(.direct) }, ["bf16", "fp16"])
+    func `stochastic partial sums are unbiased, and equal on all workers`(route: ExchangeRoute, format: String) throws {
+        let workers = 24
+        let length = 4_500
+        let gap: Float = format == "bf16" ? 0x1p-7 : 0x1p-10
+        let groups = try Hierarchy(parsing: "hierarchical:groups=4", workers: workers, links: nil, at: "")
+        let exchange = CompressedExchange(
+            try CodecConfiguration(parsing: "\(format):rounding=stochastic"), by: route, in: groups, hasFeedback: false)
+        let all = try Fabric(count: route.ranks(workers: workers), clock: .virtual(.free)).run { communicator in
+            let average = try CompressedAverage(
+                exchange, elements: length, rank: communicator.rank, workers: workers, seed: 1, codecTime: .none)
+            // One term is 1, and each other one is a 64th of the gap between 1 and the next number.
+            var vector = [Float](repeating: Float(workers) * (communicator.rank == 0 ? 1 : gap / 64), count: length)
+            try vector.withUnsafeMutableBufferPointer { try average.average($0, step: 0, over: communicator) }
+            return vector
+        }
+        #expect(all.prefix(workers).allSatisfy { $0 == all[0] })
+        let gaps = all[0].reduce(0) { $0 + Double(($1 - 1) / gap) } / Double(length)
+        // The standard error is below 0.009.
+        #expect(abs(gaps - 23.0 / 64) < 0.036, "\(gaps)")
+    }
+
     @Test(arguments: routes, [1, 3, 6]) func `low-rank gets the result of the ring`(route: ExchangeRoute, workers: Int)
         throws
     {

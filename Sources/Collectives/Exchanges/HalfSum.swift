@@ -16,11 +16,21 @@ internal import Messaging
     private(set) var hasOverflowed = false
     private let halves: UnsafeMutableRawBufferPointer
     private let adder: HalfAdder
+    private let seed, step: UInt64
 
-    init(_ halves: UnsafeMutableRawBufferPointer, _ adder: HalfAdder, _ communicator: Communicator) {
+    /// The sites of the draws for a rank's own additions, and for those that ranks repeat. Site 0 encodes the terms.
+    private static let sites = (own: 1, alike: 2)
+
+    init(
+        _ halves: UnsafeMutableRawBufferPointer, _ adder: HalfAdder, seed: UInt64, step: UInt64,
+        _ communicator: Communicator
+    ) {
         unsafe self.halves = halves
         self.adder = adder
+        self.seed = seed
+        self.step = step
         self.communicator = communicator
+        adder.round(with: CompressedAverage.draw(seed: seed, rank: communicator.rank, site: Self.sites.own, step: step))
     }
 
     var elements: Int { unsafe halves.count / 2 }
@@ -53,6 +63,11 @@ internal import Messaging
         }
     }
 
+    func addAlike(from peer: Int, number: Int) throws(FabricError) {
+        adder.round(with: CompressedAverage.draw(seed: seed, rank: number, site: Self.sites.alike, step: step))
+        try receive(whole, from: peer, adding: true)
+    }
+
     private func start(of range: Range<Int>) -> UnsafeMutableRawPointer {
         unsafe halves.baseAddress! + 2 * range.lowerBound
     }
@@ -82,9 +97,14 @@ extension CompressedAverage {
             try decode()
             return try unsafe sum.sum(vector, over: communicator)
         }
-        let payload = try unsafe HalfPayload(adder.terms(of: messages.space(0)), adder, communicator)
+        func overflow() -> CodecError {
+            halfRange?.hasOverflowed = true
+            return .tooLarge
+        }
+        guard let terms = try? unsafe adder.terms(of: messages.space(0)) else { throw overflow() }
+        let payload = unsafe HalfPayload(terms, adder, seed: seed, step: iteration.step, communicator)
         try sum.run(payload)
-        if payload.hasOverflowed { throw CodecError.tooLarge }
+        if payload.hasOverflowed { throw overflow() }
         try decode()
     }
 }
