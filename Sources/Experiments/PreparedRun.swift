@@ -277,13 +277,15 @@ public struct PreparedRun: Sendable {
     /// Whether a pilot has changed the step size since the run was checked.
     var hasPilotedStepSize: Bool { pilot != nil && options.stepSize.start != safeStepSize }
 
-    /// If `result` shows that the pilot's step size was too large, returns the same run with the default step size.
+    /// If `result` shows that the pilot's step size was too large, returns the same run with a safer one.
     /// There is no retry with MPI, because other processes may have freed their rows.
     private func fallback(after result: TrainingResult, team: WorkerTeam) throws -> PreparedRun? {
         let record = result.record
-        guard pilot?.stepSize != nil || pilot?.momentum != nil, pilot?.wasDiscarded == nil,
-            options.clock.processes == nil
-        else { return nil }
+        // `auto` is safe for plain SGD, so there a failure with it has another cause.
+        let mayBeTooLarge =
+            pilot?.stepSize != nil || pilot?.momentum != nil
+            || pilot?.saferStepSize != nil && options.optimizerWithState != nil
+        guard mayBeTooLarge, pilot?.wasDiscarded == nil, options.clock.processes == nil else { return nil }
         if record.status != .diverged {
             // With a decaying step size, a model can blow up and yet stay finite. Treat the run as failed only if both
             // the test loss and the training loss are higher than at the start.
@@ -299,7 +301,7 @@ public struct PreparedRun: Sendable {
             // A saved model may be at the optimum already, and then the noise of the steps raises its loss a little.
             guard try loss(result.parameters) > loss(start) * (pilotStepFactor == nil ? 1 : 1.1) else { return nil }
         }
-        var run = starting(at: firstStepSize(piloted: nil))
+        var run = starting(at: firstStepSize(piloted: pilot?.saferStepSize))
         run.pilot?.wasDiscarded = true
         return run
     }

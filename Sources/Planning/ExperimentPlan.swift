@@ -41,6 +41,9 @@ package struct ExperimentPlan {
         var requests = requests
         for index in requests.indices {
             requests[index].data.defaults = version
+            if version.isAtMost(.v08), let former = requests[index].algorithmsUpToVersion08 {
+                requests[index].algorithms = former
+            }
             requests[index].scaleDataOfStudy()
         }
         // All variants must be judged by the same rows.

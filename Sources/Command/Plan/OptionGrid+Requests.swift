@@ -19,16 +19,17 @@ extension OptionGrid {
                 swept.isEmpty ? "needs one algorithm, not \(count)" : "cannot be combined with a sweep")
         }
         let hasSparseOptimizer = variants.contains { $0.given.builtInOptimizer?.skipsZeros == true }
+        let changed = Set(variants.flatMap { $0.given.settings.subtracting($0.given.namedDefaults) })
         let checked = try variants.enumerated().map { index, variant throws(InputError) in
             try variant.request(
                 data: path, purpose: purpose, hasOtherVariants: !isSingleVariant, isFirst: index == 0,
-                isBesideSparseOptimizer: hasSparseOptimizer)
+                isBesideSparseOptimizer: hasSparseOptimizer, changedByAny: changed)
         }
         var requests = checked.map(\.request)
         if given.withTrain != nil {
             if !isSingleVariant { throw InputError(at: "\(Options.run.withTrain)", "cannot be combined with a sweep") }
             requests.append(
-                try requests[0].ofDefaultTraining(given: given.settings, isHosted: console.host?.problem != nil))
+                try requests[0].ofDefaultTraining(given: changed, isHosted: console.host?.problem != nil))
         }
         return (requests, checked[0].output)
     }
@@ -46,10 +47,11 @@ extension VariantRequest {
 }
 
 extension OptionGrid.Variant {
-    /// All variants write the same files, so only the first one checks that they are writable.
+    /// All variants write the same files, so only the first one checks that they are writable. `changedByAny` has the
+    /// settings that differ from their defaults in some variant.
     fileprivate func request(
         data path: String?, purpose: RunPurpose, hasOtherVariants: Bool, isFirst: Bool,
-        isBesideSparseOptimizer: Bool = false
+        isBesideSparseOptimizer: Bool = false, changedByAny: Set<Setting> = []
     ) throws(InputError) -> (request: VariantRequest, output: OutputPlan) {
         let data = try DataPlan(
             given, path: path,
@@ -60,11 +62,16 @@ extension OptionGrid.Variant {
         let seeds = try given.seedList()
         // In such a comparison, plain SGD gets the same default algorithms as the other optimizer.
         let isBaseline = isBesideSparseOptimizer && named == nil && given.builtInOptimizer == .sgd
-        let choice = try AlgorithmChoice(
-            named, focus: focus, given: given.settings.subtracting(isBaseline ? [.optimizer] : []),
-            clock: given.clockKind, purpose: purpose, isHosted: console.host?.problem != nil,
-            optimizer: given.builtInOptimizer ?? .sgd)
-        var request = VariantRequest(data, choice, seeds: seeds, purpose: purpose)
+        func choice(ignoring ignored: Set<Setting>) throws(InputError) -> AlgorithmChoice {
+            try AlgorithmChoice(
+                named, focus: focus, given: given.settings.subtracting(ignored.union(isBaseline ? [.optimizer] : [])),
+                clock: given.clockKind, purpose: purpose, isHosted: console.host?.problem != nil,
+                optimizer: given.builtInOptimizer ?? .sgd)
+        }
+        // A default that is swept against other values still counts, so that all points get the same algorithm.
+        let ignored = named == nil ? given.namedDefaults.subtracting(changedByAny) : []
+        var request = VariantRequest(data, try choice(ignoring: ignored), seeds: seeds, purpose: purpose)
+        request.algorithmsUpToVersion08 = ignored.isEmpty ? nil : try? choice(ignoring: [])
         request.hasOtherVariants = hasOtherVariants || given.withTrain != nil
         request.names = (label, swept, own)
         if purpose == .training { try given.checkFiles(named ?? [], seeds) }
@@ -140,14 +147,27 @@ extension GivenOptions {
             + SettingValue.list(parsing: self.faults ?? "", separator: "+").flatMap(\.paths)
     }
 
-    /// The settings that differ from their defaults.
+    /// The given settings, without a clock that is the default.
     var settings: Set<Setting> {
         Set(texts(without: clockKind == .native ? [Options.clock.clock.facts] : []).keys.map { Setting($0) })
     }
 
+    /// The settings that only some algorithms can use, and whose given value is the default.
+    fileprivate var namedDefaults: Set<Setting> {
+        let isUsualCollective = self.collective == "direct" && clockKind == .native && self.codec == nil
+        let isDefault: [Setting: Bool] = [
+            .optimizer: builtInOptimizer == .sgd, .momentum: self.momentum == 0, .weightDecay: self.weightDecay == 0,
+            .warmUp: self.warmUp == 0, Options.run.warmUpSteps.facts.setting: self.warmUpSteps == 0,
+            .collective: isUsualCollective, .aggregate: self.aggregate == "mean", .start: self.start == "equal",
+            .straggler: self.straggler == "none", .codecTime: self.codecTime == "none",
+            .fetchTime: self.fetchTime == 0, .updateTime: self.updateTime == 0,
+        ]
+        return Set(isDefault.filter(\.value).keys)
+    }
+
     /// Nil also for an invalid optimizer and for that of a host program. The request deals with both.
     fileprivate var builtInOptimizer: OptimizerConfiguration? {
-        self.optimizer.flatMap { try? OptimizerConfiguration(parsing: $0) }
+        self.optimizer.flatMap { try? OptimizerConfiguration(parsing: $0).normalised }
     }
 
     func placementPolicy() throws(InputError) -> PlacementRule {

@@ -31,7 +31,7 @@ struct CautiousRule: PilotRule {
             guard let ladder = StepLadder(setup, on: sample, momentum: momentum) else { return PilotResult() }
             let found = try Self.climb(ladder, hasAllRows: share == 1)
             if found.loss <= lossToBeat {
-                result = ladder.result(choosing: found.rung)
+                result = try ladder.result(choosing: found.rung)
                 lossToBeat = found.lossToBeat
             }
         }

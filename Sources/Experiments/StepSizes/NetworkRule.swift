@@ -59,8 +59,9 @@ struct NetworkRule: PilotRule {
         guard !setup.stop.isRequested, let ladder = StepLadder(setup, on: sample, order: order) else { return nil }
         // With small steps, a network stays on a plateau, where the next rung may be no better.
         let higher = try ladder.best(along: StepLadder.upwards)
-        let rung = higher > 0 ? higher : try ladder.best(along: StepLadder.downwards, whileImproving: true)
-        let found = ladder.result(choosing: rung)
+        let wanted = higher > 0 ? higher : try ladder.best(along: StepLadder.downwards, whileImproving: true)
+        let rung = try ladder.stable(atMost: wanted)
+        let found = try ladder.result(choosing: rung)
         result.rows = found.rows
         for var trial in found.trials {
             trial.denseShare = choosesShare ? setup.request.options.stepRule.denseShare : nil

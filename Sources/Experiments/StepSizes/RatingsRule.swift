@@ -28,6 +28,6 @@ struct RatingsRule: PilotRule {
             return PilotResult()
         }
         let higher = try CautiousRule.climb(ladder, hasAllRows: share == 1).rung
-        return ladder.result(choosing: higher > 0 ? higher : try ladder.best(along: lower))
+        return try ladder.result(choosing: higher > 0 ? higher : ladder.best(along: lower))
     }
 }

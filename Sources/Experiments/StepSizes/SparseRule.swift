@@ -52,7 +52,7 @@ struct SparseRule: PilotRule {
         else { return nil }
         let best = try ladder.best(along: StepLadder.upwards)
         let isEnough = try sample.neededGrowth <= toleratedGrowth || hasSeenGain(ladder, best: best)
-        return (ladder.result(choosing: best), isEnough ? 1 : sample.neededGrowth)
+        return (try ladder.result(choosing: best), isEnough ? 1 : sample.neededGrowth)
     }
 
     /// Whether the sample already shows the benefit of large steps, as word counts do. More rows would then hardly

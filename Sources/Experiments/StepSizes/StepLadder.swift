@@ -31,6 +31,12 @@ final class StepLadder {
 
     static let upwards = 1...14
     static let downwards = (-6...(-1)).reversed()
+    /// The lowest rung to which diverging trials can drive the search: about a millionth of `auto`.
+    private static let lowest = -20
+    /// With bounded gradients or a decaying step size, a model can blow up and yet stay finite. So a trial has also
+    /// diverged if it ends at this multiple of `constantLoss`. `auto` is safe for plain SGD, so there a smaller
+    /// excess is overfitting or noise. It is not safe for every optimizer.
+    private static let blownUp = (plain: 3.0, withOptimizer: 1.25)
     /// The maximum number of concurrent trials. Few searches need more than this in total.
     private static let mostAtOnce = 8
     /// A step size counts as better only if it lowers the loss by this share of `constantLoss`.
@@ -67,7 +73,8 @@ final class StepLadder {
     func loss(at rung: Int) throws -> Double? {
         if !asked.contains(rung) { asked.append(rung) }
         if losses[rung] == nil {
-            let rungs = Array(order.drop { $0 != rung }.filter { losses[$0] == nil }.prefix(width))
+            let later = order.drop { $0 != rung }.dropFirst().filter { losses[$0] == nil }
+            let rungs = [rung] + later.prefix(max(0, width - 1))
             let trials = rungs.map { first.starting(at: stepSize(at: $0), momentum: momentum) }
             try SideBySide().make(trials, width: width, stop: stop, by: Self.losses) { ended in
                 for (index, found) in ended {
@@ -98,8 +105,27 @@ final class StepLadder {
         return best
     }
 
-    /// The result of the pilot: the step size of `rung`, and the trials that the rule asked for.
-    func result(choosing rung: Int) -> PilotResult {
+    /// `rung` itself, unless its trial diverges. The search then walks down to the first trial that does not, and takes
+    /// at least one more rung, because the run makes more updates than a trial. It continues while the loss improves.
+    func stable(atMost rung: Int) throws -> Int {
+        let limit = first.options.optimizerWithState == nil ? Self.blownUp.plain : Self.blownUp.withOptimizer
+        func hasDiverged(_ rung: Int) throws -> Bool {
+            guard let loss = try loss(at: rung) else { return true }
+            return constantLoss > 0 && loss > limit * constantLoss
+        }
+        guard try hasDiverged(rung) else { return rung }
+        var lower = rung - 1
+        while lower > Self.lowest, try hasDiverged(lower) || hasDiverged(lower + 1) { lower -= 1 }
+        while lower > Self.lowest, let own = try loss(at: lower), let next = try loss(at: lower - 1),
+            next < own - Self.leastGain * constantLoss
+        { lower -= 1 }
+        return lower
+    }
+
+    /// The result of the pilot: the step size of the stable rung at or below `wanted`, and the trials that were asked
+    /// for.
+    func result(choosing wanted: Int) throws -> PilotResult {
+        let rung = try stable(atMost: wanted)
         var result = PilotResult()
         result.trials = asked.map { PilotResult.Trial(stepSize: stepSize(at: $0), heldOutLoss: losses[$0] ?? nil) }
         result.rows = sampleRows

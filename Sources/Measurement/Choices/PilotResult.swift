@@ -32,7 +32,7 @@ package struct PilotResult: Codable, Sendable, Equatable {
     package var denseShare: Double?
     /// The duration of the pilot. No other time in the record includes it.
     package var seconds = 0.0
-    /// True if the run failed with the pilot's choice, and was repeated with `auto`; otherwise nil.
+    /// True if the run failed with the pilot's choice, and was repeated with `saferStepSize`; otherwise nil.
     package var wasDiscarded: Bool?
     /// True if the sample was too small for the rare features, which may have kept the step size small; otherwise nil.
     package var wasLimited: Bool?
@@ -42,8 +42,17 @@ package struct PilotResult: Codable, Sendable, Equatable {
     /// The chosen step size as a multiple of `auto`.
     package var factor: Double { stepSize.map { $0 / (trials.first?.stepSize ?? $0) } ?? 1 }
 
+    /// The step size for a second run, if the first one fails. Nil stands for `auto`, which is a way out only if the pilot
+    /// has exceeded it or has added momentum.
+    package var saferStepSize: Double? {
+        let isBeyondAuto = factor > 1 || factor == 1 && momentum != nil
+        return isBeyondAuto ? nil : (stepSize ?? trials.first?.stepSize).map { $0 / 4 }
+    }
+
     package var warning: String? {
-        wasDiscarded == true ? "the run diverged with the pilot's step size, so it was repeated with auto" : nil
+        guard wasDiscarded == true else { return nil }
+        let safer = saferStepSize == nil ? "auto" : "a quarter of it"
+        return "the run diverged with the pilot's step size, so it was repeated with \(safer)"
     }
 
     package var note: Note? {

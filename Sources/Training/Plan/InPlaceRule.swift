@@ -11,7 +11,7 @@ struct InPlaceRule {
 
     static let stateSetting = SettingFacts(
         "state", default: nil,
-        "the optimizer's state: `shared` by all workers, or each worker's `own`. By default, they share that of Adagrad and Adam, and keep their own momentum"
+        "the optimizer's state: `shared` by all workers, or each worker's `own`. By default, they share that of Adagrad, Adam and lazy momentum, and keep other momentum to themselves"
     )
 
     /// Up to this many features in the rows of a minibatch, sparse gradients may take more memory than dense ones.
@@ -52,7 +52,10 @@ struct InPlaceRule {
     var state: State? {
         guard rule.needsOptimizer else { return nil }
         if let given = run.options.algorithm.tree[Self.stateSetting.key] { return State(rawValue: given.text) }
-        return rule.optimizer.facts.isAdaptive && canShareState ? .shared : .own
+        // A lazy velocity moves a coordinate only when a row touches it. Own velocities would each get few such rows,
+        // and so never deliver the last gradients of a rare feature.
+        let isLazy = rule.optimizer.isLazy && !run.options.derived.version.isAtMost(.v08)
+        return (rule.optimizer.facts.isAdaptive || isLazy) && canShareState ? .shared : .own
     }
 
     /// The problem, if `AdagradStep` makes the steps.

@@ -71,8 +71,8 @@ import Testing
 
     @Test(arguments: [
         ("--optimizer adagrad", true), ("--optimizer adam:lazy=yes", true), ("--optimizer adam", false),
-        ("--optimizer sgd", false), ("--momentum 0.5", false), ("--clip-gradient 1", false),
-    ]) func `hogwild is the default only for optimizers that skip zeros`(words: String, isHogwild: Bool) throws {
+        ("--optimizer sgd", true), ("--momentum 0.5", false), ("--clip-gradient 1", false),
+    ]) func `hogwild is the default only for steps that skip zeros`(words: String, isHogwild: Bool) throws {
         let run = try workspace.runs("train data --workers 1 --step-size 0.01 \(words)")[0]
         #expect(run.text("settings.algorithm") == (isHogwild ? "hogwild" : "gradient-aggregation"))
     }

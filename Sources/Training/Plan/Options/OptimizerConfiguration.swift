@@ -57,6 +57,11 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
     /// Whether a coordinate that no row touches stays as it is, although the optimizer has a state.
     package var skipsZeros: Bool { facts.sumsSquares || isLazy }
 
+    /// `sgd` for all its spellings, such as `sgd:momentum=0`; otherwise this optimizer.
+    package var normalised: Self {
+        facts.isPlainStep && value(of: "momentum").flatMap { Double($0) } == 0 ? .sgd : self
+    }
+
     var isLazy: Bool { facts.canBeLazy && value(of: OptimizerSetup.lazySetting.key) == "yes" }
 
     /// The weight decay of the settings; nil if they have none.

@@ -57,6 +57,7 @@ public struct StepRule: Sendable {
     ) throws(InputError) {
         optimizer = if let text { try OptimizerConfiguration(parsing: text, of: kinds) } else { .sgd }
         self.momentum = momentum ?? 0
+        if self.momentum == 0 { optimizer = optimizer.normalised }
         // Set an explicit 0 in the optimizer, because `self.momentum == 0` means that the optimizer's default applies.
         if momentum == 0 && optimizer != .sgd { optimizer = optimizer.withDefault("momentum", "0") }
     }
@@ -88,6 +89,18 @@ public struct StepRule: Sendable {
         if let denseShare { figures.append(AlgorithmFigure("denseShare", denseShare)) }
         if warmUpSteps > 0 { figures.append(AlgorithmFigure("warmUpSteps", warmUpSteps)) }
         return figures
+    }
+}
+
+extension TrainingOptions {
+    /// The optimizer whose state the steps depend on, as `--optimizer` names it; nil for plain SGD.
+    package var optimizerWithState: String? {
+        let hasOwnAdam = AdamMoments.Settings.facts.allSatisfy { algorithm.facts.hasSetting($0.key) }
+        if hasOwnAdam { return AdamMoments.adam.facts.name }
+        if stepRule.optimizer != .sgd { return stepRule.optimizer.description }
+        guard stepRule.momentum != 0 else { return nil }
+        let kind = stepRule.isNesterov ? MomentumSGD.nesterov : MomentumSGD.heavyBall
+        return OptimizerConfiguration(kind).withDefault("momentum", "\(stepRule.momentum)").description
     }
 }
 
