@@ -7,6 +7,7 @@ import CommandOptions
 import Glibc
 import Measurement
 import Platform
+import Reporting
 import Training
 
 enum Interruption {
@@ -39,8 +40,7 @@ enum Interruption {
 
     /// The signal handler. It may only call async-signal-safe functions.
     private static func take(_ signal: Int32) {
-        // Store the signal before setting the request, because `endOfRuns` reads the signal after it has seen the
-        // request.
+        // Store the signal before setting the request, because `exitCode` is read after the request was seen.
         let arrival = received.take(signal, atNanoseconds: monotonicNanoseconds())
         if arrival == .later {
             Glibc.signal(signal, SIG_DFL)
@@ -74,20 +74,25 @@ enum Interruption {
             == unsafeBitCast(SIG_IGN, to: Int.self)
     }
 
-    /// Throws an exit code unless all runs succeeded. After a signal, the code is 128 plus the signal's number. If a
-    /// run diverged, or no update changed its model, this prints an error and the code is 1.
-    static func endOfRuns(_ records: [RunRecord], stop: StopRequest) throws {
-        if stop.isRequested {
-            // If this process got no signal, another process of `--clock mpi` did. Report that as SIGTERM.
-            let signal = received.first
-            throw ExitCode(128 + (signal == 0 ? SIGTERM : signal))
-        }
+    /// The end of a job that a signal has cut short: 128 plus the signal's number.
+    static var exitCode: ExitCode {
+        // If this process got no signal, another process of `--clock mpi` did. Report that as SIGTERM.
+        let signal = received.first
+        return ExitCode(128 + (signal == 0 ? SIGTERM : signal))
+    }
+
+    /// Prints an error and throws exit code 1 if a run diverged, or if no update changed its model.
+    static func endOfRuns(_ records: [RunRecord]) throws {
         func distinct(_ records: [RunRecord], _ name: (RunRecord.Settings) -> String) -> [String] {
             records.map { name($0.settings) }.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
         }
         let diverged = records.filter { $0.status == .diverged }
         var line: String
-        if !diverged.isEmpty {
+        if let record = diverged.first(where: { $0.overflowWarning != nil }), let warning = record.overflowWarning {
+            line = "\(record.settings.algorithm): \(warning)"
+            // Before the first update, the step size cannot be the cause.
+            if record.updates > 0 { line += ", or a \(Options.run.stepSize) below \(record.settings.stepSize)" }
+        } else if !diverged.isEmpty {
             line = "\(distinct(diverged, \.algorithm).joined(separator: ", ")): diverged with \(Options.run.stepSize) "
             line += "\(distinct(diverged, \.stepSize).joined(separator: " and ")); try a smaller one"
             // Error feedback adds the codec's error to the next vector. The sum grows without bound if the error is
@@ -99,6 +104,9 @@ enum Interruption {
             if let advice = diverged.lazy.flatMap(\.allFigures).compactMap(\.advice).first {
                 line += ", but \(advice) first"
             }
+        } else if let record = records.first(where: { $0.status == .unchanged }), let warning = record.underflowWarning
+        {
+            line = "\(record.settings.algorithm): no update changed the model, because \(warning)"
         } else if let record = records.first(where: { $0.status == .unchanged }) {
             line = "\(record.settings.algorithm): no update changed the model with "
             line += "\(Options.run.stepSize) \(record.settings.stepSize); try a larger one"

@@ -19,6 +19,8 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
     package private(set) var isPartial: Bool?
     /// Set if the model's last run was interrupted or has diverged. The rows of that run are not in the history.
     package private(set) var unfinished: UnfinishedRun?
+    /// The optimizer of the last run, whose state is not saved; nil for plain SGD, and in models up to version 0.8.
+    package var optimizer: String?
 
     package struct UnfinishedRun: Codable, Sendable, Equatable {
         /// The checksum of the model to which the run was adding a file; nil if it had no other files to weigh.
@@ -88,6 +90,7 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
             return own
         }
         all.unfinished = nil
+        all.optimizer = optimizer
         var weight = all.weight(adding: self)
         if weight == 0 { return all }
         var weights = all.allWeights

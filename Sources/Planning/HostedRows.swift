@@ -31,6 +31,7 @@ struct HostedRows: TrainingRows {
     func withModel(of plan: DataPlan, like start: StartingModel?) -> Self { self }
 
     var unfinished: Self { self }
+    var savedOptimizer: String?
 
     func write(_ parameters: [Float], to path: String, option: String) throws {
         throw InputError(at: option, "is for the built-in models")

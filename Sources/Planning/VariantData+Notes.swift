@@ -22,6 +22,7 @@ extension VariantData {
             partitionNotes(on: runs) + runs.compactMap(feedbackNote)
             + [batchSizeNote(runs), fewRowsNote(runs), guessNote(runs), pilotedContinuation?.stepNote].compactMap(
                 \.self)
+        notes += runs.compactMap { start?.note(onContinuingWith: chosenOptimizer(of: $0)) }.distinct
         if request.hasWeightDecayAsPenalty {
             notes.append(
                 "on sparse rows, \(Setting.weightDecay) is applied as \(Setting.l2), which spares the intercept")

@@ -26,7 +26,7 @@ package struct VariantData {
     var largestWorkerCount: Int?
     /// How the budget of a staleness study shortens the runs.
     var shortening: ChosenDefaults.Shortening?
-    private var start: StartingModel?
+    private(set) var start: StartingModel?
     private var survey: ProblemSurvey?
     private var heldOut: (any MinibatchProblem)?
     /// The part of a run's identity that describes the data and the model.
@@ -328,6 +328,21 @@ package struct VariantData {
         run.swept = request.names.swept
         run.ownOptions = request.names.own
         return run
+    }
+
+    /// The optimizer that the user has chosen for `run`, if it has a state. Momentum that a pilot adds does not count,
+    /// because the next pilot decides anew.
+    func chosenOptimizer(of run: PreparedRun) -> String? {
+        var options = run.options
+        options.stepRule = request.commonOptions.stepRule
+        return options.optimizerWithState
+    }
+
+    /// The rows that save the model of `run`.
+    package func rows(saving run: PreparedRun) -> any TrainingRows {
+        var rows = rows
+        rows.savedOptimizer = chosenOptimizer(of: run)
+        return rows
     }
 
     /// Fills in `run.origin`, which the record stores: the saved model, the data name and the defaults.

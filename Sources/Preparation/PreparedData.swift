@@ -200,7 +200,13 @@ public struct PreparedData {
     package var unfinished: Self {
         var rows = self
         rows.preparation.history = unfinishedHistory
+        rows.savedOptimizer = savedOptimizer
         return rows
+    }
+
+    package var savedOptimizer: String? {
+        get { preparation.history?.optimizer }
+        set { preparation.history?.optimizer = newValue }
     }
 
     /// Saves the model with these parameters of `problem`, and its preparation. `option` names the file in errors.

@@ -93,7 +93,13 @@ struct RatingsTrainingData: TrainingRows {
     var unfinished: Self {
         var rows = self
         rows.history = unfinishedHistory
+        rows.savedOptimizer = savedOptimizer
         return rows
+    }
+
+    var savedOptimizer: String? {
+        get { history.optimizer }
+        set { history.optimizer = newValue }
     }
 
     func write(_ parameters: [Float], to path: String, option: String) throws {

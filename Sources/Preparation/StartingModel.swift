@@ -54,6 +54,19 @@ package struct StartingModel {
         }
     }
 
+    /// A note that the state of an optimizer is lost; nil if neither this model nor the new run has one. `optimizer` is
+    /// that of the new run.
+    package func note(onContinuingWith optimizer: String?) -> String? {
+        let remedy = "if the loss rises, give a smaller \(Setting.stepSize), or train on the joined files"
+        if let optimizer {
+            return "a model does not save the state of its optimizer, so that of \(optimizer) starts anew; \(remedy)"
+        }
+        return model.history?.optimizer.map { earlier in
+            "this run does not use the model's optimizer, whose state is not saved; "
+                + "\(Setting.optimizer) \(earlier.printable) starts it anew; \(remedy)"
+        }
+    }
+
     /// The history of a model whose run from `start` on `file` does not finish.
     static func unfinishedHistory(from start: StartingModel?, on file: TrainingHistory) -> TrainingHistory {
         let earlier = start?.model.history

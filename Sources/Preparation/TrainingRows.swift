@@ -36,6 +36,8 @@ package protocol TrainingRows {
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self
     /// The same rows for saving the model of a run that has not finished. That model does not claim to know them.
     var unfinished: Self { get }
+    /// The optimizer that a saved model names: see `TrainingHistory.optimizer`.
+    var savedOptimizer: String? { get set }
     /// How many arrays of the parameters exist while the model is saved. Default: the result and one copy.
     var copiesForSaving: Int { get }
     /// Saves the model with these parameters.

@@ -48,7 +48,7 @@ extension VerbCommand {
         output.note(Array(result.notes.dropFirst(plan.notes.count)))
         try output.write(result)
         running?.end()
-        try Interruption.endOfRuns([], stop: stop)
+        if stop.isRequested && !result.isComplete { throw Interruption.exitCode }
         if !result.isComplete || result.rows.contains(where: { $0.wrong > 0 }) { throw ExitCode(1) }
     }
 }

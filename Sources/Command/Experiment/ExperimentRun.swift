@@ -8,6 +8,7 @@ import Measurement
 import Messaging
 import Planning
 import Platform
+import Preparation
 import Reporting
 import Training
 
@@ -31,6 +32,9 @@ final class ExperimentRun {
 
     /// The errors of files that could not be written. The other files and the tables are written anyway.
     private var failures: [any Error] = []
+    /// Whether a stop request has left work undone. A later one changes nothing, so the job still succeeds: a retry would
+    /// make a saved model learn its file twice.
+    private(set) var wasCutShort = false
 
     /// Reads the data and plans the runs. The other processes of MPI join these runs, and then get nil.
     static func plan(_ requests: [VariantRequest], _ output: OutputPlan) throws -> ExperimentPlan? {
@@ -109,7 +113,10 @@ final class ExperimentRun {
     ) throws {
         if let preview { line.setPreview(preview) }
         var shown = 0
-        func loaded(_ index: Int) -> VariantData { series[index / series[0].runs.count].loaded }
+        func saving(_ index: Int) -> any TrainingRows {
+            let own = series[index / series[0].runs.count]
+            return own.loaded.rows(saving: own.runs[0])
+        }
         func showNext(skipsMissing: Bool) {
             line.clear()
             while shown < experiment.runs.count, skipsMissing || experiment.records[shown] != nil {
@@ -137,12 +144,13 @@ final class ExperimentRun {
             host?.show(state)
         }
         observer.finished = { [self] index, result, team in
+            let rows = saving(index)
             host?.keep(index, result.parameters)
-            host?.write(index, result, of: loaded(index).rows)
+            host?.write(index, result, of: rows)
             host?.show(finished: result, index)
             made += 1
             showNext(skipsMissing: false)
-            if let team { failures += trained(TrainedModel(result, rows: loaded(index).rows, team: team)) }
+            if let team { failures += trained(TrainedModel(result, rows: rows, team: team)) }
         }
         if kept == 1, let evaluated { records.first?.points.forEach(evaluated) }
         let saved = output.recordFile.map { RecordFile($0, environment, arrange: file) }
@@ -155,13 +163,17 @@ final class ExperimentRun {
             line.clear()
             if let result = (error as? AbandonedRun)?.result, let running, host?.keepsAbandonedRun == true {
                 host?.keep(running, result.parameters)
-                host?.write(running, result, of: loaded(running).rows)
+                host?.write(running, result, of: saving(running))
                 try? handOver(self.records, abandoned: (running, experiment.runs[running].labelled(result.record)))
             } else {
                 try? handOver(self.records)
             }
             throw error
         }
+        // The records of a study do not show whether its trials and repeats are complete.
+        let isStudy = series[0].loaded.request.purpose == .staleness
+        let hasUnfinishedRun = experiment.records.contains { $0 == nil || $0?.status == .interrupted }
+        wasCutShort = stop.isRequested && (isStudy || hasUnfinishedRun)
         showNext(skipsMissing: true)
         say(records.flatMap(\.notes))
     }
@@ -214,8 +226,9 @@ final class ExperimentRun {
     func end() throws {
         for error in failures.dropLast() { Relaxed.say(error) }
         if let last = failures.last { throw last }
+        if wasCutShort { throw Interruption.exitCode }
         let usable = records.filter { $0.status != .diverged && $0.status != .unchanged }
-        try Interruption.endOfRuns(grid.swept.isEmpty || usable.isEmpty ? records : usable, stop: stop)
+        try Interruption.endOfRuns(grid.swept.isEmpty || usable.isEmpty ? records : usable)
     }
 }
 

@@ -35,14 +35,16 @@ struct StalenessCommand: VerbCommand {
         var runs: [PreparedRun] = []
         let stop = console.stopRequest()
         let preview = ExperimentRun.showsProgress(output) ? plan.preview(stop: stop) : nil
+        var wasCutShort: Bool?
         let making = try ExperimentRun(grid, plan, output, environment: environment) {
-            StalenessResult($0, of: runs, wasStopped: stop.isRequested).file
+            StalenessResult($0, of: runs, wasStopped: wasCutShort ?? stop.isRequested).file
         }
         runs = making.experiment.runs
         let display = StalenessDisplay(output)
         try making.run(preview: preview.map { "A preview from short runs:\n\n" + $0 }) { _ in }
 
-        let result = StalenessResult(making.experiment, wasStopped: stop.isRequested)
+        wasCutShort = making.wasCutShort
+        let result = StalenessResult(making.experiment, wasStopped: making.wasCutShort)
         try making.handOver(result.records)
         making.save()
         making.attempt { try output.writeCSV(StalenessRow.all(of: result.file.runs)) }

@@ -41,7 +41,8 @@ struct SurveyCommand: VerbCommand {
             try? AtomicFile.write(JSONOutput.text(of: HeadedRecord(environment: environment, body: soFar)), to: file)
         }
         line.clear()
-        if measured.isEmpty && !stop.isRequested {
+        let wasCutShort = stop.isRequested
+        if measured.isEmpty && !wasCutShort {
             for reason in measured.warnings { Relaxed.say("error: \(reason)") }
             throw ExitCode(1)
         }
@@ -66,7 +67,7 @@ struct SurveyCommand: VerbCommand {
         }
         for error in failures.dropLast() { Relaxed.say(error) }
         if let last = failures.last { throw last }
-        try Interruption.endOfRuns([], stop: stop)
+        if wasCutShort { throw Interruption.exitCode }
     }
 
     private func request() throws(InputError) -> SurveyRequest {

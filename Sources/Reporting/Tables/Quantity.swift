@@ -19,6 +19,12 @@ public enum Quantity {
         NumberText.plain(value, digits: digits)
     }
 
+    /// A time with its unit, as the command line accepts it.
+    package static func typedSeconds(_ seconds: Double, digits: Int = 6) -> String {
+        let (unit, name) = if seconds < 1e-3 { (1e-6, "us") } else if seconds < 1 { (1e-3, "ms") } else { (1.0, "s") }
+        return plain(seconds / unit, digits: digits) + name
+    }
+
     /// `value` with `decimals` digits after the point.
     public static func fixed(_ value: Double, decimals: Int) -> String {
         NumberText.fixed(value, decimals: decimals)

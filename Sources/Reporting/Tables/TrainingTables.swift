@@ -71,7 +71,7 @@ public enum TrainingTables {
     /// A warning if runs ended with a loss above their initial loss, or above the loss of a constant prediction. Tables
     /// that are printed while the runs continue use this warning.
     package static func warning(on records: [RunRecord]) -> String {
-        let texts = [RunWarnings.poorEnd(records)] + RunWarnings.onStepSize(of: records)
+        let texts = [RunWarnings.poorEnd(records)] + RunWarnings.onSteps(of: records)
         return texts.compactMap(\.self).distinct.map { "warning: \($0)".wrapped() + "\n" }.joined()
     }
 
@@ -116,9 +116,9 @@ public enum TrainingTables {
             + (lines + record.allFigures.map { $0.text.map(text) } + [exchange(of: record)]).compactMap(\.self)
     }
 
-    /// The warnings on the loss at the end, and on the step size.
+    /// The warnings on the loss at the end, and on the steps.
     static func warnings(on record: RunRecord) -> [String] {
-        let texts = [RunWarnings.poorEnd([record])].compactMap(\.self) + RunWarnings.onStepSize(of: [record])
+        let texts = [RunWarnings.poorEnd([record])].compactMap(\.self) + RunWarnings.onSteps(of: [record])
         return texts.map { Note(warning: $0).description }
     }
 
@@ -170,7 +170,7 @@ public enum TrainingTables {
     }
 
     /// Formats the description of an algorithm-specific metric.
-    static func text(_ text: FigureText) -> String {
+    package static func text(_ text: FigureText) -> String {
         text.parts.map { part in
             switch part {
             case .text(let text): text

@@ -2,6 +2,7 @@
 
 internal import Collectives
 internal import DataRows
+internal import Measurement
 internal import Messaging
 internal import Platform
 internal import SwitchModel
@@ -96,6 +97,14 @@ extension RunPlan {
 }
 
 extension RankPlan {
+    /// Says that the run's codec sends `factor` times as many bytes as lists of nonzeros, and how to send those.
+    func remarkOnLists(shorterBy factor: Double) -> FigureText {
+        """
+        the codec sends about \(.number(factor, digits: 2)) times as many bytes as plain lists of nonzeros, which \
+        gradient-aggregation sends without a codec
+        """
+    }
+
     /// The setting that causes the passes, or makes them rarer.
     var remedyForPasses: String {
         let options = run.options

@@ -43,8 +43,9 @@ struct RetriedJobTests {
             try? FileManager.default.removeItem(atPath: workspace.folder.path + "/m.finished")
             try workspace.write("m", first)
             let isFinished = point.stage == .writing
-            #expect(try workspace.relaxed(job, until: point).code == 143)
+            #expect(try workspace.relaxed(job, until: point).code == (isFinished ? 0 : 143))
             #expect(try history().rows == (isFinished ? 224 : 24), "\(point)")
+            if isFinished { #expect(try workspace.bytes("m") == undisturbed) }
             _ = try workspace.runs(job)
             #expect(try before - loss() >= 0.98 * gain, "\(point)")
             if !isFinished { #expect(try workspace.bytes("m") == undisturbed, "\(point)") }
