@@ -1,6 +1,7 @@
 // Makes the vectors that the benchmarks encode. They are random or read from a file.
 
 import Collectives
+import Compression
 import Kernels
 
 /// The kind of vector that `--input` names.
@@ -89,5 +90,13 @@ package enum CodecInput: Sendable {
             unsafe numbers.withUnsafeMutableBufferPointer { unsafe fill($0.baseAddress!, 0..<count, from: &stream) }
             return numbers
         }
+    }
+}
+
+extension CodecInput {
+    /// The size of the first worker's gradient of `count` floats, as a plain list of its nonzeros.
+    package func listBytes(count: Int) throws -> Int {
+        let share = try gradient(count: count, seed: 1, rank: 0).nonzeroShare
+        return NonzerosCodec.encodedBytes(count: count, nonzeros: Int(share * Double(count)))
     }
 }

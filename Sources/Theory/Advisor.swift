@@ -293,6 +293,8 @@ public struct Advisor {
         public let seconds: Double
         /// Like `seconds`, for the fastest synchronous candidate.
         public let exactSeconds: Double
+        /// The best candidate that keeps all coordinates; nil if the winner does.
+        package let forAdam: Candidate?
     }
 
     /// Finds the best candidate for each number of workers on each network. The results are sorted by workers, then by
@@ -323,11 +325,16 @@ public struct Advisor {
                 let seconds = try times(of: all)
                 let exact = try exactCandidates(workers: workers, over: network)
                 let exactSeconds = algorithms == nil ? Array(seconds.prefix(exact.count)) : try times(of: exact)
-                let best = runs == nil ? Candidate.choice(among: all, seconds: seconds) : NetworkAdvice.fastest(seconds)
+                let isWithData = runs != nil
+                func choose(_ seconds: [Double]) -> Int {
+                    isWithData ? NetworkAdvice.fastest(seconds) : Candidate.choice(among: all, seconds: seconds)
+                }
+                let best = choose(seconds)
+                let forAdam = Candidate.forAdam(insteadOf: best, among: all, seconds: seconds, by: choose)
                 places.append(
                     Place(
                         workers: workers, network: network, winner: all[best], seconds: seconds[best],
-                        exactSeconds: exactSeconds.min() ?? .infinity))
+                        exactSeconds: exactSeconds.min() ?? .infinity, forAdam: forAdam.map { all[$0] }))
             }
         }
         return places

@@ -22,7 +22,8 @@ import Training
     private struct WithoutExample: Decodable {
         struct Figures: Decodable {
             let processes, ranksPerProcess: Int?
-            let cutsLayers, choosesWithinChunks, sendsLists: Bool?
+            let cutsLayers, choosesWithinChunks, sendsLists, fp16Overflowed: Bool?
+            let fp16UnderflowShare, listBytesPerIteration: Double?
             let unreadOptions: String?
             let pollingCoreShare, computeLostShare, workersPerCPU, modelledSeconds, passOverRows: Double?
         }
@@ -30,6 +31,7 @@ import Training
         let workerChoice: RunRecord.WorkerChoice?
         let stepLimit: RunRecord.StepLimit?
         let replayedRun, witness, fingerprintVersion: String?
+        let traceNotes: [String]?
         let savedIdentity: [String: String]?
         let layout: RunRecord.Layout?
         let mostUsefulWorkers, varsigmaSampledRows: Int?
@@ -117,14 +119,16 @@ import Training
         "advise": """
         {"candidates": [{"slowedBy": 1, "paysBelowBitsPerSecond": 1, "paysAboveLatencySeconds": 1,
           "measuredCodingSecondsPerMegabyte": 1, "codingStandardError": 1, "iterationsLookedAt": 1}],
-         "asked": {"straggler": ""}}
+         "asked": {"straggler": ""}, "adamArguments": "", "tiers": [{"adamArguments": ""}]}
         """,
+        "advise-range": #"{"places": [{"adamCandidate": ""}]}"#,
         "bench-codecs": """
         {"smallestCodec": "", "choices": [{"compressedSeconds": 1, "givenCodec": "", "neededBytesPerSecond": 1}], "rows": [{\(standing), \(stopped)}],
          "totals": [{\(standing)}]}
         """,
         "bench-collectives": """
         {"straggler": "", "fits": [{"distance": ""}], "placement": {"notices": [""]}, "cost": {"links": [""]},
+         "choices": [{"adamArguments": "", "adamSeconds": 1}],
          "rows": [{"lateP50Seconds": 1, "lateMaximumSeconds": 1, "distance": "", "cpus": "", \(moved), \(stopped)}]}
         """,
         "bench-mailboxes": #"{"rows": [{"distance": "", "cpus": "", \#(standing), \#(moved), \#(stopped)}]}"#,

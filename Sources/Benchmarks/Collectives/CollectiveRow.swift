@@ -23,6 +23,8 @@ package struct CollectiveRound: Sendable {
     var copySeconds = Double.nan
     /// The part of an iteration's time that is the measured time of a codec.
     var codingSeconds = 0.0
+    /// The seconds per megabyte with which a codec was priced; nil if the exchange really ran.
+    var pricedCodingSeconds: Double?
     var wrong: Int?
     var relativeSquaredError: Double?
     var compressionRatio: Double?
@@ -69,6 +71,8 @@ package struct CollectiveRow: Sendable {
     package let exchange: CompressedExchange?
     /// See `CollectiveSweep.sendsInputAsStored`.
     package let sendsInputAsStored: Bool
+    /// The time that a modelled clock has charged for the codec; nil on other clocks.
+    package let codecTime: CodecTime?
     /// Whether the codec's error is within the limit; nil if it was not measured.
     package let isWithinErrorLimit: Bool?
     /// The memcpy rate of the slowest worker while all workers copy vectors of this size; nil on modelled clocks and
@@ -115,6 +119,10 @@ package struct CollectiveRow: Sendable {
         relativeSquaredError = all[0].relativeSquaredError
         exchange = sweep.exchange
         sendsInputAsStored = sweep.sendsInputAsStored
+        let priced = rounds.compactMap(\.pricedCodingSeconds)
+        let isPriced = sweep.codecTime == .measured && !priced.isEmpty
+        let charged = isPriced ? CodecTime.perMegabyte(seconds: Samples(priced).p50Seconds) : sweep.codecTime
+        codecTime = sweep.clock.isModel ? charged : nil
         let lost = all[0].relativeSquaredError.map { sweep.isLossless || $0 <= ErrorLimit.rounding ? 0 : $0 }
         codecError = sweep.collective.codec == nil ? 0 : lost
         isWithinErrorLimit = lost.map { part.errorLimit.allows($0, isUnbiased: !sweep.hasFeedback) }

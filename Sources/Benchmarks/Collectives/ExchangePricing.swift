@@ -85,6 +85,7 @@ package final class ExchangePricing {
             if round == 0, sweep.codecTime == .measured, coding > 0 {
                 found.codingSeconds = found.done[0] - seconds(perMegabyte: 0)[0]
             }
+            found.pricedCodingSeconds = coding
             found.compressionRatio = messages.compressionRatio
             found.relativeSquaredError = messages.relativeSquaredError
             return found

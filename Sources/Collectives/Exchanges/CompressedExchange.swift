@@ -58,6 +58,15 @@ extension CodecConfiguration {
 
     package var hasHalfFloats: Bool { specimen is HalfCodec }
 
+    /// Whether a message leaves out most coordinates. Adam and its relatives lose much of a step's gain with such a codec,
+    /// however small its error is.
+    package var dropsCoordinates: Bool {
+        guard let tree else { return false }
+        let dropping = [TopKCodec.facts, ThresholdCodec.facts, RandomKCodec.facts, SparsifyCodec.facts].map(\.name)
+        return ([tree] + tree.joined).contains { dropping.contains($0.name) }
+            || (specimen as? CountSketchCodec)?.recovery == .topK
+    }
+
     /// Whether a plain AllReduce can add the encoded vectors.
     package var isSummable: Bool { if case .sums? = specimen?.aggregation { true } else { hasHalfFloats } }
 

@@ -55,3 +55,8 @@ package struct SampleGradient: Sendable {
         (place == 0 ? 61 * (iteration & 15) : 0)..<numbers.count
     }
 }
+
+extension SampleGradient {
+    /// The share of the numbers that are not 0.
+    package var nonzeroShare: Double { Double(numbers.count { $0 != 0 }) / Double(max(1, numbers.count)) }
+}

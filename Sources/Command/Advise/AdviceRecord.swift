@@ -1,5 +1,6 @@
 // Formats the advice of `relaxed advise` for one network as JSON, CSV and text. The main thread uses this code.
 
+import Collectives
 import CommandOptions
 import Planning
 import Reporting
@@ -58,6 +59,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
     private let tiers: [TierAdvice]
     /// The index of the recommended candidate.
     let advised: Int
+    /// The best candidate that keeps all coordinates; nil if the recommended one does.
+    private let forAdam: Line?
     /// The indices of the candidates that are about as fast as the recommended one.
     private let tooCloseToCall: [Int]
     /// The recommended `relaxed train` command with its virtual time. Nil if no candidate reaches the target loss.
@@ -105,9 +108,6 @@ struct AdviceRecord: AdviceText, JSONRecord {
             case nil: break
             }
             let free = row.free?.progress
-            let steps = free.map {
-                " \(Options.run.stepSize) \(Quantity.number($0.stepSize, digits: 4)) \(Options.run.order) shuffled"
-            }
             return [
                 "relaxation": row.candidate.relaxation, "algorithm": algorithm, "exchange": row.candidate.exchange,
                 "secondsPerIteration": row.price.seconds, "gradientsPerIteration": row.price.gradients,
@@ -120,8 +120,17 @@ struct AdviceRecord: AdviceText, JSONRecord {
                 "measuredIterations": row.measured?.updates, "codingSecondsPerMegabyte": row.codingSeconds,
                 "measuredCodingSecondsPerMegabyte": row.codingTime?.secondsPerMegabyte,
                 "codingStandardError": row.codingTime?.standardError,
-                "arguments": row.candidate.arguments + (steps ?? ""),
+                "arguments": arguments,
             ]
+        }
+
+        /// The options with which `relaxed train` takes this candidate's time on the same network.
+        var arguments: String {
+            let coding = row.codingSeconds.map { CodecTime.perMegabyte(seconds: $0).option }
+            let steps = row.free?.progress.map {
+                "\(Options.run.stepSize) \(Quantity.number($0.stepSize, digits: 4)) \(Options.run.order) shuffled"
+            }
+            return [row.candidate.arguments, coding, steps].compactMap(\.self).joined(separator: " ")
         }
 
         /// The bandwidths or latencies at which the candidate saves time, including its compression time.
@@ -150,10 +159,16 @@ struct AdviceRecord: AdviceText, JSONRecord {
             guard asked.isWithData else { return row.price.secondsPerGradient }
             return (isRun ? row.measured?.seconds : row.predictedSeconds) ?? .infinity
         }
-        let best =
-            asked.isWithData
-            ? NetworkAdvice.fastest(seconds) : Candidate.choice(among: rows.map(\.candidate), seconds: seconds)
+        let candidates = rows.map(\.candidate)
+        func choose(_ seconds: [Double]) -> Int {
+            asked.isWithData ? NetworkAdvice.fastest(seconds) : Candidate.choice(among: candidates, seconds: seconds)
+        }
+        let best = choose(seconds)
         advised = best
+        // Only the leaders have a measured time, and they may all drop coordinates.
+        let known = asked.isWithData ? lines.map { $0.secondsToTarget ?? .infinity } : seconds
+        let other = Candidate.forAdam(insteadOf: best, among: candidates, seconds: known, by: choose)
+        forAdam = other.map { Line(row: rows[$0], workers: workers) }
         let most = (asked.isWithData ? 1.1 : NetworkAdvice.slack) * (seconds.min() ?? 0)
         let faster = asked.isWithData ? [] : rows.map(\.secondsWithFasterCoding)
         tooCloseToCall = Self.contenders(seconds, withFasterCoding: faster, atMost: most).filter { $0 != best }
@@ -174,7 +189,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
             "asked": asked, "workers": workers, "bitsPerSecond": bitsPerSecond, "candidates": lines,
             "advised": advised, "tooCloseToCall": tooCloseToCall, "command": run?.command.description,
             "commandSeconds": run?.seconds, "tiers": tiers, "tierCommand": tierRun?.command.description,
-            "tierCommandSeconds": tierRun?.seconds,
+            "tierCommandSeconds": tierRun?.seconds, "adamArguments": forAdam?.arguments,
         ]
     }
 
@@ -210,6 +225,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
                 "\nPredicted to be faster: \(further[NetworkAdvice.fastest(predicted)].title), \(Quantity.seconds(least))."
         }
         if seconds == nil { return text }
+        if let forAdam { text += "\nBest \(AdamAdvice.lead): \(forAdam.title). \(AdamAdvice.reason)" }
         if !tooCloseToCall.isEmpty { text += "\nToo close to call: \(closeTitles)." }
         return text + codingNote(([advised] + tooCloseToCall).map { lines[$0] })
     }
@@ -238,9 +254,13 @@ struct AdviceRecord: AdviceText, JSONRecord {
 
     private var adviceInTiers: String {
         let chosen = named
-        let rows = chosen.map { name, line in
+        func text(_ name: String, _ line: Line) -> String {
             "\n\(name): \(line.title), \(Quantity.seconds(line.roundSeconds))"
                 + (line.isSynchronous ? "" : ", speed-up \(Quantity.number(line.speedUp, digits: 3))")
+        }
+        let rows = chosen.map { name, line in
+            let other = tiers.first { $0.tier.rawValue == name }?.forAdam
+            return text(name, line) + (other.map { text("\(name), \(AdamAdvice.lead)", $0) } ?? "")
         }
         return AdviceHeader.onlySeconds + "\nAdvice for each tier; relaxed tiers may need more iterations:"
             + rows.joined()
@@ -269,7 +289,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
         let standIn = "\(Options.clock.asParameters)"
         let layered = command.contains(standIn) ? lines.map(\.row.candidate).first(where: \.hasLayeredCodec) : nil
         let doubt = layered.map { " Runs with \(standIn) overstate the messages of \($0.exchange)." } ?? ""
-        return "\n\(command)\n" + "\(what) in virtual time.\(doubt)".wrapped() + "\n"
+        let lists = run.remarkOnLists.map { " But \($0)." } ?? ""
+        return "\n\(command)\n" + "\(what) in virtual time.\(doubt)\(lists)".wrapped() + "\n"
     }
 
     private var shortTable: TextTable {

@@ -19,6 +19,8 @@ struct AdvisedRun {
     let command: ShellCommand
     /// The virtual time until the target loss. If the user gave no data, this is the time of one iteration.
     let seconds: Double
+    /// Says that plain lists of nonzeros would be shorter than the codec's messages on the user's data; otherwise nil.
+    let remarkOnLists: String?
 
     /// The time of an iteration is measured over at least this many iterations.
     private static let fewestIterations = 64
@@ -47,8 +49,8 @@ struct AdvisedRun {
         set(Options.exchange.codec, candidate.codec?.description)
         set(run.workers, "\(workers)")
         set(Options.clock.clock, "virtual")
-        set(Options.clock.compute, Self.text(header.computeSeconds))
-        set(Options.clock.codecTime, row.codingSeconds.map(Self.text))
+        set(Options.clock.compute, Quantity.typedSeconds(header.computeSeconds))
+        set(Options.clock.codecTime, row.codingSeconds.map { Quantity.typedSeconds($0) })
         let problem = rows?.problem
         set(Options.clock.asParameters, header.parameters == problem?.parameterCount ? nil : "\(header.parameters)")
         if let target = header.targetLoss, let free = row.free?.progress, let batchSize = header.batchSize {
@@ -69,7 +71,7 @@ struct AdvisedRun {
             set(run.epochs, "\(max(1, (needed + Self.bundledRows - 1) / Self.bundledRows))")
             if candidate.algorithm.facts.options.contains(.denseMessages) { set(Options.exchange.denseMessages, "") }
             let limit = try Self.timeLimit(candidate.algorithm, workers: workers, secondsPerUpdate: row.price.seconds)
-            set(run.maxSeconds, limit.map(Self.text))
+            set(run.maxSeconds, limit.map { Quantity.typedSeconds($0) })
         }
         command = ShellCommand(["relaxed", "train"] + (data.map { [$0] } ?? []), texts)
 
@@ -84,6 +86,9 @@ struct AdvisedRun {
         let found = header.targetLoss == nil ? record.exchange?.secondsPerIteration : record.secondsToTarget
         guard let found else { return nil }
         seconds = found
+        let isOwnModel = header.parameters == problem?.parameterCount
+        let lists = record.allFigures.first { $0.name == "listBytesPerIteration" }
+        remarkOnLists = isOwnModel ? lists?.text.map(TrainingTables.text) : nil
     }
 
     /// A limit on virtual time that keeps a run with parameter servers short. The run then ends after about
@@ -97,11 +102,5 @@ struct AdvisedRun {
         let updates = IterationCost.mostMessages / (2 * max(1, forecast.servers))
         guard updates < bundledRows / algorithm.facts.batchSize else { return nil }
         return max(1e-6, min(1e9, Double(updates) * secondsPerUpdate))
-    }
-
-    /// Formats a time with six digits and a unit, as the command line accepts it.
-    private static func text(_ seconds: Double) -> String {
-        let (unit, name) = if seconds < 1e-3 { (1e-6, "us") } else if seconds < 1 { (1e-3, "ms") } else { (1.0, "s") }
-        return Quantity.plain(seconds / unit) + name
     }
 }

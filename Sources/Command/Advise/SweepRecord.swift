@@ -26,7 +26,7 @@ struct SweepRecord: AdviceText {
                 // Seconds until the target loss; without data, seconds per gradient.
                 "seconds": place.seconds,
                 // The same measure for the fastest synchronous candidate.
-                "exactSeconds": place.exactSeconds,
+                "exactSeconds": place.exactSeconds, "adamCandidate": place.forAdam?.description,
             ]
         }
     }
@@ -60,7 +60,15 @@ struct SweepRecord: AdviceText {
             : "is closest to synchronous SGD, among those that are at most 25% slower than the fastest"
         let head = asked.line("") + (asked.isWithData ? "" : AdviceHeader.onlySeconds + "\n")
         let foot = "Each line names the method that \(rule)." + (isDetailed ? "" : " --details adds its settings.")
-        return head.wrapped() + "\n" + table.rendered(width: nil) + foot.wrapped() + "\n"
+        return head.wrapped() + "\n" + table.rendered(width: nil) + (foot + remarkOnAdam).wrapped() + "\n"
+    }
+
+    /// Names what Adam should take where a codec that drops coordinates wins; empty if none does.
+    private var remarkOnAdam: String {
+        let others = places.compactMap(\.place.forAdam).map { "\($0.algorithm) \($0.exchange)" }.distinct
+        let dropping = places.filter { $0.place.forAdam != nil }.map(\.place.winner.exchange).distinct
+        if others.isEmpty { return "" }
+        return " Where \(dropping.listed("or")) wins, the best \(AdamAdvice.lead) is \(others.listed("or"))."
     }
 
     /// Adjacent networks with the same winner.

@@ -10,6 +10,8 @@ struct TierAdvice: JSONRecord {
     let lines: [AdviceRecord.Line]
     /// The index in `lines` of the recommended candidate; nil if none reaches the target loss.
     private let advised: Int?
+    /// The best candidate that keeps all coordinates; nil if the recommended one does.
+    let forAdam: AdviceRecord.Line?
 
     /// Chooses the recommended candidate of a tier. Returns nil if the tier has no candidate in `all`.
     ///
@@ -20,12 +22,18 @@ struct TierAdvice: JSONRecord {
         lines = all.filter { Tier($0.row.candidate.relaxation) == tier }
         if lines.isEmpty { return nil }
         let seconds = lines.map { isWithData ? $0.row.predictedSeconds ?? .infinity : $0.row.price.secondsPerGradient }
-        let best =
-            isWithData
-            ? NetworkAdvice.fastest(seconds) : Candidate.choice(among: lines.map(\.row.candidate), seconds: seconds)
+        let candidates = lines.map(\.row.candidate)
+        func choose(_ seconds: [Double]) -> Int {
+            isWithData ? NetworkAdvice.fastest(seconds) : Candidate.choice(among: candidates, seconds: seconds)
+        }
+        let best = choose(seconds)
         advised = seconds[best].isFinite ? best : nil
+        let other = Candidate.forAdam(insteadOf: best, among: candidates, seconds: seconds, by: choose)
+        forAdam = other.map { [lines] in lines[$0] }
     }
 
     var chosen: AdviceRecord.Line? { advised.map { lines[$0] } }
-    var json: JSONObject { ["tier": tier, "candidates": lines, "advised": advised] }
+    var json: JSONObject {
+        ["tier": tier, "candidates": lines, "advised": advised, "adamArguments": forAdam?.arguments]
+    }
 }

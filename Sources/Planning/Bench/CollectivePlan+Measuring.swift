@@ -37,6 +37,7 @@ extension CollectivePlan: PlannedBenchmark {
         } else {
             result.tables = table(of: sweeps) + (choices?.nextSteps ?? "")
         }
+        result.notes += try notesOnLists(rows)
         if rows.contains(where: { $0.algorithm == .broadcast }) {
             result.tables += "broadcast sends the whole vector down a binomial tree\n"
         }
@@ -98,6 +99,22 @@ extension CollectivePlan: PlannedBenchmark {
             throw InputError(
                 at: gradient.numbers.name, found: "\(error)", expected: "numbers that all codecs can encode")
         }
+    }
+
+    /// A note if the gradient is so sparse that a plain list of its nonzeros is shorter than the messages of some codecs.
+    private func notesOnLists(_ rows: [CollectiveRow]) throws -> [String] {
+        let coded = rows.filter { $0.exchange?.codec.omitsZeros == false }
+        guard let bytes = coded.map(\.bytes).max(), bytes > 0 else { return [] }
+        let list = try gradient.numbers.listBytes(count: bytes / 4)
+        let longer = coded.filter {
+            $0.bytes == bytes && Double(bytes) / ($0.compressionRatio ?? .infinity) > Double(list)
+        }
+        let names = longer.compactMap(\.algorithm.codec?.description).distinct
+        guard list < bytes, !names.isEmpty else { return [] }
+        return [
+            "a plain list of a worker's nonzeros takes \(Quantity.bytes(list)), less than with \(names.abridged); "
+                + "gradient-aggregation sends such lists for sparse rows, and \(Setting.codec) nonzeros times them"
+        ]
     }
 
     /// The cores on which other programs would disturb the times; nil if there are none.

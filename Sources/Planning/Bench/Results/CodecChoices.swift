@@ -1,6 +1,7 @@
 // Recommends a codec for each network, for `relaxed bench codecs`. The main thread uses this code.
 
 import Benchmarks
+import Collectives
 import Compression
 import Measurement
 import Platform
@@ -30,6 +31,7 @@ struct CodecChoices {
         let neededBytesPerSecond: Double?
 
         var seconds: Double { best?.seconds ?? plainSeconds }
+        var name: String { best.map { "\($0.codec) for \(algorithm)" } ?? "no codec" }
 
         var json: JSONObject {
             [
@@ -46,6 +48,8 @@ struct CodecChoices {
     let smallest: CodecTotal?
     /// The choices that would result if the error limit did not apply to tiny tensors.
     private let withoutTiny: [Choice]
+    /// The choices among the codecs that keep all coordinates.
+    private let forAdam: [Choice]
     private let totals: [CodecTotal]
     private let givenLimit: Double?
     private let hasTensors: Bool
@@ -68,6 +72,8 @@ struct CodecChoices {
         }
         self.totals = totals
         all = Self.choices(among: right, for: totals[0], largestError: largestError, by: \.worst.error)
+        let keeping = right.filter { !$0.configuration.dropsCoordinates }
+        forAdam = Self.choices(among: keeping, for: totals[0], largestError: largestError, by: \.worst.error)
         withoutTiny = Self.choices(among: right, for: totals[0], largestError: largestError, by: \.worstOfLarge)
     }
 
@@ -127,14 +133,16 @@ struct CodecChoices {
     var answer: [String] {
         recommended.map { choice in
             var line = "at \(Quantity.bitRate(choice.bitsPerSecond)): "
-            line += choice.best.map { "\($0.codec) for \(choice.algorithm)" } ?? "no codec"
-            line += ", \(Quantity.seconds(choice.seconds))"
+            line += "\(choice.name), \(Quantity.seconds(choice.seconds))"
             if choice.best != nil {
                 let gain = choice.plainSeconds / choice.seconds
                 line += ", \(Contest.range(gain, gain)) times as fast as no codec"
             }
             if choice.place == .equal { line += "; smallest error in a tie" }
             if choice.place == .undecided { line += "; undecided" }
+            if let other = alternative(to: choice) {
+                line += "; \(AdamAdvice.lead): \(other.name), \(Quantity.seconds(other.seconds))"
+            }
             return line
         }
     }
@@ -161,6 +169,7 @@ struct CodecChoices {
             }
         }
         if !speeds.isEmpty { lines.append("to pay, encoding and decoding together must reach \(speeds.listed("and"))") }
+        if recommended.contains(where: { alternative(to: $0) != nil }) { lines.append(AdamAdvice.reason) }
         if let givenLimit {
             let found = smallest.map { "\($0.configuration), \(Quantity.fixed($0.bitsPerValue, decimals: 2)) bits" }
             lines.insert("smallest codec within \(Quantity.plain(givenLimit)): \(found ?? "none")", at: 0)
@@ -169,7 +178,15 @@ struct CodecChoices {
     }
 
     /// For each bandwidth, the choice of the better algorithm. Of equal ones, it is the first.
-    private var recommended: [Choice] {
+    private var recommended: [Choice] { Self.recommended(among: all) }
+
+    /// The recommendation for Adam, if the codec of `choice` drops coordinates; otherwise nil.
+    private func alternative(to choice: Choice) -> Choice? {
+        guard total(of: choice)?.configuration.dropsCoordinates == true else { return nil }
+        return Self.recommended(among: forAdam).first { $0.bitsPerSecond == choice.bitsPerSecond }
+    }
+
+    private static func recommended(among all: [Choice]) -> [Choice] {
         all.grouped(by: \.bitsPerSecond).compactMap { own in
             let ordered = own.sorted { $0.neededBytesPerSecond ?? .infinity < $1.neededBytesPerSecond ?? .infinity }
             return Recommendation(among: ordered, excluded: [], seconds: \.seconds, error: \.error)?.best
@@ -210,14 +227,14 @@ struct CodecChoices {
 
     /// The options that train with the chosen codecs. The lines are not wrapped, so that they can be copied.
     private var trainingOptions: String {
-        let lines = all.compactMap { choice -> String? in
+        let lines = (all + recommended.compactMap(alternative)).compactMap { choice -> String? in
             guard let total = total(of: choice), let error = total.trainingError else { return nil }
             return "  \(Quantity.number(error, digits: 2)): --algorithm \(choice.algorithm) "
-                + "\(Setting.codec) \(total.configuration)\n"
+                + "\(Setting.codec) \(total.configuration) \(total.codecTime.option)\n"
         }
         return lines.isEmpty
             ? ""
-            : "options for train \(Setting.workers) \(WorkerCount.usual), each after the error of its first step:\n"
+            : "options for train \(Setting.workers) \(WorkerCount.usual) \(Setting.clock) virtual, after the first step's error:\n"
                 + lines.distinct.joined()
     }
 }

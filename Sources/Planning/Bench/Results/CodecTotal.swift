@@ -1,6 +1,7 @@
 // Adds up the results of one codec over tensors, for `relaxed bench codecs`. The main thread uses this code.
 
 import Benchmarks
+import Collectives
 import Compression
 import Datasets
 import Measurement
@@ -55,6 +56,10 @@ struct CodecTotal: JSONRecord {
     }
 
     var bitsPerValue: Double { 8 * encodedBytes / Double(count) }
+    /// The measured time as a modelled clock charges it, which is the same for encoding and for decoding.
+    var codecTime: CodecTime {
+        .perMegabyte(seconds: (seconds.encode + seconds.decode) / 2 / (Double(4 * count) / 1e6))
+    }
     private var ratio: Double { Double(storedBytes) / encodedBytes }
     private func rate(_ seconds: Double) -> Double { Double(4 * count) / seconds }
 

@@ -46,7 +46,7 @@ extension CollectiveRow: PlacedBenchRow {
         switch algorithm {
         case .allReduce, .hierarchical:
             ["\(Setting.algorithm) gradient-aggregation", "\(Setting.collective) \(algorithm.name)"]
-        default: exchange.map { $0.options + (sendsInputAsStored ? ["\(Setting.codecTime) none"] : []) }
+        default: exchange.map { $0.options + [codecTime?.option].compactMap(\.self) }
         }
     }
 

@@ -14,6 +14,8 @@ struct ExchangeChoice: JSONRecord {
     let plain, half: CollectiveRow?
     /// The best that the user can do without converting the gradient.
     let baseline: CollectiveRow?
+    /// The best exchange that keeps all coordinates; nil if `best` does.
+    let forAdam: CollectiveRow?
     /// See `Recommendation.fasterExcluded`.
     let fasterExcluded: CollectiveRow?
     let place: Contest.Place
@@ -34,6 +36,9 @@ struct ExchangeChoice: JSONRecord {
         else { return nil }
         best = found.best
         fasterExcluded = found.fasterExcluded
+        let keeping = allowed.filter { $0.algorithm.codec?.dropsCoordinates != true }
+        let other = Recommendation(among: keeping, excluded: [], seconds: \.done.p50Seconds, error: \.rankedError)
+        forAdam = found.best.algorithm.codec?.dropsCoordinates == true ? other?.best : nil
         self.plain = plain
         half = ranked.first { $0.algorithm.codec?.hasHalfFloats == true }
         baseline = allowed.first { $0.algorithm.codec == nil || $0.sendsInputAsStored }
@@ -56,6 +61,7 @@ struct ExchangeChoice: JSONRecord {
             "seconds": best.done.p50Seconds, "uncompressedSeconds": plain?.done.p50Seconds,
             "uncompressedCollective": plain?.algorithm, "halfSeconds": half?.done.p50Seconds,
             "halfCollective": half?.algorithm, "standing": place,
+            "adamArguments": forAdam?.trainingOptions?.joined(separator: " "), "adamSeconds": forAdam?.done.p50Seconds,
         ]
     }
 }

@@ -67,6 +67,9 @@ struct ExchangeChoices {
         let rivals = choice.rivals.count > 2 ? "\(choice.rivals.count) others" : choice.rivals.map(name).listed("and")
         if choice.place == .equal { line += "; smallest error in a tie with \(rivals)" }
         if choice.place == .undecided { line += "; undecided against \(rivals)" }
+        if let other = choice.forAdam {
+            line += "; \(AdamAdvice.lead): \(name(other)), \(Quantity.seconds(other.done.p50Seconds))"
+        }
         return line
     }
 
@@ -115,14 +118,17 @@ struct ExchangeChoices {
                 onExcluded: row.algorithm.codec?.description ?? "", seconds: row.done.p50Seconds,
                 place: place(row).map { " " + $0 }.joined())
         }
-        let options = all.compactMap(options).distinct
-        return remarks.map { $0.wrapped() + "\n" }.joined()
-            + (options.isEmpty ? "" : "options that train with the winners:\n" + options.joined())
+        let reason = all.contains { $0.forAdam != nil } ? [AdamAdvice.reason] : []
+        let winners = all.flatMap { [$0.best, $0.forAdam].compactMap(\.self) }
+        let options = winners.compactMap(options(of:)).distinct
+        let clock = shown[0].codecTime == nil ? "" : ", on the same clock and network"
+        return (reason + remarks).map { $0.wrapped() + "\n" }.joined()
+            + (options.isEmpty ? "" : "options that train with the winners\(clock):\n" + options.joined())
     }
 
     /// Lines that a shell can read.
-    private func options(of choice: ExchangeChoice) -> String? {
-        guard let options = choice.best.trainingOptions else { return nil }
+    private func options(of row: CollectiveRow) -> String? {
+        guard let options = row.trainingOptions else { return nil }
         var lines = [" "]
         for option in options {
             if lines[lines.count - 1].count + option.count + " \\".count >= Terminal.shortWidth { lines.append("   ") }
@@ -144,7 +150,7 @@ struct ExchangeChoices {
         func answers(_ choices: [ExchangeChoice]) -> [BenchmarkResult.Extra] {
             choices.map { ("answer", BenchmarkResult.text(of: [line($0)])) }
         }
-        let named = Set(all.flatMap { [$0.best, $0.baseline] }.compactMap { $0.map(name) })
+        let named = Set(all.flatMap { [$0.best, $0.baseline, $0.forAdam] }.compactMap { $0.map(name) })
         let lines = zip(contestants.map { $0[0] }, table.split(separator: "\n").suffix(contestants.count))
             .filter { mayOmitCodecs || $0.0.algorithm.codec == nil }
             .sorted { $0.0.relativeSquaredError ?? .infinity > $1.0.relativeSquaredError ?? .infinity }

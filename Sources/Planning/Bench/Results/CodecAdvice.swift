@@ -1,0 +1,20 @@
+// Words what `bench` and `advise` add to a recommended codec. The main thread uses this code.
+
+package import Collectives
+import Platform
+import Reporting
+
+/// The words for the alternative to a codec that drops coordinates.
+package enum AdamAdvice {
+    /// Introduces the best contestant that keeps all coordinates.
+    package static let lead = "for Adam and its relatives"
+    package static let reason = "Adam gains less per step if a codec drops coordinates, as top-k does."
+}
+
+extension CodecTime {
+    /// The option with which training takes this time. Three digits are more than a measured time has.
+    package var option: String {
+        guard case .perMegabyte(let seconds) = self else { return "\(Setting.codecTime) \(self)" }
+        return "\(Setting.codecTime) \(Quantity.typedSeconds(seconds, digits: 3))"
+    }
+}
