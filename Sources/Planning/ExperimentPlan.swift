@@ -41,7 +41,7 @@ package struct ExperimentPlan {
         var requests = requests
         for index in requests.indices {
             requests[index].data.defaults = version
-            if version.isAtMost(.v08), let former = requests[index].algorithmsUpToVersion08 {
+            if !version.training.ignoresNamedDefaults, let former = requests[index].algorithmsWithNamedDefaults {
                 requests[index].algorithms = former
             }
             requests[index].scaleDataOfStudy()

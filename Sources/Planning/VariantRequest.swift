@@ -32,7 +32,7 @@ package struct VariantRequest {
     package var data: DataPlan
     package var algorithms: AlgorithmChoice
     /// The choice for a sweep that was begun when naming an option's default counted as using it; nil if it is the same.
-    package var algorithmsUpToVersion08: AlgorithmChoice?
+    package var algorithmsWithNamedDefaults: AlgorithmChoice?
     package internal(set) var seeds: [UInt64]
     /// The options that all algorithms share. The properties below override the step size, batch size, epochs, order
     /// and clock.

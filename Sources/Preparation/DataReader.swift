@@ -291,7 +291,7 @@ package final class DataReader {
         options.columns = plan.ratingColumns
         options.like = known
         options.earlier = earlier
-        options.joinsSpellings = !plan.defaults.isAtMost(.v08)
+        options.joinsSpellings = plan.defaults.data.joinsSpellingsOfRatings
         options.needsRatings = needsValues
         options.needsEveryRow = needsEveryRow
         let reader = RatingsReader(team: team, options: options)

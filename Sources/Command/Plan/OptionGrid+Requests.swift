@@ -71,7 +71,7 @@ extension OptionGrid.Variant {
         // A default that is swept against other values still counts, so that all points get the same algorithm.
         let ignored = named == nil ? given.namedDefaults.subtracting(changedByAny) : []
         var request = VariantRequest(data, try choice(ignoring: ignored), seeds: seeds, purpose: purpose)
-        request.algorithmsUpToVersion08 = ignored.isEmpty ? nil : try? choice(ignoring: [])
+        request.algorithmsWithNamedDefaults = ignored.isEmpty ? nil : try? choice(ignoring: [])
         request.hasOtherVariants = hasOtherVariants || given.withTrain != nil
         request.names = (label, swept, own)
         if purpose == .training { try given.checkFiles(named ?? [], seeds) }

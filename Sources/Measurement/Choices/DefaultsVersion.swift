@@ -25,6 +25,8 @@ package struct DefaultsVersion: Sendable, BitwiseCopyable {
         /// Whether categories that differ only in their spelling, or only in the encoding of their accents, are one.
         package var joinsSpellings = true
         package var composesAccents = true
+        /// Whether the names of users and items are joined like categories.
+        package var joinsSpellingsOfRatings = true
         /// Whether a neural network gets a dense copy of sparse rows even if that is large, or if they resemble text.
         package var densifiesLargeRows = false
         package var densifiesText = false
@@ -41,6 +43,10 @@ package struct DefaultsVersion: Sendable, BitwiseCopyable {
         /// Whether the first data-parallel algorithm of a comparison decides the batch size of all.
         package var takesBatchSizeOfFirst = false
         package var fewestBackupWorkers = 1
+        /// Whether an option that is given with its default value has no say in the choice of the algorithm.
+        package var ignoresNamedDefaults = true
+        /// Whether the workers of `hogwild` share the velocities of lazy momentum.
+        package var sharesLazyMomentum = true
         /// Whether weight decay becomes an L2 penalty, if that allows `hogwild`.
         package var turnsDecayIntoPenalty = true
         /// Whether a saved model is continued with a pilot, with scales that fit the new rows, and with its curvature.
@@ -89,6 +95,9 @@ package struct DefaultsVersion: Sendable, BitwiseCopyable {
     private mutating func restoreValues(of release: Release) {
         switch release {
         case .v08:
+            data.joinsSpellingsOfRatings = false
+            training.ignoresNamedDefaults = false
+            training.sharesLazyMomentum = false
             study.timesRivalAtEachN = false
             study.triesHalfSteps = false
             study.lowersFloor = false
