@@ -16,6 +16,9 @@ final class Race {
     private static let leastRowsOfBaseline = 4.0
     /// A rival is searched for at this many N. The second fastest may need fewer rows than the fastest.
     private static let searchedRivals = 2
+    /// The loss between two rungs is not exactly a power of the rows. In `Bench/Checks/Verdicts`, the mean of many
+    /// studies differs from the true rows by up to twice this share.
+    private static let interpolationError = 0.025
 
     /// The lines to search for, with their single workers.
     let lines: [Line]
@@ -177,6 +180,9 @@ final class Race {
                 stepSize: rung.best.stepSize)
             rows.seeds = seeds
             rows.resampledRows = crossing?.resampled
+            if crossing != nil && line.plan.defaults.fitsInterpolation {
+                rows.interpolationError = Self.interpolationError
+            }
             line.rowsToTarget = rows
         }
         let isFirst = line.placeOfRows == nil

@@ -35,8 +35,9 @@ enum Seeds {
     static func needed(for own: RowsToTarget, over baseline: RowsToTarget, errorOfSpeed: Double) -> Int {
         guard let (error, seeds) = own.error(over: baseline) else { return fewest }
         let wantedError = RaceResult.wantedError
-        guard hypot(error, errorOfSpeed) > wantedError else { return seeds }
-        let allowed = max(leastErrorOfRows * leastErrorOfRows, wantedError * wantedError - errorOfSpeed * errorOfSpeed)
+        let otherErrors = hypot(errorOfSpeed, own.interpolationError(over: baseline))
+        guard hypot(error, otherErrors) > wantedError else { return seeds }
+        let allowed = max(leastErrorOfRows * leastErrorOfRows, wantedError * wantedError - otherErrors * otherErrors)
         let caution = StudentT.quantile(above: 0.025, freedom: Double(seeds - 1)) / normalQuantile
         let needed = Double(seeds) * pow(caution * error, 2) / allowed
         return levels.first { $0 >= seeds && Double($0) >= needed } ?? TargetCrossing.mostSeeds

@@ -122,7 +122,7 @@ struct Target {
     private func crossing(of line: Line, missing: Rung, reaching: Rung) -> TargetCrossing {
         func loss(of rung: Rung) -> Double { min(start, rung.losses.compactMap(\.midpointMedian).min() ?? start) }
         var fitted = self
-        if line.plan.defaults.lowersFloor && missing.best.tau == nil {
+        if line.plan.defaults.fitsInterpolation && missing.best.tau == nil {
             let floor = 2 * loss(of: reaching) - loss(of: missing)
             fitted.scale = max(scale, record.loss - floor)
             // The loss of a built-in model is never negative. A lower floor would give too many rows.

@@ -63,8 +63,8 @@ package struct DefaultsVersion: Sendable, BitwiseCopyable {
         package var timesRivalAtEachN = true
         /// Whether step sizes between the powers of two are tried near the target.
         package var triesHalfSteps = true
-        /// Whether the interpolation of the rows needed allows for a loss that keeps falling far below the target.
-        package var lowersFloor = true
+        /// Whether the interpolation of the rows needed fits its floor to the losses, and states its own error.
+        package var fitsInterpolation = true
         /// Whether time that is left goes into more seeds for imprecise answers.
         package var addsSeeds = true
         /// Whether the budget shortens each line on its own, and whether it shortens the algorithms that take rounds.
@@ -100,7 +100,7 @@ package struct DefaultsVersion: Sendable, BitwiseCopyable {
             training.sharesLazyMomentum = false
             study.timesRivalAtEachN = false
             study.triesHalfSteps = false
-            study.lowersFloor = false
+            study.fitsInterpolation = false
             study.addsSeeds = false
             study.holdsOutFlights = false
             study.batchSizeOfSparseNetworks = nil

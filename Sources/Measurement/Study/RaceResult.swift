@@ -1,5 +1,6 @@
 // Defines the parts of a run record that say how many rows the run needs to reach the study's target.
 
+internal import Glibc
 package import Platform
 
 /// The loss to which the runs of a study race.
@@ -35,6 +36,8 @@ package struct RowsToTarget: Codable, Sendable, Equatable {
     /// The number of seeds, and the rows for each resample of them. Nil up to version 0.7.
     package var seeds: Int?
     package var resampledRows: [Double]?
+    /// The relative error from interpolating between two lengths, which more seeds do not reduce. Nil up to version 0.8.
+    package var interpolationError: Double?
 
     package init(rows: [Double], isLowerBound: Bool, isReplayed: Bool, stepSize: Double) {
         self.rows = rows
@@ -46,14 +49,19 @@ package struct RowsToTarget: Codable, Sendable, Equatable {
     /// The geometric mean.
     package var meanRows: Double { MeanRatio(rows)?.value ?? .nan }
 
-    /// The standard error of the logarithm of these rows over `other`, and the seeds behind it. Luck that the two share
-    /// cancels. Nil for results without resamples.
+    /// The standard error of the logarithm of these rows over `other`, and the seeds behind it. It covers only the luck
+    /// of the seeds, and luck that the two share cancels. Nil for results without resamples.
     package func error(over other: RowsToTarget) -> (relative: Double, seeds: Int)? {
         guard let seeds = [seeds, other.seeds].compactMap(\.self).min(), seeds > 1 else { return nil }
         // If the shortest trial reaches the target, it does so in each resample.
         let count = (resampledRows ?? other.resampledRows)?.count ?? 0
         let both = [self, other].map { $0.resampledRows ?? Array(repeating: $0.meanRows, count: count) }
         return TargetCrossing.relativeError(of: zip(both[0], both[1]).map(/), seeds: seeds).map { ($0, seeds) }
+    }
+
+    /// The error that remains with any number of seeds.
+    package func interpolationError(over other: RowsToTarget) -> Double {
+        hypot(interpolationError ?? 0, other.interpolationError ?? 0)
     }
 }
 

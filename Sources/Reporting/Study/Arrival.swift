@@ -109,7 +109,8 @@ struct Arrival {
         // Up to version 0.7, each seed had its own rows, and there were no resamples.
         guard own.seeds != nil || single.seeds != nil else { return MeasuredRatio(rows) / MeasuredRatio(alone) }
         let error = own.error(over: single)
-        return MeasuredRatio(rows.value / alone.value, error: error?.relative, count: error?.seeds ?? 1)
+        let total = error.map { hypot($0.relative, own.interpolationError(over: single)) }
+        return MeasuredRatio(rows.value / alone.value, error: total, count: error?.seeds ?? 1)
     }
 
     /// The rows per second of a line, over those of the baseline's single worker.

@@ -299,4 +299,14 @@ import Testing
         #expect(report.text.contains("not tested; faster at other N"))
         #expect(!report.text.contains("unknown") && !answer(runs).contains("may be better"))
     }
+
+    @Test func `the error of the rows needed includes that of the interpolation`() throws {
+        var rival = race(speedUp: 1, rows: 2)
+        (rival.own?.seeds, rival.own?.resampledRows, rival.own?.interpolationError) = (8, [2, 2, 2], 0.05)
+        var runs = records([1, 2], rival: rival)
+        for index in runs.indices { runs[index].race?.single?.resampledRows = [1, 1, 1] }
+        let row = StudyReport(runs).rivals[0]
+        let error: Double = try #require(row.rowsNeededStandardError) / #require(row.rowsNeeded)
+        #expect(abs(error - 0.05) < 1e-9)
+    }
 }
