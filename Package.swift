@@ -92,6 +92,18 @@ let quickInTests: [SwiftSetting] =
     Context.environment["ONLY_TESTS_OF"] == nil
     ? [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))] : []
 
+/// The folders of Sources, and their modules. Each imports only those before it.
+let groups: KeyValuePairs = [
+    "Machine": ["Platform", "Kernels", "KernelsAVX512"],
+    "Codecs": ["CodecKernels", "Compression"],
+    "Communication": ["SwitchModel", "Graphs", "Messaging", "MPILink", "Collectives"],
+    "Learning": ["DataRows", "Losses", "Measurement", "Training", "Theory"],
+    "Reports": ["Reporting", "Writers"],
+    "Files": ["Datasets", "Objectives", "Preparation", "DataTools", "Prediction"],
+    "Studies": ["Experiments", "Benchmarks", "Planning"],
+    "FrontEnds": ["CommandOptions", "Command", "CInterface", "relaxed"],
+]
+
 let package = Package(
     name: "RelaxedSGD",
     products: [
@@ -336,6 +348,12 @@ let package = Package(
             ], swiftSettings: tests),
     ] + wide
 )
+
+for (group, modules) in groups {
+    for target in package.targets where modules.contains(target.name) {
+        target.path = "Sources/\(group)/\(target.name)"
+    }
+}
 
 /// With `ONLY_TESTS_OF`, the package has only the tests of the named modules and what they need. CI uses this to
 /// build them with each sanitizer. `WITHOUT_FILES` lists test files to leave out.

@@ -32,8 +32,11 @@ import Training
         let lines = article[section.upperBound...].split(separator: "\n").prefix { !$0.hasPrefix("## ") }
         let table = lines.filter { $0.hasPrefix("| `") }
         let named = table.flatMap { row in row.split(separator: "|")[0].matches(of: /`([^`]+)`/).map { String($0.1) } }
-        let folders = try FileManager.default.contentsOfDirectory(
-            atPath: Catalog.root.appendingPathComponent("Sources").path)
+        let groups = ["Machine", "Codecs", "Communication", "Learning", "Reports", "Files", "Studies", "FrontEnds"]
+        let folders = try ([""] + groups).flatMap {
+            try FileManager.default.contentsOfDirectory(
+                atPath: Catalog.root.appendingPathComponent("Sources/\($0)").path)
+        }.filter { !groups.contains($0) }
         #expect((named + ["ARCHITECTURE.md", "README.md"]).sorted() == folders.sorted())
     }
 

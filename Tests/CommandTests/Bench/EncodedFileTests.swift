@@ -183,7 +183,7 @@ struct EncodedFileTests {
     @Test(.enabled(if: (try? python("import numpy", in: Workspace()).code) == 0, "no python3 with numpy here"))
     func `the decoder in the manual reads files of quantize and top-k`() throws {
         let manual = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-            .appendingPathComponent("../../../Sources/Compression/FORMAT.md").standardizedFileURL
+            .appendingPathComponent("../../../Sources/Codecs/Compression/FORMAT.md").standardizedFileURL
         let text = try String(contentsOf: manual, encoding: .utf8)
         let start = try #require(text.range(of: "```python\n")).upperBound
         let decoder = String(text[start...].prefix { $0 != "`" })

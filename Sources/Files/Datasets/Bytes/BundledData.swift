@@ -23,9 +23,8 @@ public enum BundledData {
 
     private static func path(_ name: String) throws(InputError) -> String {
         // Fall back to the source folder, for programs that were copied out of the build folder.
-        let source = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent()
-            .appendingPathComponent("C/CBundledData/Resources")
+        let source = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../../C/CBundledData/Resources")
+            .standardized
         // If the program was started through the dynamic loader, /proc/self/exe is the loader.
         let programs = CommandLine.arguments.prefix(1).filter { $0.contains("/") } + ["/proc/self/exe"]
         // In the Python wheel, the executable is Python itself, and the data are next to librelaxed.so.

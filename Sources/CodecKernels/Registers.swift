@@ -1,1 +1,0 @@
-../Kernels/Wide/Registers.swift

@@ -1,0 +1,1 @@
+../../Machine/Kernels/Wide/Registers.swift
