@@ -147,7 +147,6 @@ public enum EliasCode {
     /// Decoding table, indexed by the next 12 bits. An entry is 16 * (decoded number) + (code length), or 0 if the
     /// code is longer than 12 bits.
     let numbers: UnsafeMutablePointer<UInt16>
-    static let numberBits: UInt64 = 12
 
     public init() {
         unsafe codes = .allocate(capacity: 256)

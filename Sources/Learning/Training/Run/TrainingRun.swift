@@ -19,11 +19,6 @@ public struct TrainingProgress: Sendable {
     public let loss: Double
     /// The evaluation that was just made; nil between evaluations.
     public let point: TrainingPoint?
-
-    /// The same progress as it would be between evaluations.
-    package var withoutPoint: TrainingProgress {
-        TrainingProgress(epoch: epoch, epochs: epochs, updates: updates, seconds: seconds, loss: loss, point: nil)
-    }
 }
 
 /// The result of a run.

@@ -91,9 +91,6 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     /// Whether the values of any column become logarithms.
     package var hasLogarithms: Bool { columns.contains { $0.scale?.isLogarithmic == true } }
 
-    /// The columns with too many categories for dense rows.
-    package var wideColumns: [String] { columns.filter { $0.featureCount > CategoryTable.limit }.map(\.name) }
-
     /// The hash of a category in column k of `columns`: FNV-1a, with the high half folded in. Saved models depend on
     /// it.
     static func hash(_ code: UnsafeBufferPointer<UInt8>, column k: Int) -> UInt64 {
