@@ -26,18 +26,18 @@ import Training
         }
     }
 
-    @Test func `the table of modules is that of the folder Sources`() throws {
-        let article = try String(contentsOf: Catalog.root.appendingPathComponent("Sources/README.md"), encoding: .utf8)
-        let section = try #require(article.range(of: "## Modules"))
-        let lines = article[section.upperBound...].split(separator: "\n").prefix { !$0.hasPrefix("## ") }
-        let table = lines.filter { $0.hasPrefix("| `") }
-        let named = table.flatMap { row in row.split(separator: "|")[0].matches(of: /`([^`]+)`/).map { String($0.1) } }
-        let groups = ["Machine", "Codecs", "Communication", "Learning", "Reports", "Files", "Studies", "FrontEnds"]
-        let folders = try ([""] + groups).flatMap {
-            try FileManager.default.contentsOfDirectory(
-                atPath: Catalog.root.appendingPathComponent("Sources/\($0)").path)
-        }.filter { !groups.contains($0) }
-        #expect((named + ["ARCHITECTURE.md", "README.md"]).sorted() == folders.sorted())
+    @Test func `the map lists each folder of Sources, and the page of each group lists its modules`() throws {
+        func check(_ folder: String, names: Regex<(Substring, Substring)>) throws -> [String] {
+            let url = Catalog.root.appendingPathComponent(folder)
+            let page = try String(contentsOf: url.appendingPathComponent("README.md"), encoding: .utf8)
+            let named = page.matches(of: names).map { String($0.1) }
+            let found = try FileManager.default.contentsOfDirectory(atPath: url.path).filter { !$0.hasSuffix(".md") }
+            #expect(named.sorted() == found.sorted(), "\(folder)")
+            return named
+        }
+        let groups = try check("Sources", names: /\n\| \[(\w+)\]/).prefix { $0 != "RelaxedSGD" }
+        let modules = try groups.flatMap { try check("Sources/\($0)", names: /\n\| `(\w+)` \|/) }
+        #expect(groups.count == 8 && modules.count == 29)
     }
 
     @Test func `the table of mechanisms names functions that their files have`() throws {

@@ -2,7 +2,7 @@
 // runs it, on the shared model or on a copy. Coordinates are relaxed atomics: updates may be lost, but values never
 // tear.
 //
-// This folder has two ways to train. `RunPlan.hasRowSteps` chooses between them.
+// There are two ways to train, in the folders RowSteps and Gradients. `RunPlan.hasRowSteps` chooses between them.
 //
 // 1. `Hogwild` changes the model straight from a row, and stores no gradient. An update takes tens of nanoseconds, so
 //    its loops are compiled for each kind of model. It runs plain SGD on all built-in models except dense neural
