@@ -94,7 +94,9 @@ import Testing
         let outcome = try workspace.relaxed("bench \(line) -w 0 --placement none", on: machine)
         #expect(outcome.code == 0, "\(outcome.errors)")
         #expect(outcome.output.contains("the machine is busy") && outcome.output.contains("a reading of the clock"))
-        #expect(times != .equal || outcome.output.replacing("\n  ", with: " ").contains("; undecided\n"))
+        #expect(
+            times != .equal
+                || outcome.output.replacing("\n  ", with: " ").contains("; its lead over others is undecided\n"))
         #expect(outcome.output.contains("the time limit ended") == line.contains("--max-seconds"))
         expectFit(BenchmarkResult.text(of: outcome.errorLines.map(String.init)) + outcome.output)
     }

@@ -150,6 +150,8 @@ import Testing
             "of 120 ns between the cores. In 1 other timing, it was 26 ns. That multiplied the speed at N = 2 by 3.0 (asgd)."
         ),
         ([26, 26, 26, 26, 26, 26, 30], "1.50x sooner", "of 26 ns between the cores. 2 workers"),
+        // The last probes have waited for a core.
+        ([26, 26, 26, 26, 27, 240_000, 240_000], "1.50x sooner", "of 26 ns between the cores. 2 workers"),
         (
             [26, 117, 26, 117, 26, 117, 26], "undecided",
             "was 26 ns to 120 ns. The speeds mix"
@@ -302,7 +304,9 @@ import Testing
 
     @Test func `the error of the rows needed includes that of the interpolation`() throws {
         var rival = race(speedUp: 1, rows: 2)
-        (rival.own?.seeds, rival.own?.resampledRows, rival.own?.interpolationError) = (8, [2, 2, 2], 0.05)
+        rival.own?.seeds = 8
+        rival.own?.resampledRows = [2, 2, 2]
+        rival.own?.interpolationError = 0.05
         var runs = records([1, 2], rival: rival)
         for index in runs.indices { runs[index].race?.single?.resampledRows = [1, 1, 1] }
         let row = StudyReport(runs).rivals[0]

@@ -5,6 +5,9 @@ import Platform
 
 /// The sentences on the time of a cache line, for which the speeds of a study hold.
 struct StudyDistance {
+    /// No cache line takes this long, even between sockets. A probe that does has waited for a core.
+    private static let longestSeconds = 5e-6
+
     /// For each algorithm, the line with the most workers that has timed a cache line.
     private let lines: [StudiedLine]
 
@@ -17,16 +20,19 @@ struct StudyDistance {
         guard let first = lines.max(by: { $0.race?.lineSpans?.count ?? 0 < $1.race?.lineSpans?.count ?? 0 }) else {
             return []
         }
-        let times = (first.race?.lineSpans ?? []).flatMap { [$0.beforeSeconds, $0.afterSeconds] }.sorted()
+        let times = (first.race?.lineSpans ?? []).flatMap { [$0.beforeSeconds, $0.afterSeconds] }.filter {
+            $0 < Self.longestSeconds
+        }.sorted()
         guard let least = times.first, let most = times.last else { return [] }
-        guard let usual = first.usualRounds else {
+        guard let usual = first.usualRounds, usual.lineSeconds < Self.longestSeconds else {
             let range = [least, most].map(Self.text).distinct.joined(separator: " to ")
             let mix = most >= 2 * least ? " The speeds mix these distances." : ""
             return ["The cache-line latency between the cores was \(range).\(mix)"]
         }
         let onUsual =
             "These speeds are for a cache-line latency of \(Self.text(usual.lineSeconds)) between the cores."
-        return [onUsual + (first.distances?.other.map(onOther) ?? "")]
+        guard let other = first.distances?.other, other.lineSeconds < Self.longestSeconds else { return [onUsual] }
+        return [onUsual + onOther(other)]
     }
 
     private static func text(_ seconds: Double) -> String { Quantity.rounded(1e9 * seconds, digits: 2) + " ns" }

@@ -67,8 +67,9 @@ extension VariantData {
 }
 
 extension ExperimentPlan {
-    /// A note warns of control runs that need this many times the memory of training, unless the amount is trifling.
-    private static let surprisingMemory = (factor: 3, leastBytes: 32 << 20)
+    /// A note warns of control runs that need this many times the memory of training, unless the amount is trifling. Any
+    /// study may set 64 MiB aside for spare models and rows.
+    private static let surprisingMemory = (factor: 3, leastBytes: 80 << 20)
 
     /// The lines of the study. They keep the lengths that the `stored` runs have.
     mutating func planStudy(resuming stored: [RunRecord]) throws -> StudyPlan {
@@ -212,7 +213,7 @@ extension ExperimentPlan {
             memory.bytes > Self.surprisingMemory.leastBytes
         {
             let note =
-                "the control runs of \(run.options.algorithm.name) at N = \(run.workers) need up to "
+                "the control runs and repeats of \(run.options.algorithm.name) at N = \(run.workers) need up to "
                 + "\(Quantity.bytes(memory.bytes)) besides the data; training needs \(Quantity.bytes(run.memoryBytes))"
             add([note], to: index..<index + 1)
         }

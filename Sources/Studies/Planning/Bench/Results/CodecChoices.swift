@@ -139,7 +139,7 @@ struct CodecChoices {
                 line += ", \(Contest.range(gain, gain)) times as fast as no codec"
             }
             if choice.place == .equal { line += "; smallest error in a tie" }
-            if choice.place == .undecided { line += "; undecided" }
+            if choice.place == .undecided { line += "; its lead over others is undecided" }
             if let other = alternative(to: choice) {
                 line += "; \(AdamAdvice.lead): \(other.name), \(Quantity.seconds(other.seconds))"
             }
@@ -234,7 +234,7 @@ struct CodecChoices {
         }
         return lines.isEmpty
             ? ""
-            : "options for train \(Setting.workers) \(WorkerCount.usual) \(Setting.clock) virtual, after the first step's error:\n"
+            : "the first step's error, and the options for train \(Setting.workers) \(WorkerCount.usual) \(Setting.clock) virtual:\n"
                 + lines.distinct.joined()
     }
 }
