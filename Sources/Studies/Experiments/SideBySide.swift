@@ -1,5 +1,6 @@
 // Executes several runs concurrently, each on its own thread. The main thread uses this code.
 
+internal import Glibc
 internal import Platform
 internal import Training
 
@@ -25,6 +26,10 @@ final class SideBySide: Sendable {
     private let team = Locked(WorkerTeam?.none)
     /// For each thread of `team`, the team of one thread that evaluates its jobs.
     private let evaluators = Locked([Int: WorkerTeam]())
+    private let free = Locked(FreeCores())
+
+    /// How many cores other programs leave, as far as the latest jobs have shown.
+    var freeCores: Double { free.withLock { $0.count } }
 
     /// Executes `jobs` by calling `make`, `width` at a time. Each call gets a team of one thread. `take` is called
     /// periodically on the calling thread, with the jobs that have ended since its last call.
@@ -40,9 +45,14 @@ final class SideBySide: Sendable {
             queue.withLock { swap(&ended, &$0.ended) }
             take(ended)
         }
-        try threads(atLeast: used).run(
+        let team = try threads(atLeast: used)
+        let start = realClock()
+        let startOfProcessor = clock()
+        let wantedSeconds = Locked(0.0)
+        team.run(
             { rank in
                 guard rank < used else { return }
+                defer { wantedSeconds.withLock { $0 += realClock() - start } }
                 do {
                     let evaluator = try evaluators.withLock { $0[rank] } ?? WorkerTeam(placement: .unpinned(workers: 1))
                     evaluators.withLock { $0[rank] = evaluator }
@@ -57,6 +67,10 @@ final class SideBySide: Sendable {
                     }
                 } catch { queue.withLock { $0.failure = $0.failure ?? error } }
             }, whileWaiting: collect, every: 0.02)
+        let received = Double(clock() - startOfProcessor) / Double(CLOCKS_PER_SEC)
+        free.withLock {
+            $0.note(seconds: realClock() - start, wanted: wantedSeconds.withLock { $0 }, received: received)
+        }
         collect()
         if let failure = queue.withLock({ $0.failure }) { throw failure }
     }

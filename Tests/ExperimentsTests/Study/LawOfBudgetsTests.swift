@@ -42,10 +42,13 @@ import Testing
         return names
     }
 
-    /// The losses and the times to the target. These come first, so more time can only add to them. A price or a
-    /// tolerated tau can be lost instead: a slow line's answer that was skipped may now fit, and take their time.
-    private func firstAnswers(_ names: Set<String>) -> Set<String> {
-        names.filter { $0.hasPrefix("loss") || $0.hasPrefix("sooner") }
+    /// More time keeps all losses and times to the target. It may lose a price or a tolerated tau, but only to such an
+    /// answer of a slow line, which was skipped before and now fits.
+    private func isNoWorse(_ names: Set<String>, than earlier: Set<String>) -> Bool {
+        func first(_ names: Set<String>) -> Set<String> {
+            names.filter { $0.hasPrefix("loss") || $0.hasPrefix("sooner") }
+        }
+        return names.isSuperset(of: earlier) || first(names).isStrictSuperset(of: first(earlier))
     }
 
     @Test(arguments: [2, 128]) func `each value is right or absent, and a larger budget loses no first answer`(
@@ -57,7 +60,8 @@ import Testing
             let hasWarned = try trials.study(budget: budget)
             #expect(hasWarned || trials.seconds <= 1.3 * budget, "\(budget)")
             let names = try answers(of: trials, "\(budget) s")
-            #expect(firstAnswers(found.last ?? []).subtracting(names) == [], "\(budget) s")
+            #expect(
+                isNoWorse(names, than: found.last ?? []), "\(budget) s: \(names.symmetricDifference(found.last ?? []))")
             found.append(names)
             if budget > 999 { #expect(trials.record.lacking.isEmpty && trials.seconds < 0.9 * budget) }
         }
@@ -82,7 +86,7 @@ import Testing
             let resumed = ScriptedTrials(cores: cores)
             resumed.record = stopped.record
             try resumed.study(budget: budget)
-            #expect(try answers(of: resumed, "\(calls[stop])").isSuperset(of: firstAnswers(expected)))
+            #expect(try isNoWorse(answers(of: resumed, "\(calls[stop])"), than: expected), "\(calls[stop])")
             #expect(resumed.record.lengths == whole.record.lengths)
             guard budget > 100 else { continue }
             #expect(resumed.record == whole.record, "\(calls[stop])")

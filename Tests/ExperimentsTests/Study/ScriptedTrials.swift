@@ -19,6 +19,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         var tau: Double { Double(workers - 1) }
     }
 
+    struct Failure: Error {}
+
     /// All that a record file would hold.
     struct Record: Equatable {
         var lengths: [Int: Double] = [:]
@@ -53,6 +55,10 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     var slowdown = (ofTrials: 1.0, ofOthers: 1.0)
     /// The nanoseconds of a cache line before the first round of timings, and after each. Default: none is timed.
     var lineNanoseconds: [Double] = []
+    /// The cores that other programs leave. Further trials wait for one of them.
+    var freeCores = Double.infinity
+    /// Trials for which this is true end with an error.
+    var fails: (Trial, _ line: Int) -> Bool = { _, _ in false }
     /// The kind of each call so far.
     private(set) var calls: [String] = []
     /// When each call other than trials has ended, such as `run 3`.
@@ -155,7 +161,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         let isLater = orders[0].trials.contains { $0.seed > 2 }
         let kind = orders[0].delays != nil ? "tolerance" : isLater ? "more seeds" : "trials"
         // Each trial goes to the core that is free first.
-        var cores = [Double](repeating: 0, count: orders.map(\.line.plan.width).min() ?? 1)
+        let width = Double(orders.map(\.line.plan.width).min() ?? 1)
+        var cores = [Double](repeating: 0, count: Int(min(width, freeCores)))
         for order in orders {
             for trial in order.trials {
                 let first = cores.indices.min { cores[$0] < cores[$1] } ?? 0
@@ -163,7 +170,10 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
             }
         }
         let spent = Result { try spend(kind, seconds: cores.max() ?? 0) }
-        return orders.map { order in spent.map { order.trials.map { end(of: $0, in: order) } } }
+        return orders.map { order in
+            if order.trials.contains(where: { fails($0, order.line.number) }) { return .failure(Failure()) }
+            return spent.map { order.trials.map { end(of: $0, in: order) } }
+        }
     }
 
     private func end(of trial: Trial, in order: TrialOrder) -> End {

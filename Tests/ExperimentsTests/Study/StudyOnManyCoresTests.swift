@@ -33,6 +33,65 @@ import Testing
         #expect(tuning[1] < 0.6 * tuning[0] && tuning[2] < tuning[1] / 4, "\(tuning)")
     }
 
+    /// One line whose best step size is seven moves away from `auto`, and whose trials have a core each.
+    private func farFromItsStep(cores: Int) -> ScriptedTrials {
+        let trials = virtual([[.init(workers: 1, secondsPerRow: 1e-6)]], cores: cores)
+        trials.lines[0].automaticStep = ScriptedTrials.bestStep(rows: 16_384, tau: 0) / 128
+        return trials
+    }
+
+    private func secondsOfTuning(_ trials: ScriptedTrials) throws -> Double {
+        try trials.study()
+        return try #require(trials.events.first { $0.name == "run 0" }).seconds
+    }
+
+    /// Tuning asks for at most six trials at a time, so more cores can only help with spare trials.
+    @Test func `idle cores try the next step sizes, and the table gets only those that are asked for`() throws {
+        let few = farFromItsStep(cores: 6)
+        let many = farFromItsStep(cores: 64)
+        few.freeCores = 6
+        few.lines[0].width = 64
+        let alone = farFromItsStep(cores: 1)
+        try alone.study()
+        #expect(try secondsOfTuning(many) < secondsOfTuning(few))
+        #expect(many.record == alone.record && few.record == alone.record)
+        #expect(many.calls.count < alone.calls.count / 3)
+    }
+
+    @Test func `no spare trial takes a core that another program uses`() throws {
+        let small = farFromItsStep(cores: 2)
+        let crowded = farFromItsStep(cores: 96)
+        crowded.freeCores = 2
+        #expect(try abs(secondsOfTuning(crowded) / secondsOfTuning(small) - 1) < 1e-9)
+    }
+
+    @Test func `a spare trial that fails does not end its line`() throws {
+        let whole = farFromItsStep(cores: 1)
+        try whole.study()
+        let asked = whole.record.tables[0]
+        let trials = farFromItsStep(cores: 64)
+        var failures = 0
+        trials.fails = { trial, _ in
+            let isSpare = trial.place.stepSize > 8 * ScriptedTrials.bestStep(rows: trial.place.rows, tau: 0)
+            guard isSpare, asked[trial.place].losses.isEmpty else { return false }
+            failures += 1
+            return true
+        }
+        try trials.study()
+        #expect(failures > 0 && trials.record == whole.record)
+    }
+
+    @Test func `the free cores follow the processor time that threads get`() {
+        var free = FreeCores()
+        free.note(seconds: 1, wanted: 30, received: 29)
+        free.note(seconds: 0.001, wanted: 0.03, received: 0.002)
+        #expect(free.count == .infinity)
+        free.note(seconds: 2, wanted: 100, received: 8)
+        #expect(free.count == 4)
+        for _ in 0..<30 { free.note(seconds: 1, wanted: 4, received: 4) }
+        #expect(free.count > 32)
+    }
+
     @Test(arguments: [0, 1]) func `a slow simulated line keeps no quick one from its answer`(place: Int) throws {
         var algorithms: [[ScriptedTrials.Script]] = [[1, 256].map { .init(workers: $0, secondsPerRow: 1e-7) }]
         algorithms.insert(

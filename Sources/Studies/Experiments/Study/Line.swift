@@ -4,19 +4,10 @@ import Measurement
 
 /// One algorithm with N workers: its plan, its progress and its results so far.
 final class Line: Hashable {
-    /// The table of losses that all lines with the same trials share.
-    final class Losses {
-        var table: LossTable
-        /// How long a trial takes; nil until `Ledger` has timed some.
-        var pace: Ledger.Pace?
-
-        init(_ identity: RunIdentity) { table = LossTable(identity) }
-    }
-
     /// The position in the study's plan.
     let number: Int
     let plan: LinePlan
-    let losses: Losses
+    let losses: LineLosses
     private var otherSingle: Line?
     /// For a rival: the line whose cores it uses in another way.
     private(set) var rivalOf: Line?
@@ -55,7 +46,7 @@ final class Line: Hashable {
     /// See `LineProgress`. It is 0 until the long runs have counted it.
     var passOverRows = 0.0
 
-    private init(_ number: Int, _ plan: LinePlan, _ losses: Losses, _ trials: any StudyTrials) {
+    private init(_ number: Int, _ plan: LinePlan, _ losses: LineLosses, _ trials: any StudyTrials) {
         self.number = number
         self.plan = plan
         self.losses = losses
@@ -65,9 +56,9 @@ final class Line: Hashable {
 
     /// A line for each plan.
     static func all(_ plans: [LinePlan], _ trials: any StudyTrials) -> [Line] {
-        let losses = Dictionary(plans.map { ($0.identity, Losses($0.identity)) }) { first, _ in first }
+        let losses = Dictionary(plans.map { ($0.identity, LineLosses($0.identity)) }) { first, _ in first }
         let lines = plans.enumerated().map { number, plan in
-            Line(number, plan, losses[plan.identity] ?? Losses(plan.identity), trials)
+            Line(number, plan, losses[plan.identity] ?? LineLosses(plan.identity), trials)
         }
         for line in lines {
             line.otherSingle = line.plan.single == line.number ? nil : lines[line.plan.single]

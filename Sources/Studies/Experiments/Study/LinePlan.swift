@@ -60,6 +60,8 @@ struct LinePlan {
     var longestDelay: UInt64 = 0
     /// How many trials can run at the same time.
     var width = 1
+    /// How many trials that differ only in their step sizes share one pass over the rows, on one thread.
+    var stepsPerPass = 1
     /// The counted work of a trial. A unit takes very roughly a nanosecond.
     var work = (perRow: 100.0, perTrial: 1e6)
 

@@ -19,6 +19,8 @@ struct LossSearch {
 
     /// The most times that a search changes its step size.
     private static let mostMoves = 30
+    /// Idle cores try the step sizes that lie this many moves away. A search seldom goes further.
+    private static let movesAhead = [2.0, 3, 4, 5]
     /// Step sizes of 2^-90 to 2^90 are normal numbers of type Float.
     private static let exponentsOfSteps = -90.0...90.0
     /// The first trials have this share of a long run, because most of them have a step size that is far off.
@@ -38,13 +40,17 @@ struct LossSearch {
     // MARK: Losses
 
     /// The losses at each place, for the first `seeds` seeds. That of a diverged trial is infinite.
-    func losses(of line: Line, at places: [Place], seeds: Int) throws -> [[Double]] {
-        let missing = places.flatMap { place in
-            (0..<seeds).dropFirst(line.losses.table[place].losses.count).map { (place: place, seed: $0) }
-        }
+    ///
+    /// `likelyNext` has places of the same length and delay that the search may need later, the likeliest first.
+    func losses(of line: Line, at places: [Place], seeds: Int, likelyNext: @autoclosure () -> [Place] = []) throws
+        -> [[Double]]
+    {
+        for place in places { line.losses.enter(at: place, seeds: seeds) }
+        let missing = line.losses.missing(at: places, seeds: seeds)
         if !missing.isEmpty {
             let delays = try places[0].tau.map { [[$0, 1]] } ?? delays(of: line)
-            try queue.wait(for: TrialOrder(line: line, trials: missing, delays: delays))
+            let order = TrialOrder(line: line, trials: missing, delays: delays)
+            try queue.wait(for: order, likelyNext: line.losses.missing(at: likelyNext(), seeds: seeds))
         }
         return places.map { line.losses.table[$0].losses.prefix(seeds).map { $0 ?? .infinity } }
     }
@@ -95,16 +101,20 @@ struct LossSearch {
             let stepSize = moved == moved.rounded() ? exp2(moved) : StepSize.rounded(exp2(moved))
             return Place(rows: start.rows, stepSize: stepSize, tau: start.tau)
         }
+        var directions = [1.0, -1]
         for _ in 0..<Self.mostMoves {
-            let medians = try losses(of: line, at: [-1, 0, 1].map(place), seeds: seeds).compactMap(\.midpointMedian)
+            let ahead = Self.movesAhead.flatMap { moves in directions.map { $0 * moves } }
+            let medians = try losses(of: line, at: [-1, 0, 1].map(place), seeds: seeds, likelyNext: ahead.map(place))
+                .compactMap(\.midpointMedian)
             let (smaller, own, larger) = (medians[0], medians[1], medians[2])
             if smaller < min(own, larger) || own == .infinity {
-                exponent -= unit
+                directions = [-1]
             } else if larger < own {
-                exponent += unit
+                directions = [1]
             } else {
                 break
             }
+            exponent += directions[0] * unit
         }
         return [0, -1, 1].map(place)
     }

@@ -57,7 +57,9 @@ extension PreparedLine {
         plan.isReplayed = isPlain && !run.callsHost && (!plan.hasDelays || isSmall && run.identity[.straggler] == nil)
         plan.longestDelay = isPlain && run.needs.hasTwin ? recipe.longestDelay : 0
         let plain = recipe.replaying([[0, 1]])
-        plan.width = TrialRecipe.width(of: [plan.isReplayed ? plain : recipe], most: mostAtOnce)
+        let used = plan.isReplayed ? plain : recipe
+        plan.width = TrialRecipe.width(of: [used], most: mostAtOnce)
+        plan.stepsPerPass = used.stepsPerPass
         // With one worker, many algorithms are the same plain SGD, so their trials are made once.
         let trial = (isPlain && !plan.hasDelays ? plain : recipe).complete(rows: plan.lengths[0].rows, step: 1, seed: 0)
         plan.identity = run.identity.ofRace

@@ -25,6 +25,8 @@ struct TrialOrder {
     let trials: [StudyTrials.Trial]
     /// If set, one thread replays these delays, instead of the line's own workers.
     let delays: StudyTrials.Delays?
+
+    var rows: Double { trials[0].place.rows }
 }
 
 /// Trains for a study, and saves its results. Calls throw if a stop is requested.
@@ -38,6 +40,8 @@ protocol StudyTrials: AnyObject {
     typealias RepeatOrder = (line: Line, count: Int, stepSize: Double?)
 
     var isStopped: Bool { get }
+    /// How many cores other programs leave to the trials, as far as the latest ones have shown.
+    var freeCores: Double { get }
     func progress(of line: Line) -> LineProgress
     /// The tables that the records of a resumed study hold.
     var tables: [LossTable] { get }

@@ -33,6 +33,7 @@ final class TrainedStudy: StudyTrials {
     func prepared(_ line: Line) -> PreparedLine { lines[line.number] }
 
     var isStopped: Bool { call.stop.isRequested }
+    var freeCores: Double { sideBySide.freeCores }
 
     /// A line's run with the lowest seed. With `isSearched`, it has the step size of the user's own search.
     private func run(of line: Line, isSearched: Bool = false) throws -> PreparedRun {
@@ -71,7 +72,7 @@ final class TrainedStudy: StudyTrials {
         let own = TrialRecipe(try run(of: order.line))
         let recipe = order.delays.map(own.replaying) ?? own
         let runs = order.trials.map { recipe.complete(rows: $0.place.rows, step: $0.place.stepSize, seed: $0.seed) }
-        return Trials(recipe: recipe, runs: runs, figures: recipe.figures)
+        return Trials(recipe: recipe, runs: runs, figures: recipe.figures, work: order.line.work(rows: order.rows))
     }
 
     func time(_ line: Line, rows: Double, seconds: Double?) throws -> (
@@ -114,6 +115,8 @@ final class TrainedStudy: StudyTrials {
         let runs: [TrainingOptions]
         /// The rows on which their final models are judged.
         let figures: EvaluationFigures
+        /// The counted work of one run.
+        var work = 0.0
 
         /// The indices of the runs that share each pass over the rows.
         var passes: [[Int]] {
@@ -130,7 +133,9 @@ final class TrainedStudy: StudyTrials {
     /// Returns the results of each element of `all`, or its first error.
     private func train(_ all: [Trials]) -> [Result<[TrialResult], any Error>] {
         call.observer.progress(nil)
-        let passes = all.enumerated().flatMap { owner, trials in trials.passes.map { (owner: owner, runs: $0) } }
+        // If the longest passes came last, most cores would wait for them.
+        let longestFirst = all.enumerated().sorted { $0.element.work > $1.element.work }
+        let passes = longestFirst.flatMap { owner, trials in trials.passes.map { (owner: owner, runs: $0) } }
         guard !passes.isEmpty else { return [] }
         if monotonicNanoseconds() > room.nanoseconds + 1_000_000_000 { room = TrialRecipe.Room() }
         let width = passes.count > 1 ? TrialRecipe.width(of: all.map(\.recipe), most: call.mostAtOnce, in: room) : 1

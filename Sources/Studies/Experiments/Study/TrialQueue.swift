@@ -1,6 +1,7 @@
 // Makes the trials that several searches ask for, side by side. One thread uses this code.
 
 import Measurement
+import Platform
 
 /// Lets searches take turns on one thread, and makes their trials on all cores.
 ///
@@ -19,6 +20,8 @@ final class TrialQueue {
     private let ledger: Ledger
     /// The orders that will be made next, at the same time.
     private var batch: [TrialOrder] = []
+    /// For each order of the batch, those that its search may need next, the likeliest first.
+    private var likelyOrders: [[TrialOrder]] = []
     /// Called after each batch.
     var madeTrials: () -> Void = {}
 
@@ -49,15 +52,13 @@ final class TrialQueue {
     // MARK: What a search calls
 
     /// Adds `order` to the batch if it fits in. Otherwise the search will ask again after that batch.
-    func wait(for order: TrialOrder) throws -> Never {
+    /// Cores that the batch leaves idle make some of `likelyNext`, as spare trials.
+    func wait(for order: TrialOrder, likelyNext: [StudyTrials.Trial]) throws -> Never {
         if let failure = order.line.failure { throw failure }
-        if batch.isEmpty {
-            try ledger.allow(seconds(of: [order]))
-            batch = [order]
-        } else if order.line.plan.width > 1, !batch.contains(where: order.sharesCells),
-            case let seconds = seconds(of: batch + [order]), mayDelay(by: seconds), ledger.hasTime(for: seconds)
-        {
+        if batch.isEmpty { try ledger.allow(seconds(of: [order])) }
+        if batch.isEmpty || hasRoom(for: order) {
             batch.append(order)
+            likelyOrders.append(order.inPasses(likelyNext))
         }
         throw Waiting()
     }
@@ -78,10 +79,16 @@ final class TrialQueue {
     /// How many trials of `orders` can run at the same time.
     private func width(of orders: [TrialOrder]) -> Int { orders.map(\.line.plan.width).min() ?? 1 }
 
-    /// The trials of one seed may share a pass over the rows.
+    private var passes: Int { batch.reduce(0) { $0 + $1.passes } }
+
     private var isFull: Bool {
-        let passes = batch.reduce(0) { $0 + Set($1.trials.map(\.seed)).count }
-        return !batch.isEmpty && (width(of: batch) == 1 || passes >= Self.passesPerCore * width(of: batch))
+        !batch.isEmpty && (width(of: batch) == 1 || passes >= Self.passesPerCore * width(of: batch))
+    }
+
+    private func hasRoom(for order: TrialOrder) -> Bool {
+        guard order.line.plan.width > 1, !batch.contains(where: order.sharesCells) else { return false }
+        let seconds = seconds(of: batch + [order])
+        return mayDelay(by: seconds) && ledger.hasTime(for: seconds)
     }
 
     private func mayDelay(by seconds: Double) -> Bool {
@@ -95,27 +102,58 @@ final class TrialQueue {
         return max(alone.max() ?? 0, work.reduce(0, +) / Double(width(of: orders)))
     }
 
-    private func makeBatch() {
-        // A stop request loses the trials of one call, so trials that cannot run side by side get a call each.
-        let calls = width(of: batch) > 1 ? [batch] : batch.flatMap(\.singly).map { [$0] }
-        batch = []
-        for orders in calls where !ledger.trials.isStopped && orders[0].line.failure == nil {
-            for (order, outcome) in zip(orders, ledger.trials.make(orders)) {
-                switch outcome {
-                case .success(let ends):
-                    for (trial, end) in zip(order.trials, ends) {
-                        order.line.losses.table.append(end.loss, usedRows: end.rows, at: trial.place)
-                    }
-                case .failure(let error): order.line.failure = error
-                }
-            }
+    /// The likely orders that fit on the idle cores. Each search gets its likeliest before any gets a second.
+    private var spareOrders: [TrialOrder] {
+        var idle = Int(min(Double(width(of: batch)), ledger.trials.freeCores).rounded()) - passes
+        var chosen: [TrialOrder] = []
+        for (_, order) in likelyOrders.flatMap({ $0.enumerated() }).sorted(by: { $0.offset < $1.offset })
+        where order.passes <= idle {
+            chosen.append(order)
+            idle -= order.passes
         }
+        return chosen
+    }
+
+    private func makeBatch() {
+        if width(of: batch) > 1 {
+            make(batch, spare: spareOrders)
+        } else {
+            // A stop request loses the trials of one call, so these get a call each.
+            for order in batch.flatMap(\.singly) where order.line.failure == nil { make([order], spare: []) }
+        }
+        batch = []
+        likelyOrders = []
         madeTrials()
+    }
+
+    private func make(_ needed: [TrialOrder], spare: [TrialOrder]) {
+        if ledger.trials.isStopped { return }
+        let outcomes = ledger.trials.make(needed + spare)
+        for case (let order, .success(let ends)) in zip(needed + spare, outcomes) {
+            for (trial, end) in zip(order.trials, ends) { order.line.losses.add(end, of: trial) }
+        }
+        // If a spare trial fails, that matters only once a search asks for it.
+        for (order, outcome) in zip(needed, outcomes) {
+            if case .failure(let error) = outcome { order.line.failure = error }
+            for trial in order.trials { order.line.losses.enter(at: trial.place, seeds: trial.seed + 1) }
+        }
     }
 }
 
 extension TrialOrder {
-    fileprivate var rows: Double { trials[0].place.rows }
+    /// The passes over the rows, each of which takes a core. Only the trials of one seed can share a pass.
+    fileprivate var passes: Int {
+        let steps = line.plan.stepsPerPass
+        return trials.grouped(by: \.seed).reduce(0) { $0 + ($1.count + steps - 1) / steps }
+    }
+
+    /// Orders like this one for `others`, each with one pass for each seed.
+    fileprivate func inPasses(_ others: [StudyTrials.Trial]) -> [TrialOrder] {
+        let cells = others.grouped(by: \.place).enumerated().map(\.self)
+        return cells.grouped { $0.offset / line.plan.stepsPerPass }.map { pass in
+            TrialOrder(line: line, trials: pass.flatMap(\.element), delays: delays)
+        }
+    }
 
     /// An order for each trial.
     fileprivate var singly: [TrialOrder] { trials.map { TrialOrder(line: line, trials: [$0], delays: delays) } }

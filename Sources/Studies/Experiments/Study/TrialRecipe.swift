@@ -76,6 +76,11 @@ struct TrialRecipe: Sendable {
             && (try? TrainingRun.firstStepSize(of: problem, workers: workers, shortest)) != nil
     }
 
+    /// How many trials that differ only in their step sizes can share one pass over the rows.
+    var stepsPerPass: Int {
+        TrialResult.mostStepSizes(problem, workers: workers, complete(rows: plannedRows, step: 1, seed: 0))
+    }
+
     /// How many runs of these recipes can be made at the same time.
     static func width(of recipes: [TrialRecipe], most: Int, in room: Room = Room()) -> Int {
         guard recipes.allSatisfy({ $0.threads == nil && !$0.callsHost }) else { return 1 }
