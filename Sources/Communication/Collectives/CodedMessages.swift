@@ -130,7 +130,7 @@ public class CodedMessages {
     /// The bytes of the floats that were encoded, divided by the bytes of their messages; nil before the first message.
     package var compressionRatio: Double? { encodedBytes > 0 ? Double(uncompressedBytes) / Double(encodedBytes) : nil }
 
-    /// Nil unless vectors are averaged in `fp16`.
+    /// Nil unless vectors are sent in `fp16`.
     package internal(set) var halfRange: HalfRange?
 
     let seed: UInt64

@@ -134,7 +134,7 @@ public final class CompressedAverage: CodedMessages {
         try super.init(
             sites: found, slots: slots, elements: elements, rank: rank, workers: workers, hasFeedback: hasFeedback,
             seed: seed, codecTime: codecTime)
-        if configuration.tree?.name == HalfCodec.facts(of: .fp16).name { halfRange = HalfRange() }
+        halfRange = HalfRange(of: configuration)
     }
 
     /// The largest possible size of one worker's encoded vector: all its messages together.

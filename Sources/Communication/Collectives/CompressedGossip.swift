@@ -21,6 +21,7 @@ public final class CompressedGossip: CodedMessages {
         try super.init(
             sites: sites, elements: elements, rank: rank, workers: workers, hasFeedback: hasFeedback, seed: seed,
             codecTime: codecTime)
+        halfRange = HalfRange(of: configuration)
     }
 
     /// The size of a message in bytes. If the size varies, this is the mean so far. Before the first message it is the
@@ -42,6 +43,7 @@ public final class CompressedGossip: CodedMessages {
         _ decode: (_ place: Int?, _ message: CodedMessage) throws(CodecError) -> Void
     ) throws {
         precondition(vector.count == elements, "\(vector.count) floats, not \(elements)")
+        unsafe halfRange?.observe(vector.floats)
         sites.begin(Iteration(step: step, stepSize: 1))
         let codec = sites.codec(of: 0)
         try exchange(over: communicator) {

@@ -43,6 +43,15 @@ struct CodecHarmTests {
         #expect(try !train(target: 1e-5, job + "fp16").text.contains("underflow"))
     }
 
+    @Test(arguments: ["choco-sgd", "deep-squeeze", "fedavg", "fedbuff"])
+    func `so does an underflow in gossip or in a client's upload`(algorithm: String) throws {
+        let job = "--step-size 0.01 --algorithm \(algorithm) --codec "
+        let lost = try train(target: 1e-9, job + "fp16").text
+        #expect(lost.contains("most of the gradient underflows fp16"), "\(lost)")
+        #expect(try !train(target: 1e-9, job + "bf16").text.contains("underflow"))
+        #expect(try !train(target: 1, job + "fp16").text.contains("underflow"))
+    }
+
     @Test(arguments: ["csgd", "ec-sgd --codec sign", "adam --codec fp16"])
     func `a codec that sends more than lists of nonzeros names their algorithm`(algorithm: String) throws {
         _ = try workspace.relaxed("data generate sparse --rows 500 --features 50000 --nonzeros 8 --out rows")

@@ -1,6 +1,8 @@
 // Notices vectors that do not fit the range of float16. The thread of one rank uses an instance.
 
+internal import Compression
 internal import Kernels
+internal import Platform
 
 /// How the vectors of one rank have fitted float16. bfloat16 needs no such watch, because it has the range of float32.
 package struct HalfRange: BitwiseCopyable, Sendable {
@@ -11,6 +13,11 @@ package struct HalfRange: BitwiseCopyable, Sendable {
 
     package init() {}
 
+    /// Nil unless the codec is `fp16`.
+    init?(of codec: CodecConfiguration) {
+        guard codec.tree?.name == HalfCodec.facts(of: .fp16).name else { return nil }
+    }
+
     /// The counts of several exchanges together.
     package init(sumOf all: [HalfRange]) {
         vectors = all.reduce(0) { $0 + $1.vectors }
@@ -19,7 +26,7 @@ package struct HalfRange: BitwiseCopyable, Sendable {
     }
 
     /// Counts a vector that is multiplied by `scale` before it is encoded.
-    mutating func observe(_ vector: FloatVector, scale: Float) {
+    mutating func observe(_ vector: FloatVector, scale: Float = 1) {
         vectors += 1
         let smallest = HalfFormat.fp16.smallest / Double(scale)
         // The tiny elements cannot outweigh this. So the loop over a usual gradient ends after a few elements.
