@@ -79,6 +79,12 @@ import Testing
         #expect(outcome.code == 2 && outcome.errorLines.count == 1 && outcome.errors.contains("a long file"))
     }
 
+    @Test func `a binary file is refused as such, and its bytes are not printed`() throws {
+        let outcome = try workspace.shell(
+            #"printf '\223NUMPY\1\0v\0{}\n1\n' > taus.npy; relaxed staleness --log taus.npy"#)
+        #expect(outcome.code == 2 && outcome.errors.hasPrefix("error: taus.npy: found bytes that are not text"))
+    }
+
     @Test func `periods count the model's updates up to their end`() throws {
         try workspace.write("data", sampleRows(300))
         let line = "train data --algorithm asgd --workers 3 --epochs 3 --batch-size 1 \(clock) --json -"

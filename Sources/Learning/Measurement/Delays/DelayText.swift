@@ -7,8 +7,14 @@ enum DelayText {
     case updates([LoggedUpdate])
     case columns(DelayColumns)
 
+    /// A binary file, such as one of NumPy, has a zero among its first bytes. Later ones may come from a crash.
+    private static let bytesOfHead = 16
+
     /// Reads text in UTF-8, and adds notes on how it was understood. With `keepsOrder`, columns also have `inOrder`.
     init(_ text: ArraySlice<UInt8>, name: String, keepsOrder: Bool, notes: inout [String]) throws(InputError) {
+        if text.prefix(Self.bytesOfHead).contains(0) {
+            throw InputError(at: name, found: "bytes that are not text", expected: StalenessSummary.expectedDelays)
+        }
         let bytes = CutLine.removed(from: text, name: name, notes: &notes)
         switch DelayFile(bytes) {
         case .json, .histograms:
