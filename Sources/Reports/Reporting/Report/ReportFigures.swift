@@ -79,6 +79,12 @@ public struct ReportFigures: Sendable {
         if let found = all.first(where: { $0.name == name }) { return found }
         let transposed = results.lazy.flatMap { heatMaps(of: $0, isTransposed: true) }
         if let found = transposed.first(where: { $0.name == name }) { return found }
+        if name == sooner.name {
+            throw InputError(
+                at: option, found: "records without the time to the target for several N",
+                expected:
+                    "a study with several \(Setting.workers), enough \(Setting("budget")) and no \(Setting("quick"))")
+        }
         guard !all.isEmpty || !timelines.isEmpty else {
             throw InputError(
                 at: option, found: "records without figures", expected: "records of relaxed train, staleness or bench")
