@@ -17,6 +17,7 @@ final class RankSchedule: Sendable {
     private let run: RunPlan
     private let steps: StepCounts
     private let stepSize: StepSize
+    private let annealing: StepSize.Annealing.Shape?
     /// See `MessageAlgorithm.countsOwnSteps`.
     let countsOwnSteps: Bool
     /// The initial `WorkerPace`; nil unless the step size schedule counts each worker's own steps.
@@ -70,6 +71,7 @@ final class RankSchedule: Sendable {
         self.stop = stop
         run = plan.run
         stepSize = plan.stepSize
+        annealing = plan.stepSize.annealing?.shape
         pauses = plan.pauses
         workers = plan.run.workers
         stepsPerEpoch = plan.steps.perEpoch
@@ -164,15 +166,17 @@ final class RankSchedule: Sendable {
 
     /// gamma, if it is the same for all steps from t to the end of the epoch of `schedule`; otherwise nil.
     func constantStepSize(from t: UInt64, _ schedule: EpochStepSize) -> Float? {
-        schedule.isConstant && stepSize.annealing == nil && Double(t) + 1 >= warmUp ? stepSize(t, schedule) : nil
+        schedule.isConstant && annealing == nil && Double(t) + 1 >= warmUp ? stepSize(t, schedule) : nil
     }
 
     /// The step size gamma of step t. In synchronous iterations it is never 0 or infinite, because error feedback
     /// divides by it.
-    func stepSize(_ t: UInt64, _ schedule: EpochStepSize) -> Float {
-        var share = warmUp > 1 ? min(1, (Double(t) + 1) / warmUp) : 1
-        if let annealing = stepSize.annealing { share *= annealing.factor(at: (Double(t) - warmUp) / annealed) }
-        if let hosted { share *= Double(hosted.factors[Int(Double(t) / hosted.steps + 1e-9)]) }
+    @inline(__always) func stepSize(_ t: UInt64, _ schedule: EpochStepSize) -> Float {
+        // A signed number converts with one instruction.
+        let step = Double(Int(truncatingIfNeeded: t))
+        var share = warmUp > 1 ? min(1, (step + 1) / warmUp) : 1
+        if let annealing { share *= annealing.factor(at: (step - warmUp) / annealed) }
+        if let hosted { share *= Double(hosted.factors[Int(step / hosted.steps + 1e-9)]) }
         let size = schedule.value(t) * Float(share)
         return countsUpdates ? size : min(max(size, .leastNormalMagnitude), .greatestFiniteMagnitude)
     }
@@ -185,55 +189,5 @@ extension PaddedCounter {
     /// Positive numbers have the same order as their bit patterns.
     fileprivate func note(seconds: Double) {
         if seconds > longestSeconds { value.max(seconds.bitPattern, ordering: .relaxed) }
-    }
-}
-
-/// Provides the step sizes of one rank. It caches the schedule of the current epoch, so that a step needs no lookup.
-@safe struct StepSizes {
-    private var schedule: Unmanaged<RankSchedule>?
-    private var current: EpochStepSize?
-    /// The steps for which `current` is known to hold.
-    private var steps: Range<UInt64> = 0..<0
-    /// The step size of all `steps`; nil if it is not constant.
-    private var constant: Float?
-    /// The latest step size that was computed. A single worker needs it again for its update.
-    private var latest = (t: UInt64.max, size: Float(0))
-
-    init() {}
-
-    /// Keeps no reference to `schedule`, which must live as long as the run.
-    init(_ schedule: RankSchedule) { unsafe self.schedule = .passUnretained(schedule) }
-
-    /// The step size of this rank's next step, which is at position t of the schedule.
-    @inline(__always) mutating func size(of t: UInt64) -> Float {
-        if steps.contains(t), let constant { return constant }
-        return changedSize(of: t)
-    }
-
-    @inline(never) private mutating func changedSize(of t: UInt64) -> Float {
-        // t can also fall below the cached range, when a `WorkerPace` corrects it downwards.
-        if !steps.contains(t) {
-            // All ranks get here at about the same time, so avoid contention on the schedule's reference count.
-            let (next, end) = unsafe schedule!._withUnsafeGuaranteedRef { $0.schedule(at: t) }
-            current = next
-            steps = t..<end
-            constant = unsafe schedule!._withUnsafeGuaranteedRef { $0.constantStepSize(from: t, next) }
-        }
-        latest = (t, unsafe constant ?? schedule!._withUnsafeGuaranteedRef { $0.stepSize(t, current!) })
-        return latest.size
-    }
-
-    /// gamma of update t, whichever epoch it belongs to.
-    @inline(__always) func size(ofUpdate t: UInt64) -> Float {
-        // Fast path: other workers wait for the window's lock during this call.
-        if let constant, steps.contains(t) { return constant }
-        return t == latest.t ? latest.size : computedSize(ofUpdate: t)
-    }
-
-    @inline(never) private func computedSize(ofUpdate t: UInt64) -> Float {
-        // Finding the schedule of another epoch takes a division and `pow`.
-        unsafe schedule!._withUnsafeGuaranteedRef {
-            steps.contains(t) ? $0.stepSize(t, current!) : $0.stepSize(ofUpdate: t)
-        }
     }
 }

@@ -33,7 +33,7 @@ final class ReplayLink: ServerLink {
         super.init(algorithm, worker, gradients, over: communicator)
     }
 
-    override func pull(beforePorts: Bool) throws {
+    override func read(beforePorts: Bool) throws {
         // The recorded order already satisfies the read condition, so do not wait for it.
         readCondition = nil
         guard computed < places.count else { throw FabricError.windowClosed }
@@ -42,7 +42,7 @@ final class ReplayLink: ServerLink {
         guard let steps = gradients.steps else {
             for _ in chosen..<minibatch { worker.skipGradient() }
             chosen = minibatch + 1
-            return try super.pull(beforePorts: false)
+            return try super.read(beforePorts: false)
         }
         for _ in chosen...minibatch { steps.chooseNext(worker.sampler) }
         chosen = minibatch + 1

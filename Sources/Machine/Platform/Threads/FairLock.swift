@@ -29,8 +29,8 @@ internal import Synchronization
     private let slots: UnsafeMutablePointer<PaddedCounter>
     private let slotCount: Int
     /// The lock that is used instead of tickets.
-    private let unfairLock = FutexLock()
-    private let usesTickets: Bool
+    @usableFromInline let unfairLock = FutexLock()
+    @usableFromInline let usesTickets: Bool
     private let threads: Int
     private let spinning: Spinning
     private let patience: Int
@@ -161,9 +161,11 @@ internal import Synchronization
     // MARK: Taking the lock
 
     /// Takes the lock. Acquires what the last holder wrote: pairs with the releases in `unlock`.
-    @inline(__always) public func lock() {
-        if usesTickets { lock(at: drawTicket()) } else { unfairLock.lock() }
+    @inlinable @inline(__always) public func lock() {
+        if usesTickets { lockWithTicket() } else { unfairLock.lock() }
     }
+
+    @usableFromInline func lockWithTicket() { lock(at: drawTicket()) }
 
     /// Draws a ticket. Relaxed: the ticket is only a number; `nowServing` orders the data that the lock protects.
     @inline(__always) package func drawTicket() -> UInt64 {
@@ -298,8 +300,11 @@ internal import Synchronization
     // MARK: Releasing the lock
 
     /// Releases the lock and what the holder wrote: pairs with every acquire in `lock`.
-    @inline(__always) public func unlock() {
-        if !usesTickets { return unfairLock.unlock() }
+    @inlinable @inline(__always) public func unlock() {
+        if usesTickets { unlockWithTicket() } else { unfairLock.unlock() }
+    }
+
+    @usableFromInline func unlockWithTicket() {
         // Relaxed: a request that this load misses is served by the next holder.
         if unsafe lateRequest.pointee.load(ordering: .relaxed) == Self.requested && handToLate() { return }
         // Relaxed: while the lock is held, only its holder changes `nowServing`.

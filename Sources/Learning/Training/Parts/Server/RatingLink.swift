@@ -40,8 +40,7 @@ internal import Messaging
 
     private var floats: Int { 2 &* shape.factors &+ 2 }
 
-    override func pull(beforePorts: Bool) throws {
-        if hasReadModel { return }
+    override func read(beforePorts: Bool) throws {
         readVersion = try server.pull(floats: floats, when: readCondition) {
             unsafe readNext(from: $0.floats.baseAddress!)
         }

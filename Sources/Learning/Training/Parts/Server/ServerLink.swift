@@ -74,8 +74,12 @@ internal import Platform
 
     /// Reads the model, at version D(t), unless the last push has read it. Waits until `readCondition` holds.
     /// `beforePorts` is as in `Window.pull`.
-    func pull(beforePorts: Bool = false) throws {
-        if hasReadModel { return }
+    @inline(__always) final func pull(beforePorts: Bool = false) throws {
+        if !hasReadModel { try read(beforePorts: beforePorts) }
+    }
+
+    /// The part of `pull` that asks the server.
+    func read(beforePorts: Bool) throws {
         if let sparse {
             if !hasChosenRows {
                 let floats = sparse.choose(worker.sampler, slot)

@@ -33,11 +33,7 @@ final class SparseLink: ServerLink {
         steps.chooseNext(sampler)
     }
 
-    override func pull(beforePorts: Bool) throws {
-        if !hasReadModel { try pullFromServer() }
-    }
-
-    @inline(never) private func pullFromServer() throws {
+    override func read(beforePorts: Bool) throws {
         try readNext()
         readVersion = readVersions[0]
         hasReadModel = true
@@ -72,7 +68,7 @@ final class SparseLink: ServerLink {
         }
         // The default of `asgd`. The code under the lock is kept short, because it limits the speed of all workers.
         let waitStamp = worker.beginWait(for: server)
-        let t = try server.post(byteCount: 4 * steps.nextCount(0)) { _, t in
+        let t = try server.post(byteCount: 4 * steps.coordinateCount) { _, t in
             worker.endWait(waitStamp)
             steps.descendRowAndReadNext(delayed.size(worker.stepSize(ofUpdate: t), tau: t - readVersion))
             return true

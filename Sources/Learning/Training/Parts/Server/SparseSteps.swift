@@ -39,7 +39,7 @@ internal import Synchronization
     /// Whether the weights of later rows are prefetched, so that the holder of the lock does not wait for memory.
     private let prefetchesWeights: Bool
     /// The number of coordinates that the next minibatch reads.
-    private var coordinateCount = 0
+    private(set) var coordinateCount = 0
     /// Whether the fast path applies: one row per minibatch, one chunk, and one gradient in flight. This is the default
     /// case. It has its own methods, because the general loops over rows and chunks would take a sixth of the time.
     let isSingleRow: Bool

@@ -96,7 +96,7 @@ final class StreamLink: ServerLink {
     }
 
     /// Pulls the servers' chunks one right after the other.
-    override func pull(beforePorts: Bool) throws {
+    override func read(beforePorts: Bool) throws {
         if reader.count < reader.versions.count {
             for (parts, stream) in zip(servers, streams) {
                 try communicator.beginPull(stream) { reader.take(parts[$0].chunk, from: $1, version: $2) }

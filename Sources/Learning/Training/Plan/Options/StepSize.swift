@@ -20,10 +20,23 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
 
     /// A factor on gamma that falls from 1 at the end of the warm-up to `floor` at the end of the run.
     public struct Annealing: Sendable, Equatable, CustomStringConvertible {
-        private enum Curve: String { case cosine, linear }
-        private let curve: Curve
+        fileprivate enum Curve: String { case cosine, linear }
+
+        /// The part that each step evaluates. It holds no reference, so reading it counts none.
+        struct Shape: Equatable {
+            fileprivate let curve: Curve
+            fileprivate let floor: Double
+
+            /// The factor at `progress`, which runs from 0 at the end of the warm-up to 1 at the end of the run.
+            @inline(__always) func factor(at progress: Double) -> Double {
+                let progress = min(1, max(0, progress))
+                return floor + (1 - floor) * (curve == .cosine ? (1 + cos(.pi * progress)) / 2 : 1 - progress)
+            }
+        }
+
+        let shape: Shape
         /// The factor at the end of the run, from 0 to 1.
-        public let floor: Double
+        public var floor: Double { shape.floor }
         /// A host program's schedule, which replaces the curve.
         private(set) var hosted: HostedSchedule?
 
@@ -38,8 +51,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
 
         private init(_ curve: Curve, _ floor: Double) {
             precondition((0...1).contains(floor), "the floor is \(floor)")
-            self.curve = curve
-            self.floor = floor
+            shape = Shape(curve: curve, floor: floor)
         }
 
         /// Reads `cosine`, `linear`, or either with its floor in parentheses.
@@ -52,13 +64,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
             self.init(curve, floor)
         }
 
-        public var description: String { hosted?.name ?? curve.rawValue + (floor > 0 ? "(\(floor))" : "") }
-
-        /// The factor at `progress`, which runs from 0 at the end of the warm-up to 1 at the end of the run.
-        func factor(at progress: Double) -> Double {
-            let progress = min(1, max(0, progress))
-            return floor + (1 - floor) * (curve == .cosine ? (1 + cos(.pi * progress)) / 2 : 1 - progress)
-        }
+        public var description: String { hosted?.name ?? shape.curve.rawValue + (floor > 0 ? "(\(floor))" : "") }
     }
 
     /// gamma at t = 0 in epoch 0; nil for `auto`, until `resolved` sets it.

@@ -1,0 +1,71 @@
+// Looks up the step sizes of one rank. Only that rank's thread changes this state.
+
+/// Provides the step sizes of one rank. It caches the schedule of the current epoch, so that a step needs no lookup.
+@safe struct StepSizes {
+    /// A changing step size takes a sixth of a short step, because the step waits for its division. So several are
+    /// computed at a time, and their divisions overlap.
+    private static let longestBlock = 32
+
+    private var schedule: Unmanaged<RankSchedule>?
+    private var current: EpochStepSize?
+    /// The steps for which `current` is known to hold.
+    private var steps: Range<UInt64> = 0..<0
+    /// The step size of all `steps`; nil if it is not constant.
+    private var constant: Float?
+    /// The step sizes of `stepsOfBlock`, if they are not constant.
+    private var block: [Float] = []
+    private var stepsOfBlock: Range<UInt64> = 0..<0
+
+    init() {}
+
+    /// Keeps no reference to `schedule`, which must live as long as the run.
+    init(_ schedule: RankSchedule) {
+        unsafe self.schedule = .passUnretained(schedule)
+        // If several workers share the updates, each would need few of a block's step sizes.
+        let sharesUpdates = schedule.countsUpdates && schedule.workers > 1
+        block = Array(repeating: 0, count: sharesUpdates ? 1 : Self.longestBlock)
+    }
+
+    /// The step size of this rank's next step, which is at position t of the schedule.
+    @inline(__always) mutating func size(of t: UInt64) -> Float {
+        if let known = knownSize(of: t) { return known }
+        lookUp(from: t)
+        return block[0]
+    }
+
+    /// gamma of update t, whichever epoch it belongs to. Other workers wait for the window's lock during this call.
+    @inline(__always) func size(ofUpdate t: UInt64) -> Float {
+        unsafe knownSize(of: t) ?? Self.size(ofUpdate: t, in: steps.contains(t) ? current : nil, of: schedule!)
+    }
+
+    @inline(__always) private func knownSize(of t: UInt64) -> Float? {
+        if let constant, steps.contains(t) { return constant }
+        return stepsOfBlock.contains(t) ? block[Int(truncatingIfNeeded: t &- stepsOfBlock.lowerBound)] : nil
+    }
+
+    @inline(never) private mutating func lookUp(from t: UInt64) {
+        // All ranks get here at about the same time, so avoid contention on the schedule's reference count.
+        unsafe schedule!._withUnsafeGuaranteedRef { schedule in
+            // t can also fall below the cached range, when a `WorkerPace` corrects it downwards.
+            if !steps.contains(t) {
+                let (next, end) = schedule.schedule(at: t)
+                current = next
+                steps = t..<end
+                constant = schedule.constantStepSize(from: t, next)
+            }
+            stepsOfBlock = t..<max(t + 1, min(t + UInt64(block.count), steps.upperBound, schedule.stepCount))
+            let epoch = current!
+            let count = stepsOfBlock.count
+            var sizes = block.mutableSpan
+            for i in 0..<count { sizes[i] = schedule.stepSize(t &+ UInt64(i), epoch) }
+        }
+    }
+
+    /// It is static, because a call of a method would first copy this whole state. Without `epoch`, it takes a division and
+    /// `pow` to find that.
+    @inline(never) private static func size(
+        ofUpdate t: UInt64, in epoch: EpochStepSize?, of schedule: Unmanaged<RankSchedule>
+    ) -> Float {
+        unsafe schedule._withUnsafeGuaranteedRef { $0.stepSize(t, epoch ?? $0.schedule(at: t).0) }
+    }
+}
