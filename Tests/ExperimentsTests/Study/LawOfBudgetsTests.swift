@@ -51,17 +51,20 @@ import Testing
         return names.isSuperset(of: earlier) || first(names).isStrictSuperset(of: first(earlier))
     }
 
-    @Test(arguments: [2, 128]) func `each value is right or absent, and a larger budget loses no first answer`(
+    @Test(arguments: [2, 128]) func `each value is right or absent, and a larger budget loses no answer`(
         cores: Int
     ) throws {
         var found: [Set<String>] = []
+        var lengths: [Int: Double] = [:]
         for budget in (0...16).map({ pow(1_000, Double($0) / 16) }) {
             let trials = ScriptedTrials(cores: cores)
             let hasWarned = try trials.study(budget: budget)
             #expect(hasWarned || trials.seconds <= 1.3 * budget, "\(budget)")
             let names = try answers(of: trials, "\(budget) s")
-            #expect(
-                isNoWorse(names, than: found.last ?? []), "\(budget) s: \(names.symmetricDifference(found.last ?? []))")
+            // Longer runs have a costlier price.
+            let lengthened = lengths.filter { trials.record.lengths[$0.key] != $0.value }.map { "price \($0.key)" }
+            #expect(isNoWorse(names, than: (found.last ?? []).subtracting(lengthened)), "\(budget) s")
+            lengths = trials.record.lengths
             found.append(names)
             if budget > 999 { #expect(trials.record.lacking.isEmpty && trials.seconds < 0.9 * budget) }
         }
@@ -117,6 +120,16 @@ import Testing
         stopped.stoppingCall = firsts[2] + 1
         try stopped.study()
         #expect(stopped.record.races.allSatisfy { $0?.own?.seeds == 3 })
+    }
+
+    /// The search of the last line would take more than the whole budget.
+    @Test(arguments: [75.0, 178]) func `a search that cannot end leaves the quick lines their prices`(budget: Double)
+        throws
+    {
+        let trials = ScriptedTrials(cores: 128)
+        try trials.study(budget: budget)
+        #expect(trials.record.races[5]?.own?.isLowerBound == true)
+        #expect((1...3).allSatisfy { trials.record.repeats[$0] ?? 0 >= 2 }, "\(trials.record.repeats)")
     }
 
     @Test func `a slow line is cut alone`() throws {

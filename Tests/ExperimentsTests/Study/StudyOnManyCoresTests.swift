@@ -40,29 +40,23 @@ import Testing
         return trials
     }
 
-    private func secondsOfTuning(_ trials: ScriptedTrials) throws -> Double {
-        try trials.study()
-        return try #require(trials.events.first { $0.name == "run 0" }).seconds
-    }
-
-    /// Tuning asks for at most six trials at a time, so more cores can only help with spare trials.
     @Test func `idle cores try the next step sizes, and the table gets only those that are asked for`() throws {
-        let few = farFromItsStep(cores: 6)
+        let near = farFromItsStep(cores: 64)
+        near.lines[0].automaticStep *= 128
         let many = farFromItsStep(cores: 64)
-        few.freeCores = 6
-        few.lines[0].width = 64
         let alone = farFromItsStep(cores: 1)
-        try alone.study()
-        #expect(try secondsOfTuning(many) < secondsOfTuning(few))
-        #expect(many.record == alone.record && few.record == alone.record)
-        #expect(many.calls.count < alone.calls.count / 3)
+        for trials in [near, many, alone] { try trials.study() }
+        // Without spare trials, each of the seven moves would take a batch.
+        #expect(many.calls.count - near.calls.count == 1)
+        #expect(many.record == alone.record)
     }
 
     @Test func `no spare trial takes a core that another program uses`() throws {
         let small = farFromItsStep(cores: 2)
         let crowded = farFromItsStep(cores: 96)
         crowded.freeCores = 2
-        #expect(try abs(secondsOfTuning(crowded) / secondsOfTuning(small) - 1) < 1e-9)
+        for trials in [small, crowded] { try trials.study() }
+        #expect(abs(crowded.seconds / small.seconds - 1) < 1e-9)
     }
 
     @Test func `a spare trial that fails does not end its line`() throws {

@@ -6,8 +6,10 @@ import Platform
 /// The extra runs of the long runs. Their number never depends on their results, because repeats that stop when their
 /// spread happens to be small give intervals that are too narrow.
 struct Prices {
-    /// All lines get each of these numbers of repeats before any gets the next. Two are the fewest with an error.
-    private static let levels = [2, 4, 8, 16]
+    /// The fewest repeats that have an error.
+    static let fewestRepeats = 2
+    /// All lines get each of these numbers of repeats before any gets the next.
+    private static let levels = [fewestRepeats, 4, 8, 16]
     /// The control runs and the gradient error take about as long as this many epochs of their line.
     private static let epochsOfControls = 4.0
     /// The control runs of one line get at most this share of the time that is left.
@@ -32,11 +34,11 @@ struct Prices {
     /// Makes the control runs and the first price of each algorithm's largest N, the quickest algorithm first.
     func makeFirst(of lines: [Line]) throws {
         let largest = lines.grouped(by: \.plan.algorithm).compactMap { $0.max { $0.plan.workers < $1.plan.workers } }
-        let open = largest.filter { lacksControls($0) || missingRepeats(upTo: Self.levels[0], of: $0) > 0 }
+        let open = largest.filter { lacksControls($0) || missingRepeats(upTo: Self.fewestRepeats, of: $0) > 0 }
         let seconds = open.map { ledger.secondsOfRun($0, rows: $0.rows) }
         for (line, _) in zip(open, seconds).sorted(by: { $0.1 < $1.1 }) {
             try makeControls(of: [line])
-            if !line.plan.hasGivenRepeats { try makeRepeats(of: [line], upTo: Self.levels[0]) }
+            if !line.plan.hasGivenRepeats { try makeRepeats(of: [line], upTo: Self.fewestRepeats) }
         }
     }
 

@@ -61,7 +61,8 @@ final class Study {
             try makeRuns(of: wave)
             try ledger.stage(share: Self.shareOfFirstAnswers, makeFirstAnswers)
             try ledger.stage(share: Self.shareOfFirstPrices) { try prices.makeFirst(of: lines) }
-            let hasTrials = try ledger.stage(share: 1, makePreciseAnswers)
+            if !race.heavyLines.isEmpty { try ledger.stage(share: 1, serveLightLines) }
+            let hasTrials = try ledger.stage(share: 1) { try makePreciseAnswers(withHeavyLines: true) }
             let hasRepeats = try ledger.stage(share: 1) { try prices.makeAll(of: lines) }
             // The choice is final, so it must not rest on the half of the timings that a stop request has left.
             if !trials.isStopped { race.chooseSeeds() }
@@ -120,10 +121,19 @@ final class Study {
     }
 
     /// Adds the first answers that are still missing, the planned seeds, the tolerated tau and the other rounds.
-    private func makePreciseAnswers() throws {
+    private func makePreciseAnswers(withHeavyLines: Bool) throws {
+        let chosen = race.admitted.filter { withHeavyLines || !race.heavyLines.contains($0) }
         race.time(rounds: Timings.firstRounds, withSlowLines: false)
-        try complete(race.admitted.flatMap { [firstSearch(of: $0)] + furtherSearches(of: $0) })
-        race.time(rounds: Timings.allRounds, withSlowLines: true)
+        try complete(chosen.flatMap { [firstSearch(of: $0)] + furtherSearches(of: $0) })
+        race.time(rounds: Timings.allRounds, withSlowLines: withHeavyLines)
+    }
+
+    /// The search of a heavy line can take all the time that is left, and still not end. So the other lines first get
+    /// their precise answers and a price.
+    private func serveLightLines() throws {
+        try makePreciseAnswers(withHeavyLines: false)
+        let light = lines.filter { !race.heavyLines.contains($0) && !$0.plan.hasGivenRepeats }
+        try prices.makeRepeats(of: light, upTo: Prices.fewestRepeats)
     }
 
     /// A search with its priority, which is its work in trials of one epoch. Less work comes first.
