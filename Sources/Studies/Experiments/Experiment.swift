@@ -46,7 +46,7 @@ public final class Experiment {
     /// The record of each of `runs`. An element is nil if that run has not been executed yet.
     public var records: [RunRecord?] { scheduler.records }
 
-    /// The number of runs that the searches for step sizes have made so far.
+    /// The number of runs that the searches for step sizes have made so far. With more cores, a study makes more.
     public var trialCount: Int { scheduler.trialCount }
 
     /// A summary of each series. A series is left out unless at least one of its runs has ended without being

@@ -10,13 +10,14 @@ struct FreeCores {
     /// Other programs end, so the estimate grows by this factor after all work that has not waited.
     private static let recovery = 1.1
 
-    /// It is infinite until threads have had to wait.
+    /// The estimated number of free cores; infinite until threads have waited.
     private(set) var count = Double.infinity
 
-    /// Takes note of work that has lasted `seconds`. Its threads wanted to run for `wanted` seconds in total, and the
-    /// process has got `received` seconds of processor time.
+    /// Updates the estimate after work that lasted `seconds`. Its threads wanted to run for `wanted` seconds in total,
+    /// and the process received `received` seconds of processor time.
     mutating func note(seconds: Double, wanted: Double, received: Double) {
         guard seconds >= Self.shortestSeconds else { return }
-        count = received < Self.leastShare * wanted ? max(1, received / seconds) : Self.recovery * count
+        let used = max(1, received / seconds)
+        count = received < Self.leastShare * wanted ? used : Self.recovery * max(used, count)
     }
 }

@@ -30,7 +30,7 @@ import Training
     @Test func `the figure of the time to the target says why a quick study has none`() throws {
         _ = try workspace.relaxed("staleness data --quick --workers 1,2 \(virtual) --json record")
         let outcome = try workspace.relaxed("report record --figure sooner")
-        #expect(outcome.code == 2 && outcome.errors.contains("records without the time to the target"))
+        #expect(outcome.code == 2 && outcome.errors.contains("fewer than two worker counts with a time"))
     }
 
     @Test func `on the virtual clock, each worker makes a few hundred steps, whatever the budget`() throws {

@@ -55,8 +55,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     var slowdown = (ofTrials: 1.0, ofOthers: 1.0)
     /// The nanoseconds of a cache line before the first round of timings, and after each. Default: none is timed.
     var lineNanoseconds: [Double] = []
-    /// The cores that other programs leave. Further trials wait for one of them.
-    var freeCores = Double.infinity
+    /// The cores that other programs and the free memory allow. Further trials wait for one of them.
+    var usableCores = Int.max
     /// Trials for which this is true end with an error.
     var fails: (Trial, _ line: Int) -> Bool = { _, _ in false }
     /// The kind of each call so far.
@@ -161,8 +161,7 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         let isLater = orders[0].trials.contains { $0.seed > 2 }
         let kind = orders[0].delays != nil ? "tolerance" : isLater ? "more seeds" : "trials"
         // Each trial goes to the core that is free first.
-        let width = Double(orders.map(\.line.plan.width).min() ?? 1)
-        var cores = [Double](repeating: 0, count: Int(min(width, freeCores)))
+        var cores = [Double](repeating: 0, count: freeCores(for: orders))
         for order in orders {
             for trial in order.trials {
                 let first = cores.indices.min { cores[$0] < cores[$1] } ?? 0
@@ -175,6 +174,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
             return spent.map { order.trials.map { end(of: $0, in: order) } }
         }
     }
+
+    func freeCores(for orders: [TrialOrder]) -> Int { orders.map(\.line.plan.width).reduce(usableCores, min) }
 
     private func end(of trial: Trial, in order: TrialOrder) -> End {
         let tau = order.delays.map { Double($0[0][0]) } ?? script[order.line.number].tau

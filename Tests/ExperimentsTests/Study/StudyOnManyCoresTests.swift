@@ -51,10 +51,10 @@ import Testing
         #expect(many.record == alone.record)
     }
 
-    @Test func `no spare trial takes a core that another program uses`() throws {
+    @Test func `no spare trial has to wait for a core`() throws {
         let small = farFromItsStep(cores: 2)
         let crowded = farFromItsStep(cores: 96)
-        crowded.freeCores = 2
+        crowded.usableCores = 2
         for trials in [small, crowded] { try trials.study() }
         #expect(abs(crowded.seconds / small.seconds - 1) < 1e-9)
     }
@@ -82,8 +82,10 @@ import Testing
         #expect(free.count == .infinity)
         free.note(seconds: 2, wanted: 100, received: 8)
         #expect(free.count == 4)
-        for _ in 0..<30 { free.note(seconds: 1, wanted: 4, received: 4) }
-        #expect(free.count > 32)
+        free.note(seconds: 1, wanted: 20, received: 20)
+        #expect(free.count == 22)
+        for _ in 0..<10 { free.note(seconds: 1, wanted: 2, received: 2) }
+        #expect(free.count > 50)
     }
 
     @Test(arguments: [0, 1]) func `a slow simulated line keeps no quick one from its answer`(place: Int) throws {

@@ -7,7 +7,7 @@ enum DelayText {
     case updates([LoggedUpdate])
     case columns(DelayColumns)
 
-    /// A binary file, such as one of NumPy, has a zero among its first bytes. Later ones may come from a crash.
+    /// A zero among these bytes marks a binary file. A crash can leave zeros later in a text file.
     private static let bytesOfHead = 16
 
     /// Reads text in UTF-8, and adds notes on how it was understood. With `keepsOrder`, columns also have `inOrder`.

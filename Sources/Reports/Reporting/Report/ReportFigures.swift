@@ -81,7 +81,7 @@ public struct ReportFigures: Sendable {
         if let found = transposed.first(where: { $0.name == name }) { return found }
         if name == sooner.name {
             throw InputError(
-                at: option, found: "records without the time to the target for several N",
+                at: option, found: "fewer than two worker counts with a time to the target",
                 expected:
                     "a study with several \(Setting.workers), enough \(Setting("budget")) and no \(Setting("quick"))")
         }

@@ -71,6 +71,8 @@ final class Line: Hashable {
     var single: Line { otherSingle ?? self }
     var isSingle: Bool { otherSingle == nil }
     var hasRuns: Bool { plan.runCount > 0 }
+    /// Whether the line is still in the race, and its first search has not ended.
+    var awaitsFirstAnswer: Bool { placeOfRows == nil && omission == nil }
 
     /// The rows of a long run, and the rows that it would have without a budget.
     var rows: Double { length.rows }

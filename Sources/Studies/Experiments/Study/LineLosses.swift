@@ -13,24 +13,24 @@ final class LineLosses {
     var table: LossTable
     /// How long a trial takes; nil until `Ledger` has timed some.
     var pace: Ledger.Pace?
-    /// The ends of the spare trials, by place and seed.
-    private var spare: [Place: [Int: StudyTrials.End]] = [:]
+    /// The trials that have been made, but are not yet in the table, by place and seed.
+    private var pending: [Place: [Int: StudyTrials.End]] = [:]
 
     init(_ identity: RunIdentity) { table = LossTable(identity) }
 
     /// The trials of the first `seeds` seeds that have not been made.
     func missing(at places: some Sequence<Place>, seeds: Int) -> [Trial] {
         places.flatMap { place in
-            (0..<seeds).dropFirst(table[place].losses.count).filter { spare[place]?[$0] == nil }.map { (place, $0) }
+            (0..<seeds).dropFirst(table[place].losses.count).filter { pending[place]?[$0] == nil }.map { (place, $0) }
         }
     }
 
-    func add(_ end: StudyTrials.End, of trial: Trial) { spare[trial.place, default: [:]][trial.seed] = end }
+    func add(_ end: StudyTrials.End, of trial: Trial) { pending[trial.place, default: [:]][trial.seed] = end }
 
     /// Moves the trials of the first `seeds` seeds into the table, as far as they have been made.
     func enter(at place: Place, seeds: Int) {
         for seed in (0..<seeds).dropFirst(table[place].losses.count) {
-            guard let end = spare[place]?.removeValue(forKey: seed) else { return }
+            guard let end = pending[place]?.removeValue(forKey: seed) else { return }
             table.append(end.loss, usedRows: end.rows, at: place)
         }
     }

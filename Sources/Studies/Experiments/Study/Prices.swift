@@ -6,7 +6,7 @@ import Platform
 /// The extra runs of the long runs. Their number never depends on their results, because repeats that stop when their
 /// spread happens to be small give intervals that are too narrow.
 struct Prices {
-    /// The fewest repeats that have an error.
+    /// The fewest repeats that give a standard error.
     static let fewestRepeats = 2
     /// All lines get each of these numbers of repeats before any gets the next.
     private static let levels = [fewestRepeats, 4, 8, 16]

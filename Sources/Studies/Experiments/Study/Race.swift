@@ -28,7 +28,7 @@ final class Race {
     /// The lines whose wave has begun.
     private(set) var admitted: [Line] = []
     /// Those with far more work than the lightest single worker.
-    private(set) var heavyLines: Set<Line> = []
+    private var heavyLines: Set<Line> = []
     /// The lines of these waves that have long runs, whether they race or not.
     private var withRuns: [Line] = []
 

@@ -61,8 +61,8 @@ final class Study {
             try makeRuns(of: wave)
             try ledger.stage(share: Self.shareOfFirstAnswers, makeFirstAnswers)
             try ledger.stage(share: Self.shareOfFirstPrices) { try prices.makeFirst(of: lines) }
-            if !race.heavyLines.isEmpty { try ledger.stage(share: 1, serveLightLines) }
-            let hasTrials = try ledger.stage(share: 1) { try makePreciseAnswers(withHeavyLines: true) }
+            if race.admitted.contains(where: \.awaitsFirstAnswer) { try ledger.stage(share: 1, refineAnsweredLines) }
+            let hasTrials = try ledger.stage(share: 1, makePreciseAnswers)
             let hasRepeats = try ledger.stage(share: 1) { try prices.makeAll(of: lines) }
             // The choice is final, so it must not rest on the half of the timings that a stop request has left.
             if !trials.isStopped { race.chooseSeeds() }
@@ -121,19 +121,18 @@ final class Study {
     }
 
     /// Adds the first answers that are still missing, the planned seeds, the tolerated tau and the other rounds.
-    private func makePreciseAnswers(withHeavyLines: Bool) throws {
-        let chosen = race.admitted.filter { withHeavyLines || !race.heavyLines.contains($0) }
+    private func makePreciseAnswers() throws {
         race.time(rounds: Timings.firstRounds, withSlowLines: false)
-        try complete(chosen.flatMap { [firstSearch(of: $0)] + furtherSearches(of: $0) })
-        race.time(rounds: Timings.allRounds, withSlowLines: withHeavyLines)
+        try complete(race.admitted.flatMap { [firstSearch(of: $0)] + furtherSearches(of: $0) })
+        race.time(rounds: Timings.allRounds, withSlowLines: true)
     }
 
-    /// The search of a heavy line can take all the time that is left, and still not end. So the other lines first get
-    /// their precise answers and a price.
-    private func serveLightLines() throws {
-        try makePreciseAnswers(withHeavyLines: false)
-        let light = lines.filter { !race.heavyLines.contains($0) && !$0.plan.hasGivenRepeats }
-        try prices.makeRepeats(of: light, upTo: Prices.fewestRepeats)
+    /// A search that has not fitted into the first stage may use the rest of the budget without finishing. So the lines
+    /// that have an answer first get their planned seeds and a price.
+    private func refineAnsweredLines() throws {
+        let answered = race.admitted.filter { !$0.awaitsFirstAnswer }
+        try complete(answered.flatMap(furtherSearches))
+        try prices.makeRepeats(of: answered.filter { !$0.plan.hasGivenRepeats }, upTo: Prices.fewestRepeats)
     }
 
     /// A search with its priority, which is its work in trials of one epoch. Less work comes first.

@@ -40,8 +40,6 @@ protocol StudyTrials: AnyObject {
     typealias RepeatOrder = (line: Line, count: Int, stepSize: Double?)
 
     var isStopped: Bool { get }
-    /// How many cores other programs leave to the trials, as far as the latest ones have shown.
-    var freeCores: Double { get }
     func progress(of line: Line) -> LineProgress
     /// The tables that the records of a resumed study hold.
     var tables: [LossTable] { get }
@@ -50,6 +48,8 @@ protocol StudyTrials: AnyObject {
 
     /// Makes all trials side by side, as far as cores and memory allow. Several orders must each need only one thread.
     func make(_ orders: [TrialOrder]) -> [Result<[End], any Error>]
+    /// How many trials like these can run at once now, given the free memory and the load of other programs.
+    func freeCores(for orders: [TrialOrder]) -> Int
     /// Trains as the long runs do, on about `rows`. These are expected to take `seconds`, if that is known.
     func time(_ line: Line, rows: Double, seconds: Double?) throws -> (rows: Double, seconds: Double, delays: Delays?)
     /// Runs `round`, and returns the time of a cache line before and after it; nil without several real cores.

@@ -33,7 +33,6 @@ final class TrainedStudy: StudyTrials {
     func prepared(_ line: Line) -> PreparedLine { lines[line.number] }
 
     var isStopped: Bool { call.stop.isRequested }
-    var freeCores: Double { sideBySide.freeCores }
 
     /// A line's run with the lowest seed. With `isSearched`, it has the step size of the user's own search.
     private func run(of line: Line, isSearched: Bool = false) throws -> PreparedRun {
@@ -68,11 +67,27 @@ final class TrainedStudy: StudyTrials {
         return prepared.map { $0.flatMap { _ in results.removeFirst() }.map { $0.map { ($0.rows, $0.loss) } } }
     }
 
-    private func trials(of order: TrialOrder) throws -> Trials {
+    func freeCores(for orders: [TrialOrder]) -> Int {
+        let recipes = orders.compactMap { try? recipe(of: $0) }
+        return Int(min(Double(width(of: recipes)), sideBySide.freeCores).rounded())
+    }
+
+    private func width(of recipes: [TrialRecipe]) -> Int {
+        if monotonicNanoseconds() > room.nanoseconds + 1_000_000_000 { room = TrialRecipe.Room() }
+        return TrialRecipe.width(of: recipes, most: call.mostAtOnce, in: room)
+    }
+
+    private func recipe(of order: TrialOrder) throws -> TrialRecipe {
         let own = TrialRecipe(try run(of: order.line))
-        let recipe = order.delays.map(own.replaying) ?? own
+        return order.delays.map(own.replaying) ?? own
+    }
+
+    private func trials(of order: TrialOrder) throws -> Trials {
+        let recipe = try recipe(of: order)
         let runs = order.trials.map { recipe.complete(rows: $0.place.rows, step: $0.place.stepSize, seed: $0.seed) }
-        return Trials(recipe: recipe, runs: runs, figures: recipe.figures, work: order.line.work(rows: order.rows))
+        return Trials(
+            recipe: recipe, runs: runs, figures: recipe.figures, work: order.line.work(rows: order.rows),
+            stepsPerPass: order.line.plan.stepsPerPass)
     }
 
     func time(_ line: Line, rows: Double, seconds: Double?) throws -> (
@@ -117,11 +132,11 @@ final class TrainedStudy: StudyTrials {
         let figures: EvaluationFigures
         /// The counted work of one run.
         var work = 0.0
+        var stepsPerPass = 1
 
         /// The indices of the runs that share each pass over the rows.
         var passes: [[Int]] {
-            let most = TrialResult.mostStepSizes(recipe.problem, workers: recipe.workers, runs[0])
-            return Array(runs.indices).grouped { runs[$0].seed }.flatMap { $0.count <= most ? [$0] : $0.map { [$0] } }
+            Array(runs.indices).grouped { runs[$0].seed }.flatMap { $0.count <= stepsPerPass ? [$0] : $0.map { [$0] } }
         }
     }
 
@@ -137,8 +152,7 @@ final class TrainedStudy: StudyTrials {
         let longestFirst = all.enumerated().sorted { $0.element.work > $1.element.work }
         let passes = longestFirst.flatMap { owner, trials in trials.passes.map { (owner: owner, runs: $0) } }
         guard !passes.isEmpty else { return [] }
-        if monotonicNanoseconds() > room.nanoseconds + 1_000_000_000 { room = TrialRecipe.Room() }
-        let width = passes.count > 1 ? TrialRecipe.width(of: all.map(\.recipe), most: call.mostAtOnce, in: room) : 1
+        let width = passes.count > 1 ? width(of: all.map(\.recipe)) : 1
         let outcomes = Result {
             try make(passes, width: width, on: all[0].recipe.threads) { pass, team, ranks, stop in
                 let own = all[pass.owner]

@@ -20,7 +20,7 @@ final class TrialQueue {
     private let ledger: Ledger
     /// The orders that will be made next, at the same time.
     private var batch: [TrialOrder] = []
-    /// For each order of the batch, those that its search may need next, the likeliest first.
+    /// For each order in the batch, the orders that its search may need next, the likeliest first.
     private var likelyOrders: [[TrialOrder]] = []
     /// Called after each batch.
     var madeTrials: () -> Void = {}
@@ -104,7 +104,7 @@ final class TrialQueue {
 
     /// The likely orders that fit on the idle cores. Each search gets its likeliest before any gets a second.
     private var spareOrders: [TrialOrder] {
-        var idle = Int(min(Double(width(of: batch)), ledger.trials.freeCores).rounded()) - passes
+        var idle = ledger.trials.freeCores(for: batch) - passes
         var chosen: [TrialOrder] = []
         for (_, order) in likelyOrders.flatMap({ $0.enumerated() }).sorted(by: { $0.offset < $1.offset })
         where order.passes <= idle {

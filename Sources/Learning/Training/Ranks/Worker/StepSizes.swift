@@ -61,8 +61,8 @@
         }
     }
 
-    /// It is static, because a call of a method would first copy this whole state. Without `epoch`, it takes a division and
-    /// `pow` to find that.
+    /// Computes gamma of update t. If `epoch` is nil, finding it costs a division and `pow`. This function is static,
+    /// because calling a method would copy the struct.
     @inline(never) private static func size(
         ofUpdate t: UInt64, in epoch: EpochStepSize?, of schedule: Unmanaged<RankSchedule>
     ) -> Float {
