@@ -74,6 +74,16 @@ import Testing
         #expect(figure.csv.contains("collective-with-a-long-name-25,1,1.5,"))
     }
 
+    @Test(arguments: ["hogwild", "gradient-aggregation"]) func `the table of a study stays in one piece`(name: String) {
+        let rows = [
+            [name, "1", "1.00x", "1.00x", "best single worker"],
+            ["Hogwild with private copies", "128", "0.55x ± 0.04", "1.02x ± 0.07", "1.39x ± 0.09 sooner, undecided"],
+        ]
+        let head = ["algorithm", "N", "rows per second", "rows needed", "arrives"]
+        let latex = PaperTable(head: head, rows: rows, caption: "").latex
+        #expect(latex.ranges(of: "\\begin{tabular}").count == 1 && latex.contains(#"sooner,\\undecided"#))
+    }
+
     @Test func `a wide and long table is divided, and loses no cell`() {
         let rows = (0..<60).map { row in (0..<13).map { "cell-\(row)-\($0)." } }
         let latex = PaperTable(head: (0..<13).map { "head \($0)" }, rows: rows, caption: "").latex

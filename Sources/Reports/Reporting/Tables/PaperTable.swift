@@ -23,11 +23,16 @@ package struct PaperTable {
         PaperTable(head: head, rows: rows, caption: (title.map { $0 + ". " } ?? "") + caption, keyColumns: keyColumns)
     }
 
-    /// LaTeX that needs no package. To keep the table in one piece, names and then headers are broken into lines. Columns
-    /// that still do not fit go into a further block, and rows into a further table.
+    /// LaTeX that needs no package. To keep the table in one piece, names, then headers and then cells are broken into
+    /// lines. Columns that still do not fit go into a further block, and rows into a further table.
     package var latex: String {
         var layout = layout(headLines: head.map { [$0] })
         if layout.bands.count > 1 { layout = self.layout(headLines: stackedHead) }
+        if layout.bands.count > 1, case let tight = self.layout(headLines: stackedHead, isTight: true),
+            tight.bands.count == 1
+        {
+            layout = tight
+        }
         return pages(layout).enumerated().map { number, rows in
             let blocks = layout.bands.map { block(rows, $0, layout) }
             // LaTeX can hold back only a few tables.
@@ -49,9 +54,13 @@ package struct PaperTable {
         let nameWidth: Double?
         /// The columns of each block.
         let bands: [[Int]]
+        /// Whether cells are broken after commas, and names after each word if necessary.
+        let isTight: Bool
     }
 
-    private func cellWidth(of column: Int) -> Double { rows.map { $0[column].printedWidth }.max() ?? 0 }
+    private func cellWidth(of column: Int, isTight: Bool = false) -> Double {
+        rows.flatMap { $0[column].lines(isTight: isTight) }.map(\.printedWidth).max() ?? 0
+    }
 
     /// The headers, with a line for each word where they are wider than their cells.
     private var stackedHead: [[String]] {
@@ -61,9 +70,13 @@ package struct PaperTable {
         }
     }
 
-    private func layout(headLines: [[String]]) -> Layout {
-        var widths = head.indices.map { max(cellWidth(of: $0), headLines[$0].map(\.printedWidth).max() ?? 0) }
-        let room = max(Self.narrowestName, Self.textWidth - widths.dropFirst().reduce(Self.gap) { $0 + Self.gap + $1 })
+    private func layout(headLines: [[String]], isTight: Bool = false) -> Layout {
+        var widths = head.indices.map { column in
+            max(cellWidth(of: column, isTight: isTight && column > 0), headLines[column].map(\.printedWidth).max() ?? 0)
+        }
+        let words = ([head] + rows).flatMap { $0[0].split(separator: " ") }.map { String($0).printedWidth.rounded(.up) }
+        let narrowest = isTight ? min(Self.narrowestName, words.max() ?? 0) : Self.narrowestName
+        let room = max(narrowest, Self.textWidth - widths.dropFirst().reduce(Self.gap) { $0 + Self.gap + $1 })
         let nameWidth = widths[0] > room ? room.rounded(.down) : nil
         widths[0] = nameWidth ?? widths[0]
         let keys = Array(0..<keyColumns)
@@ -74,7 +87,7 @@ package struct PaperTable {
             if last != keys && width > Self.textWidth { bands.append(keys) }
             bands[bands.count - 1].append(column)
         }
-        return Layout(headLines: headLines, nameWidth: nameWidth, bands: bands)
+        return Layout(headLines: headLines, nameWidth: nameWidth, bands: bands, isTight: isTight)
     }
 
     /// The rows of each page.
@@ -85,7 +98,8 @@ package struct PaperTable {
         for row in rows {
             // A broken line may end a third early.
             let width = row[0].printedWidth
-            let lines = layout.nameWidth.map { width > $0 ? Int((1.5 * width / $0).rounded(.up)) : 1 } ?? 1
+            let ofName = layout.nameWidth.map { width > $0 ? Int((1.5 * width / $0).rounded(.up)) : 1 } ?? 1
+            let lines = row.dropFirst().map { $0.lines(isTight: layout.isTight).count }.reduce(ofName, max)
             if used > 0 && used + lines > room {
                 pages.append([])
                 used = 0
@@ -105,7 +119,13 @@ package struct PaperTable {
         let headers = columns.map { layout.headLines[$0].map(\.asLaTeX) }.map {
             $0.count > 1 ? #"\shortstack[r]{\#($0.joined(separator: #"\strut\\"#))}"# : $0.joined()
         }
-        let lines = rows.map { row in line([name(row[0])] + columns.dropFirst().map { row[$0].asLaTeX }) }
+        func cell(_ text: String) -> String {
+            let width = text.lines(isTight: layout.isTight).map(\.printedWidth).max() ?? 0
+            let lines = text.lines(isTight: layout.isTight).map(\.asLaTeX)
+            guard lines.count > 1 else { return text.asLaTeX }
+            return #"\parbox[t]{\#(Int(width.rounded(.up)))pt}{\raggedleft \#(lines.joined(separator: #"\\"#))\strut}"#
+        }
+        let lines = rows.map { row in line([name(row[0])] + columns.dropFirst().map { cell(row[$0]) }) }
         return #"""
             \begin{tabular}{l\#(String(repeating: "r", count: columns.count - 1))}
             \#(line(headers))
@@ -125,6 +145,11 @@ package struct PaperTable {
 }
 
 extension String {
+    /// The lines of a cell. In a tight table, a remark after a comma gets a line of its own.
+    fileprivate func lines(isTight: Bool) -> [String] {
+        isTight ? replacing(", ", with: ",\n").split(separator: "\n").map(String.init) : [self]
+    }
+
     /// The points that the text takes at most in LaTeX's default font, at the size of a table.
     fileprivate var printedWidth: Double {
         reduce(0) { width, character in
