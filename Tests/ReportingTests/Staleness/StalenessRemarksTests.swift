@@ -41,6 +41,11 @@ import Testing
         #expect(StalenessRemarks.text(on: [modelled(workers: 8, tau: 6)]).isEmpty)
         let text = StalenessRemarks.text(on: [2, 8, 16].map { modelled(workers: $0, tau: 2) })
         #expect(text.hasPrefix("from N = 8 on, the modelled server's ports limit tau") && text.contains("--latency 0"))
+        var plateau = [64, 256].map { modelled(workers: $0, tau: 51) }
+        for index in plateau.indices { plateau[index].updates = 10_000 }
+        plateau[0].exchange?.latencySeconds = 2e-6
+        let remark = StalenessRemarks.text(on: plateau)
+        #expect(remark.hasPrefix("from N = 64 on") && remark.contains("--ports pipelined raises this limit"))
     }
 
     @Test func `the details have tau by cache, who delayed whom between caches, and the wait for the lock`() {

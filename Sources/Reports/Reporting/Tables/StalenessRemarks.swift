@@ -35,18 +35,23 @@ package enum StalenessRemarks {
     /// The remark that the server's ports limit tau in some runs; nil if they do not. A worker that queues for a port
     /// has not read the model yet, so its wait adds nothing to tau.
     private static func ports(_ records: [RunRecord]) -> String? {
-        let limited = records.filter { record in
+        func hasTau(_ record: RunRecord, below share: Double) -> Bool {
             // An algorithm's own bound lowers tau, so a low tau does not point to the ports.
             if record.has(.boundsStaleness) { return false }
             let staleness = record.staleness
             return record.has(.hasServer) && record.exchange?.droppedGradients == nil
                 && staleness.meanSecondsUnderWay != nil && record.updates > 8 * record.settings.workers
-                && staleness.all.mean < 0.75 * Double(record.settings.workers - 1)
+                && staleness.all.mean < share * Double(record.settings.workers - 1)
         }
-        guard let least = limited.map(\.settings.workers).min() else { return nil }
+        // A slightly lower tau can have other causes. It counts only beside a run that the ports clearly limit.
+        guard records.contains(where: { hasTau($0, below: 0.75) }) else { return nil }
+        let limited = records.filter { hasTau($0, below: 0.9) }
+        let least = limited.map(\.settings.workers).min() ?? 1
+        let mayOverlap = limited.contains { $0.exchange?.ports != "pipelined" && $0.exchange?.latencySeconds ?? 0 > 0 }
         let adjustable = limited.first { $0.settings.algorithmSettings?["read"] != nil }?.settings.algorithmName
         return "from N = \(least) on, the modelled server's ports limit tau, because workers queue before they read; "
-            + "\(freePorts) removes this limit"
+            + (mayOverlap ? "\(Setting.ports) pipelined raises this limit, " : "")
+            + "\(freePorts) removes \(mayOverlap ? "it" : "this limit")"
             + (adjustable.map { ", and \($0):read=asked makes them read before they queue" } ?? "")
     }
 
