@@ -192,14 +192,16 @@ import Testing
         #expect(!answer(runs).contains("may be better"))
     }
 
-    @Test(arguments: [(19.5, true), (10, false)]) func `the answer names fewer workers that may be as good`(
+    @Test(arguments: [(19.5, true), (10, false)])
+    func `the answer is the fewer workers, unless more are clearly better`(
         speedUp: Double, isClose: Bool
     ) {
         var runs = records([1, 16, 32], rival: race(speedUp: 1))
         runs[1].race = race(speedUp: speedUp, noise: 1.05)
         runs[2].race = race(speedUp: 20, noise: 1.05)
         #expect(answer(runs).contains("32 workers of asgd reach the target first") != isClose)
-        #expect(answer(runs).contains("16 workers of asgd may be as good.") == isClose)
+        #expect(answer(runs).contains("16 workers of asgd reach the target 19") == isClose)
+        #expect(answer(runs).contains("32 workers of asgd are not clearly better.") == isClose)
     }
 
     @Test func `the README shows the columns of the study`() throws {
@@ -288,7 +290,7 @@ import Testing
         runs[3].race?.own?.seeds = 8
         #expect(!answer(runs).contains("rest on"))
         runs[3].race?.chosenSeeds = 32
-        #expect(answer(runs).contains("rest on 8 seeds instead of up to 32. A larger --budget makes the others."))
+        #expect(answer(runs).contains("rest on 8 seeds. An error of 10% needs up to 32 seeds, and a larger --budget."))
     }
 
     @Test func `a rival that was only timed leaves no doubt`() throws {

@@ -64,13 +64,17 @@ struct RaceVerdict {
     private func onWinner(_ best: Standing) -> [String] {
         let others = Standing.ranked(lines).dropFirst()
         if hasUnknown || others.contains(where: { $0.isBound && $0.sooner.value > best.sooner.value }) {
-            return [best.text, "Those without a time may be better."]
+            return [best.text, "Lines whose time to the target is unknown may be better."]
         }
         let close = others.first { other in
             !other.isBound && (other.sooner.value > best.sooner.value || !(other.sooner / best.sooner).isClear)
         }
         guard let close else {
             return ["\(best.workers) reach the target first, \(best.times) sooner than one worker."]
+        }
+        // Unless more workers clearly gain, the answer is the fewer.
+        if close.outcome == .sooner && close.line.name == best.line.name && close.line.workers < best.line.workers {
+            return [close.text, "\(best.workers) are not clearly better."]
         }
         return [best.text, "\(close.workers) may be \(close.sooner.value > best.sooner.value ? "better" : "as good")."]
     }
@@ -147,8 +151,8 @@ struct RaceVerdict {
             let chosen = cut.compactMap(\.race?.chosenSeeds).max()
         else { return nil }
         return
-            "The study ended before it had all seeds for an error of \(LossPercent.percent(RaceResult.wantedError)): some rows needed rest on \(made) seeds "
-            + "instead of up to \(chosen). A larger \(Setting("budget")) makes the others."
+            "The study ended early, so some of the rows needed rest on \(made) seeds. An error of "
+            + "\(LossPercent.percent(RaceResult.wantedError)) needs up to \(chosen) seeds, and a larger \(Setting("budget"))."
     }
 
     /// Test rows that differ from the training rows make the loss of a trial noisy. The study cannot tell whether they
