@@ -60,7 +60,7 @@ extension RowTable where Row == RunRecord {
             if: isExchange && hasTarget)
         add(
             .number("seconds to target") {
-                $0.targetMark + Self.text($0.secondsToTarget) { RunColumn.seconds.format($0) }
+                $0.targetMark + Self.text($0.secondsToTarget) { RunColumn.timeToTarget($0) }
             },
             if: hasTarget)
         add(RunColumn.loss(of: first).field(for: first, width: 7))

@@ -58,8 +58,9 @@ struct RunColumn: Sendable {
         cell: { runs in
             let reached = runs.count { $0.secondsToTarget != nil }
             if reached < runs.count { return reached > 0 ? "\(reached) of \(runs.count)" : nil }
-            guard runs.contains(where: { $0.targetCrossing?.isBound == true }) else { return nil }
-            return "< " + seconds.format(Double.mean(of: runs.compactMap(\.secondsToTarget)))
+            let mean = Double.mean(of: runs.compactMap(\.secondsToTarget))
+            if runs.contains(where: { $0.targetCrossing?.isBound == true }) { return "< " + timeToTarget(mean) }
+            return mean < shortTime ? timeToTarget(mean) : nil
         })
     static let loss = result("loss", "loss", rank: 0) { $0.loss }
     static let rmse = result("rmse", "RMSE", rank: 0) { $0.rmse }
@@ -77,6 +78,14 @@ struct RunColumn: Sendable {
         key: "meanMergeDelay", header: "merge delay", rank: 9, showsError: false,
         value: { $0.staleness.counts == .mergeDelay && $0.staleness.all.count > 0 ? $0.staleness.all.mean : nil },
         format: { Quantity.number($0) })
+
+    /// With three decimals, shorter times would have only one digit.
+    private static let shortTime = 0.01
+
+    /// Formats the seconds that decide a comparison.
+    static func timeToTarget(_ time: Double) -> String {
+        time > 0 && time < shortTime ? Quantity.fixed(time, decimals: 5) : seconds.format(time)
+    }
 
     /// Makes a column for a metric of the model that the run kept.
     private static func result(
