@@ -80,10 +80,12 @@ import Training
         #expect(try first.resume(from: path) == 0)
         first.mostAtOnce = 1
         try first.run(savingTo: path, stop: stop) { _, _ in stop.request() }
+        #expect(first.records[0]?.unfinished?.hasPrefix("the job was interrupted: 1 of 2 runs is missing") == true)
         #expect(try second.resume(from: path) == 1)
         var made = 0
         try second.run(savingTo: path) { _, _ in made += 1 }
         #expect(made == 3 && second.records.map { $0?.points } == whole.records.map { $0?.points })
+        #expect(second.records.allSatisfy { $0?.unfinished == nil })
         #expect(second.table() == whole.table() && second.table().contains("step sizes tuned"))
         #expect(throws: InputError.self) { try experiment("dsgd").resume(from: path) }
     }

@@ -63,6 +63,27 @@ import Testing
         #expect(RunVerdict(all)?.text == "no winner, because runs were interrupted")
     }
 
+    @Test func `a comparison that lacks some of its contestants has no winner`() throws {
+        let all = [("a", 0.1), ("b", 0.9)].map { label, loss in
+            let runs = (0..<3).map { seed in
+                var run = known
+                run.points[2].loss = loss + 0.001 * Double(seed)
+                run.unfinished = "3 of 9 runs are missing"
+                return run
+            }
+            return (label: label, summary: RunSummary(ofAll: runs))
+        }
+        let verdict = try #require(RunVerdict(all))
+        #expect(verdict.winner == nil && verdict.text.hasSuffix("no winner, because runs were interrupted"))
+    }
+
+    @Test(arguments: [(0.00327, "0.00327"), (0.158, "0.158"), (0, "0.000")])
+    func `a short time to the target keeps its digits`(seconds: Double, text: String) {
+        var run = known
+        run.secondsToTarget = seconds
+        #expect(RunSummary(ofAll: [run]).text(of: .secondsToTarget) == text)
+    }
+
     @Test func `a target ranks by time, and a missed seed cannot win`() throws {
         let losses = [[0.1, 0.1], [0.2, 0.2]]
         #expect(try verdict(losses, seconds: [[0.9, 0.91], [0.1, 0.11]]).winner == "b")

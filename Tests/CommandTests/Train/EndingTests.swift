@@ -43,6 +43,7 @@ struct EndingTests {
         } else {
             let list: RecordList = try decode(workspace.text("record.json"))
             #expect(list.runs.map(\.status) == ["interrupted"])
+            #expect(try workspace.text("record.json").contains("1 of 2 runs is missing (sgd at N = "))
         }
     }
 

@@ -73,6 +73,7 @@ struct TrainCommand: VerbCommand {
                 ?? series[index].loaded.forgettingWarning(records[0])
         }
         if let note = restarts.first { output.note([note]) }
+        if let missing = making.records.first?.unfinished { output.note([Note(warning: missing)]) }
         try making.end()
     }
 }

@@ -30,6 +30,7 @@ package struct RunVerdict: Encodable, Sendable {
     init?(_ all: [Contestant]) {
         guard all.count > 1, let first = all.first?.summary.runs[0], first.points[0].loss.isFinite else { return nil }
         let whole = all.filter { $0.summary.runs[0].status != .interrupted }
+        let isCutShort = whole.count < all.count || first.unfinished != nil
         let usable = whole.filter { $0.summary.loss.mean.isFinite }
         let runs = usable.flatMap(\.summary.runs)
         let isByTime = runs.contains { $0.secondsToTarget != nil }
@@ -47,7 +48,7 @@ package struct RunVerdict: Encodable, Sendable {
         guard let place = scores.firstIndex(where: \.canWin) else {
             let goal = isByTime ? "reached the target" : "ended with a finite loss"
             text =
-                whole.count < all.count
+                isCutShort
                 ? "no winner, because runs were interrupted" : "no winner: nothing \(goal) with every seed"
             return
         }
@@ -60,7 +61,7 @@ package struct RunVerdict: Encodable, Sendable {
         let work = isByTime ? nil : Self.unequalWork(of: usable, best: best.label)
         let isMissed = !isByTime && (first.settings.targetLoss != nil || first.targetAccuracy != nil)
         let remark = (work.map { "; " + $0.text } ?? "") + (isMissed ? "; no run reached the target" : "")
-        if whole.count < all.count {
+        if isCutShort {
             text = result + "; no winner, because runs were interrupted"
         } else if let work, work.favoursBest {
             text = result + "; no winner, because " + work.text

@@ -66,7 +66,10 @@ extension Experiment {
 
     /// Makes the missing runs, and all that a study adds to them.
     func make(_ call: RunScheduler.Call) throws {
-        guard let (plan, owner, trials) = study else { return try scheduler.run(call) }
+        guard let (plan, owner, trials) = study else {
+            try scheduler.run(call)
+            return noteMissingRuns(wasStopped: call.stop.isRequested)
+        }
         // The closures of the call refer to this experiment.
         defer { study = nil }
         trials.call = call

@@ -39,12 +39,7 @@ public struct StalenessResult: Sendable, CustomStringConvertible {
             return "\(run.variantName) at N = \(run.settings.workers) stopped after \(epochs) of "
                 + Quantity.plural(run.settings.epochs, "epoch")
         }
-        if !missing.isEmpty {
-            let names = missing.map { "\($0.label) at N = \($0.workers)" }.distinct
-            let listed = names.prefix(4).joined(separator: ", ") + (names.count > 4 ? " and others" : "")
-            parts.append(
-                "\(missing.count) of \(planned.count) runs \(missing.count == 1 ? "is" : "are") missing (\(listed))")
-        }
+        if !missing.isEmpty { parts.append(missing.describedAsMissing(of: planned.count)) }
         if wasStopped {
             parts.append("trials and repeats may be missing; the same command with \(Setting("resume")) continues it")
         }
