@@ -29,7 +29,7 @@ public final class ClockSection: OptionSection {
 
     public let latency = time(
         .latency, "Network latency, added to the transfer time of each message. Default: 50us.", networked,
-        OptionTraits(rareVerbs: [.staleness], help: [.train: "Latency of the modelled network. Default: 50us."]))
+        OptionTraits(help: [.train: "Latency of the modelled network. Default: 50us."]))
 
     public let bandwidth = text(
         .bandwidth, "rate", "Bandwidth of each worker's port in the modelled network, such as 1GB/s. Default: 10Gbps.",
