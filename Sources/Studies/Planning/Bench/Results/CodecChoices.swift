@@ -138,7 +138,7 @@ struct CodecChoices {
                 let gain = choice.plainSeconds / choice.seconds
                 line += ", \(Contest.range(gain, gain)) times as fast as no codec"
             }
-            if choice.place == .equal { line += "; smallest error in a tie" }
+            if choice.place == .equal { line += "; others are as fast, but none has a smaller error" }
             if choice.place == .undecided { line += "; its lead over others is undecided" }
             if let other = alternative(to: choice) {
                 line += "; \(AdamAdvice.lead): \(other.name), \(Quantity.seconds(other.seconds))"

@@ -57,6 +57,6 @@ extension BenchmarkResult {
         guard let largest = pairs.max(by: { change($0) < change($1) }) else { return note }
         return note + ", and \(largest.row.name) at \(Quantity.bytes(largest.row.bytes)) took "
             + "\(Quantity.seconds(largest.seconds)) instead of \(Quantity.seconds(largest.row.seconds))"
-            + (pairs.count > 1 ? ". No row changed more" : "")
+            + (pairs.count > 1 ? ". That is the largest change of any row" : "")
     }
 }
