@@ -25,10 +25,12 @@ struct MemoryLimitTests {
     /// The exit codes of a job under limits that rise by `step` MiB, until it finishes.
     private func codes(of job: String, from first: Int, step: Int, in workspace: Workspace) throws -> Set<Int32> {
         // Each further CPU would add the stack of a thread, and a tuned malloc may reserve more than the limit.
+        // The library that pretends a large machine would hide that the process has only one CPU.
         let oneCPU = "taskset -pc $(awk '/^Cpus_allowed_list/ { print $2 + 0 }' /proc/self/status) $$"
         var codes: Set<Int32> = []
         for limit in stride(from: first, to: 640, by: step) where !codes.contains(0) {
-            let line = "\(oneCPU); unset GLIBC_TUNABLES; ulimit -d \(limit << 10); relaxed \(job) --workers 1"
+            let limits = "unset GLIBC_TUNABLES LD_PRELOAD; \(oneCPU); ulimit -d \(limit << 10)"
+            let line = "\(limits); relaxed \(job) --workers 1"
             codes.insert(try workspace.shell(line).code)
         }
         return codes
