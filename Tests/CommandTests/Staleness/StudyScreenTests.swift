@@ -196,9 +196,10 @@ import Testing
     func `the answer is the fewer workers, unless more are clearly better`(
         speedUp: Double, isClose: Bool
     ) {
-        var runs = records([1, 16, 32], rival: race(speedUp: 1))
+        var runs = records([1, 16, 24, 32], rival: race(speedUp: 1))
         runs[1].race = race(speedUp: speedUp, noise: 1.05)
-        runs[2].race = race(speedUp: 20, noise: 1.05)
+        runs[2].race = race(speedUp: speedUp + 0.2, noise: 1.05)
+        runs[3].race = race(speedUp: 20, noise: 1.05)
         #expect(answer(runs).contains("32 workers of asgd reach the target first") != isClose)
         #expect(answer(runs).contains("16 workers of asgd reach the target 19") == isClose)
         #expect(answer(runs).contains("32 workers of asgd are not clearly better.") == isClose)

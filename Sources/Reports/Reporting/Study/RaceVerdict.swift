@@ -73,8 +73,11 @@ struct RaceVerdict {
             return ["\(best.workers) reach the target first, \(best.times) sooner than one worker."]
         }
         // Unless more workers clearly gain, the answer is the fewer.
-        if close.outcome == .sooner && close.line.name == best.line.name && close.line.workers < best.line.workers {
-            return [close.text, "\(best.workers) are not clearly better."]
+        let level = others.filter {
+            $0.outcome == .sooner && $0.line.name == best.line.name && !($0.sooner / best.sooner).isClear
+        }
+        if let fewest = level.min(by: { $0.line.workers < $1.line.workers }), fewest.line.workers < best.line.workers {
+            return [fewest.text, "\(best.workers) are not clearly better."]
         }
         return [best.text, "\(close.workers) may be \(close.sooner.value > best.sooner.value ? "better" : "as good")."]
     }
@@ -150,9 +153,9 @@ struct RaceVerdict {
         guard let made = cut.compactMap(\.race?.own?.seeds).min(),
             let chosen = cut.compactMap(\.race?.chosenSeeds).max()
         else { return nil }
-        return
-            "The study ended early, so some of the rows needed rest on \(made) seeds. An error of "
-            + "\(LossPercent.percent(RaceResult.wantedError)) needs up to \(chosen) seeds, and a larger \(Setting("budget"))."
+        let error = LossPercent.percent(RaceResult.wantedError)
+        return "The study ended early, so some of the rows needed rest on \(made) seeds. "
+            + "An error of \(error) needs up to \(chosen) seeds, and a larger \(Setting("budget"))."
     }
 
     /// Test rows that differ from the training rows make the loss of a trial noisy. The study cannot tell whether they
