@@ -15,11 +15,12 @@ LAUNCHERS = {
     "mpich": shutil.which(ROOT / ".build-python/bin/mpiexec"),
 }
 both = pytest.mark.parametrize("launcher", LAUNCHERS)
+# Open MPI waits a second before it kills the processes of a failed job. Do not shorten
+# that: its launcher can hang forever if it kills a process that is just starting MPI.
 ENVIRONMENT = {
     "OMPI_ALLOW_RUN_AS_ROOT": "1",
     "OMPI_ALLOW_RUN_AS_ROOT_CONFIRM": "1",
     "OMPI_MCA_rmaps_base_oversubscribe": "1",
-    "OMPI_MCA_odls_base_sigkill_timeout": "0",
     "PRTE_MCA_rmaps_default_mapping_policy": ":oversubscribe",
     "PYTHONPATH": os.pathsep.join(
         filter(None, [str(Path(__file__).parent), os.environ.get("PYTHONPATH")])
