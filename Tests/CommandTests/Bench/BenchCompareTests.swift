@@ -178,6 +178,7 @@ struct BenchCompareTests {
             #expect(found.verdict == verdict && !found.rows.contains { $0.verdict == "slower" })
             let output = try workspace.relaxed("bench compare old new").output
             #expect(output.hasPrefix(factor > 1 ? "slower: all rows together take 1." : "inconclusive: noise could"))
+            #expect(output.contains("judged one by one:\n0 of 30 rows slower") == (factor > 1))
             #expect(!output.contains("±") && output.split(separator: "\n").allSatisfy { $0.count <= 80 })
         }
     }

@@ -92,7 +92,8 @@ package struct BenchComparison: Sendable {
 
     /// The conclusion and its reasons, in one or two lines.
     package var answer: String {
-        let together = "all rows together take \(Quantity.number(medianTimeRatio, digits: 3)) times as long\n"
+        let factor = Quantity.number(medianTimeRatio, digits: 3)
+        let together = "all rows together take \(factor) times as long; judged one by one:\n"
         let isShifted = rows.count > 1 && shift.rawValue == conclusion.rawValue && shift != .same
         return "\(conclusion.rawValue): " + (reason.map { $0 + "\n" } ?? (isShifted ? together : ""))
             + "\(count(.slower)) of \(Quantity.plural(rows.count, "row")) slower and \(count(.faster)) faster, "
