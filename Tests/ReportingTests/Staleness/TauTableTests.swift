@@ -64,6 +64,7 @@ import Testing
         #expect(table([merged]).text().isEmpty)
         let fresh = [1, 2].map { run("dsgd", workers: $0, [0: 9]) }
         #expect(table(fresh).text() == "Tau is always 0 for dsgd.\n")
+        #expect(table([run("asgd", workers: 1, [0: 9])]).text() == "With one worker, tau is always 0 for asgd.\n")
         var apart = run("asgd", workers: 2, [0: 9])
         apart.variesBy = .threads
         #expect(table([apart]).text() == "The workers never overlapped in this run, so tau was 0 for asgd.\n")

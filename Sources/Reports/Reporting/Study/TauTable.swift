@@ -106,8 +106,9 @@ struct TauTable {
         }
         return fresh.grouped(by: hasRaced).map { own in
             let which = showsNames ? " for \(own.titles(among: all).listed("and"))" : ""
-            return hasRaced(own[0])
-                ? "The workers never overlapped in this run, so tau was 0\(which)." : "Tau is always 0\(which)."
+            if hasRaced(own[0]) { return "The workers never overlapped in this run, so tau was 0\(which)." }
+            let isAlone = own.allSatisfy { $0.workers == 1 }
+            return isAlone ? "With one worker, tau is always 0\(which)." : "Tau is always 0\(which)."
         }
     }
 }
