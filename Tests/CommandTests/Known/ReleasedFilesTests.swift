@@ -58,6 +58,8 @@ struct ReleasedFilesTests {
         ("b661f5ea/ratings.model", "ratings.csv"), ("f5ca972f/missing.safetensors", "table.csv"),
         ("f92fd0c8/curvature.safetensors", "table.csv"), ("f92fd0c8/network.safetensors", "classes.libsvm"),
         ("1caac2f8/network.safetensors", "classes.libsvm"), ("1caac2f8/units.safetensors", "units.libsvm"),
+        ("1c12329a/adagrad.model", "binary.libsvm"), ("1c12329a/server-adagrad.model", "binary.libsvm"),
+        ("1c12329a/sparse-network.safetensors", "binary.libsvm"),
     ])
     func `an old model gives the scores that it gave then`(model: String, rows: String) throws {
         let workspace = try workspace(with: model, model + ".scores", "data/" + rows)
@@ -74,7 +76,8 @@ struct ReleasedFilesTests {
         ("b661f5ea/staleness.json.gz", "hogwild"), ("b661f5ea/codecs.json", "sign"),
         ("f5ca972f/staleness.json.gz", "asgd"), ("f92fd0c8/staleness.json.gz", "hogwild"),
         ("f92fd0c8/exchanges.json.gz", "fp8"), ("1caac2f8/staleness.json.gz", "asgd"),
-        ("12dbf1ba/staleness.json.gz", "asgd"),
+        ("12dbf1ba/staleness.json.gz", "asgd"), ("1c12329a/train.json", "asgd"), ("1c12329a/sweep.json", "dsgd"),
+        ("1c12329a/staleness.json.gz", "asgd"), ("1c12329a/survey.html.gz", "hogwild"),
     ])
     func `an old record becomes a page`(record: String, algorithm: String) throws {
         let workspace = try workspace(with: record)

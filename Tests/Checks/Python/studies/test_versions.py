@@ -17,7 +17,14 @@ from support import ROOT, Logistic, train
 
 LOGISTIC = Logistic()
 # Python 3.12 saved the studies of these releases.
-WITH_TODAYS_FINGERPRINTS = ["b661f5ea", "f5ca972f", "f92fd0c8", "1caac2f8", "12dbf1ba"]
+WITH_TODAYS_FINGERPRINTS = [
+    "b661f5ea",
+    "f5ca972f",
+    "f92fd0c8",
+    "1caac2f8",
+    "12dbf1ba",
+    "1c12329a",
+]
 pytestmark = pytest.mark.filterwarnings("error::UserWarning")
 
 
