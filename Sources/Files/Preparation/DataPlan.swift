@@ -49,8 +49,6 @@ public struct DataPlan: Sendable {
     /// Whether each process reads its own file. `%d` in the path then stands for the number of the process.
     package var hasOwnFile = false
 
-    package var defaults = DefaultsVersion()
-
     public init(path: String?) { self.path = path }
 
     /// Whether there are test rows: given, held out or bundled.

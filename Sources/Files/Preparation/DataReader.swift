@@ -186,8 +186,8 @@ package final class DataReader {
     /// small, or if the user asks for a scaling. Adds a note if only their size keeps the rows sparse.
     private func becomeDense(_ rows: SparseDataset) -> Bool {
         guard plan.hidden != nil, !plan.isSparse, !plan.hasOwnFile else { return false }
-        let isAsked = plan.scaling != nil && plan.scaling != .unscaled || plan.defaults.data.densifiesLargeRows
-        let isText = plan.scalesAsNeeded && !plan.defaults.data.densifiesText && Self.resemblesText(rows)
+        let isAsked = plan.scaling != nil && plan.scaling != .unscaled
+        let isText = plan.scalesAsNeeded && Self.resemblesText(rows)
         if rows.canBeDense && (isAsked || rows.hasSmallDenseCopy && !isText) { return true }
         // The features of the bundled flights are 0 or 1, and need no centring.
         if plan.path == nil { return false }
@@ -245,10 +245,8 @@ package final class DataReader {
         reader.hasIntercept = start?.hasIntercept ?? true
         if let encoding = known?.encoding { return try reader.read(input, as: .like(encoding)) }
         if known != nil { return .dense(try DenseReader(team: team, options: options).read(input)) }
-        reader.scaling = plan.scaling ?? (plan.defaults.data.scalesTablesLogarithmically ? .logarithmic : nil)
+        reader.scaling = plan.scaling
         reader.positive = plan.positive
-        reader.joinsSpellings = plan.defaults.data.joinsSpellings
-        reader.composesAccents = plan.defaults.data.composesAccents
         reader.hasClasses = plan.positive != nil ? true : plan.loss.map { $0 != .squared }
         reader.needsSparseRows = plan.loss == .hinge
         reader.needsLabels = purpose == .training
@@ -291,7 +289,6 @@ package final class DataReader {
         options.columns = plan.ratingColumns
         options.like = known
         options.earlier = earlier
-        options.joinsSpellings = plan.defaults.data.joinsSpellingsOfRatings
         options.needsRatings = needsValues
         options.needsEveryRow = needsEveryRow
         let reader = RatingsReader(team: team, options: options)

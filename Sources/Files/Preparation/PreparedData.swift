@@ -95,7 +95,7 @@ public struct PreparedData {
             history: start == nil ? own : own.following(known?.history), reading: reading)
         self.preparation = preparation
         scaleChanges = known.map(preparation.scaleChanges) ?? []
-        let moments = plan.defaults.training.usesSavedCurvature ? start?.moments(after: scaleChanges, for: train) : nil
+        let moments = start?.moments(after: scaleChanges, for: train)
         continuation = start.map {
             Continuation(
                 on: own, after: known?.history, newShare: $0.newShare(of: train), isFactorisation: false,
@@ -117,7 +117,7 @@ public struct PreparedData {
         if let constants, let rows = test?.sparse, plan.intercept ?? start?.hasIntercept ?? true {
             test = .sparse(try constants.imposed(on: rows))
         }
-        let isNewNetwork = plan.hidden != nil && start == nil && plan.defaults.data.ignoresUnseenInputs
+        let isNewNetwork = plan.hidden != nil && start == nil
         seen = isNewNetwork ? try train.sparse.map(files.seenFeatures) : nil
         self.train = train
         self.test = test
@@ -171,7 +171,7 @@ public struct PreparedData {
         case .dense(let train):
             let network = try perceptron(inputs: train.columnCount)
             let problem = try DenseProblem(network: network, train: train, test: test?.dense)
-            if layers.hidden.isEmpty || plan.hasOwnFile || !plan.defaults.data.ignoresUnseenInputs { return problem }
+            if layers.hidden.isEmpty || plan.hasOwnFile { return problem }
             return problem.testingWithoutConstantInputs(
                 among: start?.unusedInputs.sorted() ?? Array(0..<network.inputs))
         case .sparse(let train) where !layers.hidden.isEmpty:

@@ -79,8 +79,7 @@ struct RatingsTrainingData: TrainingRows {
         }
         // Adapt the problem to the scale of the ratings only if the penalty is the default. Rescaling changes the
         // penalty, and an explicit `l2` must be kept.
-        return plan.l2 == nil && plan.defaults.data.followsScaleOfRatings
-            ? problem.followingScale(within: range) : problem
+        return plan.l2 == nil ? problem.followingScale(within: range) : problem
     }
 
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {

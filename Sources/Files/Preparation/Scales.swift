@@ -47,8 +47,7 @@ extension Scales {
             features = try FeatureScales(
                 fitting: rows, scaling, except: columns.encoding?.scaledFeatures ?? [],
                 hasIntercept: plan.intercept ?? true,
-                centresTargets: loss == .squared && targets == nil && plan.scaling != .unscaled
-                    && plan.defaults.data.centresTargets)
+                centresTargets: loss == .squared && targets == nil && plan.scaling != .unscaled)
             if let mean = features?.targetOffset, mean != 0 {
                 let note =
                     "training starts from the mean target, \(Float(mean)); \(Setting.standardise) none starts from 0"
@@ -60,7 +59,6 @@ extension Scales {
     /// Returns the scales of a saved model, widened where `rows` are out of range. A model without scales gets none.
     /// `unused` are the inputs that a network ignores so far.
     func widened(to rows: StoredRows, _ columns: ColumnMap, unused: Set<Int>, _ reader: DataReader) throws -> Scales {
-        guard reader.plan.defaults.training.widensSavedScales else { return self }
         var widened = self
         switch rows {
         case .dense(let rows):
@@ -86,7 +84,7 @@ extension Scales {
             return .byKind
         }
         let warning = try rows.scaleWarning()
-        guard reader.plan.scalesAsNeeded || reader.plan.hidden != nil, reader.plan.defaults.data.scalesAsNeeded,
+        guard reader.plan.scalesAsNeeded || reader.plan.hidden != nil,
             try warning != nil || rows.hasMixedUnits()
         else {
             if let warning { reader.notes.append(warning) }

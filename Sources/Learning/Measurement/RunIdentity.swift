@@ -20,6 +20,8 @@ public struct RunIdentity: Hashable, Codable, Sendable {
     package static let shareOfUsualBatch: Setting = "share-of-usual-batch"
     /// The key of a search for the step size that tries only one schedule.
     package static let keepsSchedule: Setting = "keeps-schedule"
+    /// The key of the revised methods that a run relies on, such as `codecs 2`.
+    package static let methods: Setting = "methods"
     /// The settings whose defaults can depend on the number of workers.
     package static let followingWorkers: [Setting] = [.batchSize, .stepSize, "rounds", shareOfUsualBatch]
     private static let version = (key: "version", value: "2")

@@ -67,18 +67,11 @@ public final class Experiment {
     ///
     /// Throws if the file has a finished run that is not part of this experiment, because saving would lose that run.
     @discardableResult public func resume(from path: String) throws -> Int {
-        unsafe access(path, F_OK) == 0 ? try resume(RunRecords.runs(in: path), of: path, formerIdentity: nil) : 0
+        unsafe access(path, F_OK) == 0 ? try resume(RunRecords.runs(in: path), of: path) : 0
     }
 
-    /// `formerIdentity` returns the identity that earlier versions would have recorded for a run.
-    package func resume(_ stored: [RunRecord], of path: String, formerIdentity: ((_ index: Int) -> RunIdentity)?) throws
-        -> Int
-    {
-        var identities = runs.map(\.identity)
-        if let formerIdentity, stored[0].identity?.isCanonical == false {
-            identities = runs.indices.map(formerIdentity)
-        }
-        let found = try FinishedRuns.match(stored, to: identities, path: path)
+    package func resume(_ stored: [RunRecord], of path: String) throws -> Int {
+        let found = try FinishedRuns.match(stored, to: runs.map(\.identity), path: path)
         try scheduler.take(found)
         study?.trials.storedTables = stored.filter { $0.status == .interrupted }.flatMap(\.lossTables)
         return found.count { $0 != nil }

@@ -3,9 +3,12 @@
 
 internal import Measurement
 internal import Platform
+internal import Reporting
 internal import Training
 
 enum FinishedRuns {
+    private static let otherFile = "runs of this version; give \(Setting.json) another file"
+
     /// Returns the stored record for each of `identities`; nil if that run is missing or was interrupted.
     ///
     /// Throws if the file at `path` has a finished run that matches no identity, because saving the file again would
@@ -17,13 +20,9 @@ enum FinishedRuns {
         var found = [RunRecord?](repeating: nil, count: identities.count)
         let place = "\(Setting("resume")): \(path)"
         for record in stored where record.status != .interrupted {
-            guard var identity = record.identity?.reparsed else {
-                throw InputError(at: place, found: "a run without the key \"identity\"", expected: "a newer record")
-            }
-            // A tuning result without a schedule means that the tuning kept the run's own schedule. The stored identity
-            // may lack the key for this, so add the key before matching.
-            if open[identity] == nil, let tuning = record.tuning, tuning.schedule == nil, identity.isCanonical {
-                identity[RunIdentity.keepsSchedule] = ""
+            guard let identity = record.identity?.reparsed, identity.isCanonical else {
+                throw InputError(
+                    at: place, found: "runs of an early version, which had other defaults", expected: otherFile)
             }
             // A sweep with two spellings of one value has stored the same run twice. Ignore the duplicate.
             if open[identity] == [] && record.varied != nil && record.deterministic { continue }
@@ -44,7 +43,13 @@ enum FinishedRuns {
         func differences(_ other: RunIdentity) -> [Setting] { RunIdentity.differences(among: [stored, other]) }
         let alike = asked.filter { $0[.algorithm] == stored[.algorithm] }
         let nearest = alike.min { differences($0).count < differences($1).count } ?? asked[0]
-        let settings = alike.isEmpty ? [.algorithm] : differences(nearest)
+        let all = alike.isEmpty ? [.algorithm] : differences(nearest)
+        let settings = all.filter { $0 != RunIdentity.methods }
+        if settings.isEmpty && !all.isEmpty {
+            let methods = MethodRevision.changed(since: stored, in: nearest).map(\.name)
+            let cause = methods.isEmpty ? "another method" : "another method for \(methods.listed("and"))"
+            return InputError(at: place, found: "runs that were made with \(cause)", expected: otherFile)
+        }
         if settings == [RunIdentity.files] {
             return InputError(
                 at: place, found: "runs with another network, graph or trace", expected: "unchanged files")

@@ -155,6 +155,7 @@ public struct PreparedRun: Sendable {
         }
         var identity = series
         identity[.seed] = "\(seed)"
+        identity[RunIdentity.methods] = MethodRevision.entry(of: request, needs)
         self.problem = problem
         self.options = options
         self.workers = workers

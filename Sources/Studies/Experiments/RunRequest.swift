@@ -63,6 +63,8 @@ public struct RunRequest {
     var trialTiming: WorkerCountTrial.Timing?
     /// Whether a staleness study tunes the step size by complete runs. The schedule in `options` must fall linearly.
     package var findsBestStep = false
+    /// Whether the runs belong to a staleness study.
+    package var isOfStudy = false
     /// See `PreparedRun`.
     package var hasHostedParts = false
     /// Whether the pilot also tries Nesterov momentum. The options must have plain SGD.

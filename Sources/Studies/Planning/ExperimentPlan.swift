@@ -25,27 +25,14 @@ package struct ExperimentPlan {
     package private(set) var study: StudyPlan?
     private var variants: [VariantData]
 
-    /// Reads the data and checks all runs. If `resumed` names a record, the runs get the same defaults as its runs had.
+    /// Reads the data and checks all runs. If `resumed` names a record, the defaults follow the cores of its machine.
     package init(_ requests: [VariantRequest], resuming resumed: String?) throws {
         let first = requests[0]
         let machine = try Topology.ofThisMachine()
         if first.clock == .mpi { Blocks.limitThreads(to: WorkerCount.usual) }
-        let stored = try resumed.map { try RunRecords.contents(of: $0) }
-        let bases = DefaultsBasis.candidates(
-            for: stored?.runs ?? [], cpus: stored?.cpus, purpose: first.purpose, on: machine)
-        var version = DefaultsVersion(of: stored?.runs ?? [], purpose: first.purpose)
-        // Only process 0 has the record.
-        if let group = first.processes?.group {
-            version = try group.share(ControlMessage(version))[0].first(DefaultsVersion.self)
-        }
+        let stored = try resumed.map { try RunRecords.runs(in: $0) } ?? []
         var requests = requests
-        for index in requests.indices {
-            requests[index].data.defaults = version
-            if !version.training.ignoresNamedDefaults, let former = requests[index].algorithmsWithNamedDefaults {
-                requests[index].algorithms = former
-            }
-            requests[index].scaleDataOfStudy()
-        }
+        for index in requests.indices { requests[index].scaleDataOfStudy() }
         // All variants must be judged by the same rows.
         if requests.allSatisfy(\.prefersHeldOutFlights) {
             for index in requests.indices { requests[index].holdOutFlights() }
@@ -53,13 +40,11 @@ package struct ExperimentPlan {
         self.machine = machine
         team = try WorkerTeam(placement: Self.readerPlacement(of: first, on: machine))
         variants = try VariantData.all(of: requests, on: machine, team: team)
-        let finished = stored?.runs.filter { $0.status != .interrupted }.compactMap(\.identity) ?? []
-        let matching = try bases.first { basis in
-            try plan(for: basis)
-            return bases.count == 1 || Set(series.flatMap(\.runs).map(\.identity)).isSuperset(of: finished)
+        if let cores = stored.compactMap(\.defaults?.cores).first(where: (1...65_536).contains) {
+            for index in variants.indices { variants[index].coresOfDefaults = cores }
         }
-        if matching == nil { try plan(for: bases[0]) }
-        if first.purpose == .staleness && !series.isEmpty { study = try planStudy(resuming: stored?.runs ?? []) }
+        try plan()
+        if first.purpose == .staleness && !series.isEmpty { study = try planStudy(resuming: stored) }
     }
 
     /// The experiment that makes the runs. `options` returns the command's options for a variant, which its runs record.
@@ -79,7 +64,7 @@ package struct ExperimentPlan {
     func quickStudy() throws -> ExperimentPlan {
         var quick = self
         quick.variants = [variants[0].forPreview]
-        try quick.plan(for: variants[0].basis)
+        try quick.plan()
         quick.study = try quick.planStudy(resuming: [])
         return quick
     }
@@ -109,10 +94,9 @@ package struct ExperimentPlan {
         return try Placement(request.placement, workers: min(count, most), after: earlier, on: machine)
     }
 
-    private mutating func plan(for basis: DefaultsBasis) throws {
+    private mutating func plan() throws {
         series = []
         head = ""
-        for index in variants.indices { variants[index].basis = basis }
         guard variants[0].request.processes?.group.isLeader != false else { return }
         var lines: [String] = []
         var rowNotes: [AnyHashable: [String]] = [:]

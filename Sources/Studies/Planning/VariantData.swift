@@ -17,7 +17,8 @@ package struct VariantData {
     /// The index of this variant in the experiment.
     package internal(set) var number = 0
     let machine: Topology
-    var basis: DefaultsBasis
+    /// The cores that the defaults follow: those of this machine, or of the one that began a resumed record.
+    var coresOfDefaults: Int
     /// The rows of each process, if each has a file of its own.
     private(set) var rowsByProcess: [ProblemSummary.Rows]?
     /// With `--partition by:COLUMN`: the rows of each worker. They determine the number of workers.
@@ -43,7 +44,7 @@ package struct VariantData {
         self.machine = machine
         self.rows = rows
         self.groups = groups
-        basis = DefaultsBasis(cores: machine.defaultWorkerCount)
+        coresOfDefaults = machine.defaultWorkerCount
         updateProblemIdentity()
     }
 
@@ -118,11 +119,7 @@ package struct VariantData {
     /// The defaults for training a built-in model without `--algorithm`; nil in all other cases.
     var automatic: AutomaticDefaults? {
         let choice = request.algorithms
-        guard choice.named == nil, choice.purpose == .training, request.problem == nil,
-            request.data.defaults.training.isAutomatic
-        else {
-            return nil
-        }
+        guard choice.named == nil, choice.purpose == .training, request.problem == nil else { return nil }
         // Sparse rows use minibatches only if an option rules out hogwild. As with dense rows, the batch size must then
         // be independent of the number of cores.
         let fixesGlobalBatch = kind == .dense || request.workers == nil && !request.clock.hasWorkersElsewhere
@@ -133,7 +130,6 @@ package struct VariantData {
 
     var hasPilot: Bool {
         if case .pilot = request.stepSizeChoice { return true }
-        if start != nil && !request.data.defaults.training.pilotsSavedModels { return false }
         return request.stepSizeChoice == nil && automatic != nil && request.tuning == nil && request.parts.isEmpty
     }
 
@@ -178,10 +174,9 @@ package struct VariantData {
             defaults.fit(&options, rowsPerWorker: rowsPerWorker) {
                 min(epochs(usual: $0, batchSize: $1), shortening?.epochs ?? .max)
             }
-            options.maxSeconds = options.maxSeconds ?? shortening?.maxSeconds
             options.derived.epochParts = algorithm.facts.takesRounds ? nil : shortening?.epochParts
             // A round can be longer than a part of an epoch, so its length is given in steps.
-            if let shortening, algorithm.facts.takesRounds, request.data.defaults.study.shortensRounds {
+            if let shortening, algorithm.facts.takesRounds {
                 let length = shortening.epochs * rows.rowCount / max(1, shortening.epochParts ?? 1)
                 options.steps = max(1, length / (workers * options.batchSize))
             }
@@ -212,13 +207,12 @@ package struct VariantData {
         }
     }
 
-    /// The batch size that replaces a default of 1 in a study of a neural network.
+    /// The batch size that replaces a default of 1 in a study of a neural network. Single rows take up to ten times as
+    /// long, and each would write all dense layers of a shared model.
     private var batchSizeOfStudy: Int? {
         let isNetwork = rows.networkRecord?.hidden.isEmpty == false || rows.problem is SparseNetworkProblem
-        let defaults = request.data.defaults.study
         let isOpen = request.batchSize == nil && request.stepSizeChoice == nil
-        guard isNetwork && isOpen && request.algorithms.purpose == .staleness else { return nil }
-        return kind == .dense ? defaults.batchSizeOfDenseNetworks : defaults.batchSizeOfSparseNetworks
+        return isNetwork && isOpen && request.algorithms.purpose == .staleness ? 32 : nil
     }
 
     /// The same rows and settings for the preview of a study.
@@ -305,6 +299,7 @@ package struct VariantData {
         run.options.attached.isOnlyRun =
             algorithms.count == 1 && request.seeds.count == 1 && request.purpose == .training
             && !request.hasOtherVariants
+        run.isOfStudy = request.purpose == .staleness
         run.problemIdentity = problemIdentity
         run.problemIdentity?["code"] = request.parts.fingerprint(of: options)
         run.namedPlacement = request.placement
@@ -350,10 +345,8 @@ package struct VariantData {
         run.origin.modelIn = start?.path
         run.origin.network = rows.networkRecord
         run.origin.dataName = rowsByProcess == nil ? nil : request.data.path
-        guard request.data.defaults.training.recordsDefaults else { return }
         run.origin.defaults = ChosenDefaults(
-            cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, hasAutomaticAlgorithm: automatic != nil,
-            version: request.data.defaults.release?.rawValue ?? RunEnvironment.version,
+            cores: request.clock.hasWorkersElsewhere ? nil : coresOfDefaults, hasAutomaticAlgorithm: automatic != nil,
             shortening: shortening)
         guard automatic != nil else { return }
         if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs

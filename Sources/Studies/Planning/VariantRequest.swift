@@ -31,8 +31,6 @@ package struct VariantRequest {
     package let purpose: RunPurpose
     package var data: DataPlan
     package var algorithms: AlgorithmChoice
-    /// The choice for a sweep that was begun when naming an option's default counted as using it; nil if it is the same.
-    package var algorithmsWithNamedDefaults: AlgorithmChoice?
     package internal(set) var seeds: [UInt64]
     /// The options that all algorithms share. The properties below override the step size, batch size, epochs, order
     /// and clock.
@@ -119,11 +117,7 @@ package struct VariantRequest {
     /// Weight decay changes all parameters in every step. For plain SGD it is equivalent to the L2 penalty, which
     /// `hogwild` applies only to the features of a row.
     var withWeightDecayAsPenalty: VariantRequest? {
-        guard algorithms.onlyWeightDecayExcludesHogwild, purpose == .training,
-            data.defaults.training.turnsDecayIntoPenalty
-        else {
-            return nil
-        }
+        guard algorithms.onlyWeightDecayExcludesHogwild, purpose == .training else { return nil }
         var request = self
         request.algorithms.restoreHogwild()
         request.data.l2 = (data.l2 ?? 0) + commonOptions.stepRule.weightDecay
@@ -139,11 +133,7 @@ package struct VariantRequest {
     }
 
     func defaults(on kind: RowKind) -> RunDefaults {
-        var compared = algorithms.compared(on: kind)
-        if data.defaults.training.takesBatchSizeOfFirst {
-            compared = Array(compared.filter(\.facts.isDataParallel).prefix(1))
-        }
-        var defaults = RunDefaults(on: kind, comparing: compared)
+        var defaults = RunDefaults(on: kind, comparing: algorithms.compared(on: kind))
         defaults.batchSize = batchSize
         defaults.epochs = epochs
         defaults.order = order
@@ -161,7 +151,6 @@ package struct VariantRequest {
         options.algorithm = algorithm
         options.seed = seeds[0]
         options.partition = data.partition
-        options.derived.version = data.defaults
         options.stepSize = schedule ?? algorithm.facts.stepSize
         if purpose == .staleness {
             options.needsStaleness = !algorithm.asksForFastestLayout

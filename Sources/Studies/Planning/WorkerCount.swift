@@ -33,15 +33,10 @@ extension VariantData {
 
     /// The number of cores that the workers can use. In virtual time it is fixed, so that all machines get the same
     /// result.
-    var cores: Int {
-        listedCPUs
-            ?? (request.clock == .virtual && !hasWorkerPerCore ? WorkerCount.usual : basis.cores)
-    }
-
-    private var hasWorkerPerCore: Bool { request.data.defaults.training.hasWorkerPerCore }
+    var cores: Int { listedCPUs ?? (request.clock == .virtual ? WorkerCount.usual : coresOfDefaults) }
 
     /// False if the defaults follow a resumed record from a machine with another number of cores.
-    var hasCoresOfThisMachine: Bool { basis.cores == machine.defaultWorkerCount }
+    var hasCoresOfThisMachine: Bool { coresOfDefaults == machine.defaultWorkerCount }
 
     /// Returns `most`, or a smaller worker count if there are too few rows to give each worker a minibatch.
     private func limitedByRows(_ most: Int) -> Int {
@@ -58,8 +53,7 @@ extension VariantData {
             && request.clock == .native
             && !request.requestsStalenessRecording && !request.hasStragglers && !request.usesTheoreticalStepSize
         guard isUnconstrained else { return nil }
-        return limitedByRows(
-            request.problem == nil || hasWorkerPerCore ? cores : min(cores, WorkerCount.usual))
+        return limitedByRows(request.problem == nil ? cores : min(cores, WorkerCount.usual))
     }
 
     /// The default N, with the reason for it. The first rule that applies decides.
@@ -67,9 +61,7 @@ extension VariantData {
         if let listedCPUs { return WorkerCount(count: listedCPUs, reason: "one for each CPU of the placement") }
         var preferred = WorkerCount(
             count: cores, reason: hasCoresOfThisMachine ? "one for each core" : "as in the record")
-        if hasWorkerPerCore {
-            preferred.reason = "as in the record"
-        } else if request.ranksOfNetwork > min(cores, WorkerCount.usual) {
+        if request.ranksOfNetwork > min(cores, WorkerCount.usual) {
             return WorkerCount(count: request.ranksOfNetwork, reason: "the ranks that the network names")
         } else if request.clock == .virtual {
             preferred.reason = "the default in virtual time"
@@ -123,10 +115,7 @@ extension VariantData {
         let others =
             Array(stride(from: min(preferred - 1, WorkerCount.usual), through: 2, by: -1))
             + Array(stride(from: preferred + 1, through: needsMore ? most : 0, by: 1))
-        return (hasWorkerPerCore ? [cores] : others + [limitedByRows(basis.cores), basis.cores])
-            .filter {
-                $0 != preferred
-            }
+        return (others + [limitedByRows(coresOfDefaults), coresOfDefaults]).filter { $0 != preferred }
     }
 
     /// The error that N `workers` would cause, or nil. This check is quick, because it does not read the rows.

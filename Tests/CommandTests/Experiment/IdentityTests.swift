@@ -70,18 +70,4 @@ import Testing
         #expect(try seeds() == [1, 2])
         try expectRefusal("\(line) --seeds 2 --json a.json --resume", in: workspace, [refusal])
     }
-
-    @Test func `a record with the options as they were typed is resumed`() throws {
-        let line = "\(train) --algorithm dsgd --compute 1ms --json r.json --resume"
-        var run = try workspace.runs("\(train) --algorithm dsgd --compute 1ms")[0].json
-        let data = try #require((run["identity"] as? [String: String])?["data"])
-        run["identity"] = [
-            "algorithm": "dsgd", "batch-size": "4", "clock": "virtual", "compute": "1ms", "data": data, "epochs": "1",
-            "seed": "1", "workers": "2",
-        ]
-        try workspace.write("r.json", String(decoding: JSONSerialization.data(withJSONObject: run), as: UTF8.self))
-        try expectRefusal("\(line) --momentum 0.5", in: workspace, ["no --momentum"])
-        #expect(try workspace.relaxed("\(line) --seeds 2").errors.contains("1 of 2"))
-        #expect(try workspace.relaxed("\(line) --seeds 3").errors.contains("2 of 3"))
-    }
 }

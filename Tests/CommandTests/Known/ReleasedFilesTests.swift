@@ -4,20 +4,8 @@ import Testing
 
 /// Opens the files in `Tests/Shared/Released`, which released versions wrote.
 struct ReleasedFilesTests {
-    private struct Sweep: Decodable {
-        struct Run: Decodable, Equatable {
-            struct Point: Decodable, Equatable {
-                let loss: Double?
-                let seconds: Double
-            }
-            let points: [Point]
-        }
-        let runs: [Run]
-    }
-
     private static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
         .appendingPathComponent("../../Shared/Released").standardizedFileURL
-    private static let virtualStudy = "--algorithm asgd --workers 1,4 --repeats 2 --clock virtual --compute 1ms"
 
     /// A workspace with copies of these files, without their folders.
     private func workspace(with files: String...) throws -> Workspace {
@@ -116,58 +104,10 @@ struct ReleasedFilesTests {
         }
     }
 
-    @Test(arguments: [("decay.json", "--weight-decay 0.001"), ("continued.json", "--model-in logistic.model")])
-    func `old seeds resume with the defaults that they had`(record: String, option: String) throws {
-        let workspace = try workspace(with: "41dffe74/" + record, "26e4e35/logistic.model", "data/binary.libsvm")
-        for seeds in [3, 4] {
-            let outcome = try workspace.relaxed(
-                "train binary.libsvm \(option) --workers 1 --seeds \(seeds) --json \(record) --resume")
-            #expect(outcome.errors.contains("the record has \(seeds - 1) of \(seeds) runs"), "\(outcome.errors)")
-        }
-    }
-
     @Test func `an old model still knows the rows that it was trained on`() throws {
         let workspace = try workspace(with: "b661f5ea/logistic.model", "data/binary.libsvm")
         #expect(try workspace.shell("head -n 100 binary.libsvm > next").code == 0)
         let outcome = try workspace.relaxed("train next --model-in logistic.model --workers 1")
         #expect(outcome.code == 0 && outcome.errors.contains("adds 100 rows to the model's 300"), "\(outcome.errors)")
-    }
-
-    @Test(arguments: [
-        ("92f56a33", "dsgd,csgd:codec=natural,fedavg:participants=0.5 --sweep momentum=0,0.5 --network clients.txt", 6),
-        ("b661f5ea", "backup-workers,gradient-aggregation,local-sgd", 3),
-    ])
-    func `an old sweep keeps its runs when it is resumed with a second seed`(
-        release: String, algorithms: String, runs: Int
-    ) throws {
-        let workspace = try workspace(with: release + "/sweep.json", "data/binary.libsvm", "data/clients.txt")
-        let old: Sweep = try decode(workspace.text("sweep.json"))
-        let outcome = try workspace.relaxed(
-            "train binary.libsvm --test binary.libsvm --epochs 2 --step-size 0.05 --workers 4 --batch-size 5 "
-                + "--clock virtual --compute 1ms --algorithm \(algorithms) --json sweep.json --seeds 2 --resume")
-        #expect(outcome.errors.contains("resuming: the record has \(runs) of \(2 * runs) runs"))
-        let new: Sweep = try decode(workspace.text("sweep.json"))
-        #expect(new.runs.count == 2 * runs && old.runs.allSatisfy(new.runs.contains))
-    }
-
-    @Test(arguments: [
-        ("f5ca972f", "binary.libsvm \(virtualStudy) --order shuffled --epochs 1 --step-size 0.05,0.1", 4),
-        ("f92fd0c8", "binary.libsvm --workers 1,2", 4), ("1caac2f8", "binary.libsvm \(virtualStudy)", 2),
-        // A new study would hold out rows, and take minibatches.
-        (
-            "12dbf1ba",
-            "--hidden 4 --algorithm asgd --workers 1,2 --steps 400 --repeats 2 --clock virtual --compute 1ms --latency 0 --bandwidth 100000Gbps",
-            2
-        ),
-    ])
-    func `an old study resumes with all its runs`(release: String, options: String, runs: Int) throws {
-        let workspace = try workspace(with: release + "/staleness.json.gz", "data/binary.libsvm")
-        try #require(try workspace.shell("gzip -d staleness.json.gz").code == 0)
-        let old: Sweep = try decode(workspace.text("staleness.json"))
-        let outcome = try workspace.relaxed("staleness \(options) --json staleness.json --resume")
-        try #require(outcome.code == 0, "\(outcome.errors)")
-        #expect(outcome.errors.contains("resuming: the record has \(runs) of \(runs) runs"), "\(outcome.errors)")
-        let new: Sweep = try decode(workspace.text("staleness.json"))
-        #expect(new.runs.count == runs && old.runs.allSatisfy(new.runs.contains))
     }
 }

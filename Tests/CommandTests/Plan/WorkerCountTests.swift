@@ -65,24 +65,6 @@ import Testing
         #expect(try !workspace.relaxed(line).output.contains("for the delay"))
     }
 
-    /// Version 0.3 made this run without the last two options on a machine with three cores.
-    @Test func `an older sweep continues with its own defaults`() throws {
-        let line = "train table.csv --label class \(clock)"
-        var old = try workspace.runs(line + " --algorithm gradient-aggregation --workers 3")[0].json
-        var settings = try #require(old["settings"] as? [String: Any])
-        settings["options"] = nil
-        (old["defaults"], old["settings"]) = (nil, settings)
-        try workspace.write("old", JSONSerialization.data(withJSONObject: old))
-        for seeds in [2, 3] {
-            let errors = try workspace.relaxed("\(line) --seeds \(seeds) --resume --json old").errors
-            #expect(errors.contains("the record has \(seeds - 1) of \(seeds) runs"))
-        }
-        let runs = try StoredRun.all(in: workspace.text("old"))
-        #expect(
-            runs.allSatisfy { $0["settings.workers"] == 3 && $0["settings.batchSize"] == 64 && $0.json["pilot"] == nil }
-        )
-    }
-
     /// Two records with different core counts make sure that at least one differs from this machine.
     @Test func `a record from another machine explains its own N`() throws {
         let line = "train rows --algorithm dsgd --batch-size 4 --epochs 1"

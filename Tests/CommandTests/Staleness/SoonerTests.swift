@@ -220,17 +220,4 @@ import Testing
         #expect(histogram.filter { $0[0] > Double(row.p99Tau ?? 0) }.reduce(0) { $0 + $1[1] } <= 0.01 * count)
         #expect(histogram.map { UInt64($0[0]) }.max() == row.maxTau)
     }
-
-    @Test func `a study of an old version resumes with its own defaults`() throws {
-        let line = "data --algorithm asgd --workers 1,2 --epochs 1 --repeats 2"
-        _ = try study("\(line) --step-size auto")
-        let old = try workspace.text("record").replacing(#/"version" ?: "0\.9\.0"/#, with: #""version": "0.6.0""#)
-        try workspace.write("old", old)
-        let losses = try runs().map { $0.lastPoint["loss"] as? Double }
-        _ = try study("\(line) --defaults-of old")
-        #expect(try runs().map { $0.lastPoint["loss"] as? Double } == losses)
-        #expect(try runs().allSatisfy { $0.json["race"] == nil })
-        _ = try study(line)
-        #expect(try runs().map { $0.lastPoint["loss"] as? Double } != losses)
-    }
 }

@@ -267,7 +267,7 @@ import Testing
             runs[index].staleness.takesTurns = workers == cores
             runs[index].settings.stepSize = "\(0.125 / Double(workers))*linear"
             runs[index].defaults = ChosenDefaults(
-                cores: 2, hasAutomaticAlgorithm: false, version: "",
+                cores: 2, hasAutomaticAlgorithm: false,
                 shortening: .init(epochs: 1, epochParts: 16 * workers))
         }
         runs[1].race?.own = nil

@@ -117,26 +117,4 @@ struct OptimizerDefaultsTests {
         let run = try workspace.runs("train rows --algorithm hogwild --workers 2 --epochs 1 --optimizer \(optimizer)")
         #expect(run[0].text("optimizerState") == state)
     }
-
-    // MARK: Sweeps of version 0.8
-
-    /// Makes the first run of `begun` look like one of version 0.8, and returns the second seed of `resumed`.
-    private func secondSeed(begun: String, resumed: String) throws -> StoredRun {
-        try workspace.write("rows", sampleRows(100))
-        var first = try workspace.runs("train rows --epochs 1 \(begun)")[0].json
-        var defaults = try #require(first["defaults"] as? [String: Any])
-        defaults["version"] = "0.8.0"
-        first["defaults"] = defaults
-        try workspace.write("r", JSONSerialization.data(withJSONObject: ["schema": 1, "runs": [first]]))
-        let outcome = try workspace.relaxed("train rows --epochs 1 \(resumed) --seeds 2 --json r --resume")
-        try #require(outcome.errors.contains("the record has 1 of 2 runs"), "\(outcome.errors)")
-        return try StoredRun.all(in: workspace.text("r"))[1]
-    }
-
-    @Test func `a resumed sweep keeps its algorithm and its states`() throws {
-        let named = try secondSeed(begun: "--workers 1 --sweep momentum=0,0.5", resumed: "--workers 1 --momentum 0")
-        #expect(named.text("settings.algorithm") == "gradient-aggregation")
-        let lazy = "--algorithm hogwild --workers 2 --optimizer momentum:lazy=yes"
-        #expect(try secondSeed(begun: lazy, resumed: lazy).text("optimizerState") == "own")
-    }
 }

@@ -201,10 +201,6 @@ private func line(_ data: RatingsDataset, _ row: Int) -> String {
         let train = try read("user,item,rating\nu,x,1\n\(first),\(first),2\n")
         let test = try read("user,item,rating\n\(second),\(second),3\n") { $0.like = (train.users, train.items) }
         #expect(test[0].user == 1 && test[0].item == 1)
-
-        let former = try read(text) { $0.joinsSpellings = false }
-        let again = try read(text) { $0.like = (former.users, former.items) }
-        #expect((0..<4).map { again[$0].user } == [0, 1, 2, 3])
     }
 
     @Test func `pairs that come twice are counted, here and in test rows`() throws {

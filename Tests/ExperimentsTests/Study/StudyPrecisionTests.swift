@@ -21,17 +21,16 @@ import Testing
         return (try #require(race.own), try #require(race.single), race.chosenSeeds)
     }
 
-    @Test(arguments: [0.5, -0.5], [true, false])
-    func `half steps find a best step size between two powers of two`(offset: Double, triesHalfSteps: Bool) throws {
+    @Test(arguments: [0.5, -0.5])
+    func `half steps find a best step size between two powers of two`(offset: Double) throws {
         let trials = twoLines(noise: 0)
         (trials.offsetOfBestStep, trials.sharpness) = (offset, 1)
-        for index in 0...1 { trials.lines[index].defaults.triesHalfSteps = triesHalfSteps }
         try trials.study()
         let (own, single, _) = try results(trials)
         // A step size that is off by sqrt(2) needs a quarter more rows.
-        #expect(abs(own.meanRows / single.meanRows - (triesHalfSteps ? 2 : 2.5)) < 0.05)
+        #expect(abs(own.meanRows / single.meanRows - 2) < 0.05)
         let tolerated = try #require(trials.record.races[0]?.toleratedDelay).tau
-        #expect(abs(tolerated / (triesHalfSteps ? 50 : 30) - 1) < 0.1, "\(tolerated)")
+        #expect(abs(tolerated / 50 - 1) < 0.1, "\(tolerated)")
     }
 
     @Test func `time that is left brings the error below a tenth`() throws {
@@ -46,14 +45,11 @@ import Testing
         #expect(errors.allSatisfy { $0 < 0.15 } && Double.mean(of: errors) < 0.1, "\(errors)")
     }
 
-    @Test(arguments: [(0.05, true), (2, false)]) func `precise answers and old studies get no more seeds`(
-        noise: Double, mayGetMore: Bool
-    ) throws {
-        let trials = twoLines(noise: noise)
-        for index in 0...1 { trials.lines[index].defaults.addsSeeds = mayGetMore }
+    @Test func `precise answers get no more seeds`() throws {
+        let trials = twoLines(noise: 0.05)
         try trials.study()
         let (own, single, chosen) = try results(trials)
-        #expect(own.seeds == 3 && single.seeds == 3 && chosen == (mayGetMore ? 3 : nil))
+        #expect(own.seeds == 3 && single.seeds == 3 && chosen == 3)
     }
 
     @Test func `the later seeds have no say in their number`() throws {

@@ -58,8 +58,6 @@ public struct DenseReader: Sendable {
         public var needsEveryRow = false
         /// Whether to add a note on the columns that the training data do not use, apart from those in `ignored`.
         package var notesUnusedColumns = false
-        /// Whether `1005.0` and `1005` are the same category. If `like` is set, its columns decide this instead.
-        var joinsWholeNumbers = true
         /// The column by which rows are grouped, by name or number; it may be an ignored column. For arrays, it can
         /// also name a file or an array with one number per row, as `label` does.
         package var groups: String?

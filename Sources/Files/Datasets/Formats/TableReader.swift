@@ -27,11 +27,6 @@ package struct TableReader {
     /// Whether the model cannot use dense rows.
     package var needsSparseRows = false
     package var needsLabels = false
-    /// Whether `1005` and `1005.0` are one category. With hashing, this also applies to `TRUE` and `True`. It is set to
-    /// false only to resume a sweep that an earlier version began.
-    package var joinsSpellings = true
-    /// Whether both ways to encode an accent give one category of sparse rows. It is false only for such a sweep, too.
-    package var composesAccents = true
     /// Whether to widen the scales of `Form.like` for columns whose values are out of range.
     package var widensScales = false
     /// Whether the model has an intercept, without which widening cannot move the centre of a column.
@@ -50,7 +45,6 @@ package struct TableReader {
         guard input.format == .csv, dense.options.like == nil else { return .dense(try dense.read(input)) }
         let start = monotonicNanoseconds()
         var options = dense.options
-        options.joinsWholeNumbers = joinsSpellings
         if case .like(let encoding) = form {
             // Give each categorical column one dummy category, so that the reader treats all its fields as strings.
             options.like = encoding.columns.map {
@@ -99,8 +93,7 @@ package struct TableReader {
         func fitted(hashing: Int? = nil, usual: ColumnScaling? = nil) throws(InputError) -> TableEncoding {
             let usual = usual ?? (hasClasses ?? fields.hasClassLabels ? .logarithmic : .byKind)
             return try fields.encoding(
-                hashing: hashing, mostCodes: mostCodes, scaling: scaling ?? usual, positive: positive,
-                joinsSpellings: joinsSpellings, composesAccents: composesAccents)
+                hashing: hashing, mostCodes: mostCodes, scaling: scaling ?? usual, positive: positive)
         }
         if case .sparse(let hashing) = form { return try fitted(hashing: hashing) }
         let counts = (0..<fields.width).map { fields.texts(ofFeature: $0)?.table.count ?? 0 }

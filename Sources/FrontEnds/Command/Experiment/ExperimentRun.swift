@@ -74,9 +74,7 @@ final class ExperimentRun {
         let runs = experiment.runs
         var kept = try host?.plan(experiment, seeds: seeds, overrun: overrun) ?? 0
         if let path = try output.resumedRecord() {
-            kept = try experiment.resume(RunRecords.runs(in: path), of: path) { index in
-                runs[index].formerIdentity(grid.given(of: series[index / seeds].loaded))
-            }
+            kept = try experiment.resume(RunRecords.runs(in: path), of: path)
         }
         if kept == runs.count, let option = given.fileOptions.first, series[0].loaded.request.purpose == .training {
             throw InputError(at: "\(option)", "needs a run, but \(Options.output.resume) has found it finished")

@@ -62,16 +62,13 @@ extension OptionGrid.Variant {
         let seeds = try given.seedList()
         // In such a comparison, plain SGD gets the same default algorithms as the other optimizer.
         let isBaseline = isBesideSparseOptimizer && named == nil && given.builtInOptimizer == .sgd
-        func choice(ignoring ignored: Set<Setting>) throws(InputError) -> AlgorithmChoice {
-            try AlgorithmChoice(
-                named, focus: focus, given: given.settings.subtracting(ignored.union(isBaseline ? [.optimizer] : [])),
-                clock: given.clockKind, purpose: purpose, isHosted: console.host?.problem != nil,
-                optimizer: given.builtInOptimizer ?? .sgd)
-        }
         // A default that is swept against other values still counts, so that all points get the same algorithm.
         let ignored = named == nil ? given.namedDefaults.subtracting(changedByAny) : []
-        var request = VariantRequest(data, try choice(ignoring: ignored), seeds: seeds, purpose: purpose)
-        request.algorithmsWithNamedDefaults = ignored.isEmpty ? nil : try? choice(ignoring: [])
+        let choice = try AlgorithmChoice(
+            named, focus: focus, given: given.settings.subtracting(ignored.union(isBaseline ? [.optimizer] : [])),
+            clock: given.clockKind, purpose: purpose, isHosted: console.host?.problem != nil,
+            optimizer: given.builtInOptimizer ?? .sgd)
+        var request = VariantRequest(data, choice, seeds: seeds, purpose: purpose)
         request.hasOtherVariants = hasOtherVariants || given.withTrain != nil
         request.names = (label, swept, own)
         if purpose == .training { try given.checkFiles(named ?? [], seeds) }

@@ -6,8 +6,6 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
     package let cores: Int?
     /// Whether the run used the default training: `relaxed train` on a built-in model, without `--algorithm`.
     package let hasAutomaticAlgorithm: Bool
-    /// The version whose defaults the run has. If it is nil, that is the version which wrote the file.
-    package var version: String?
     /// How the time budget of `relaxed staleness` has shortened the run; nil if it has not.
     package let shortening: Shortening?
 
@@ -16,7 +14,7 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
         package let epochs: Int
         /// If even one epoch would take too long: the run trains on only one of this many parts of it.
         package let epochParts: Int?
-        /// The time limit that earlier versions gave each run instead. A resumed study keeps it.
+        /// The time limit that earlier versions gave each run instead. Only reports read it.
         package let maxSeconds: Double?
 
         package init(epochs: Int, epochParts: Int? = nil) {
@@ -30,20 +28,17 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
     private enum CodingKeys: String, CodingKey {
         case cores, shortening
         case hasAutomaticAlgorithm = "isPlain"
-        case version
     }
 
-    package init(cores: Int?, hasAutomaticAlgorithm: Bool, version: String, shortening: Shortening? = nil) {
+    package init(cores: Int?, hasAutomaticAlgorithm: Bool, shortening: Shortening? = nil) {
         self.shortening = shortening
         self.cores = cores
         self.hasAutomaticAlgorithm = hasAutomaticAlgorithm
-        self.version = version
     }
 }
 
 extension RunRecord {
-    /// The inputs of this run's defaults. Nil if a Swift program made the run, or if it used the defaults of version
-    /// 0.3.
+    /// The inputs of this run's defaults. Nil if a Swift program made the run.
     package var defaults: ChosenDefaults? {
         get { figures["defaults"] }
         set { figures["defaults"] = newValue }

@@ -54,8 +54,7 @@ struct InPlaceRule {
         if let given = run.options.algorithm.tree[Self.stateSetting.key] { return State(rawValue: given.text) }
         // A lazy velocity moves a coordinate only when a row touches it. Own velocities would each get few such rows,
         // and so never deliver the last gradients of a rare feature.
-        let isLazy = rule.optimizer.isLazy && run.options.derived.version.training.sharesLazyMomentum
-        return (rule.optimizer.facts.isAdaptive || isLazy) && canShareState ? .shared : .own
+        return (rule.optimizer.facts.isAdaptive || rule.optimizer.isLazy) && canShareState ? .shared : .own
     }
 
     /// The problem, if `AdagradStep` makes the steps.

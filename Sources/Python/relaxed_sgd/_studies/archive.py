@@ -11,7 +11,7 @@ from typing import Any
 from .._fingerprint import VERSION
 from .._notes import add_notes, warn
 from .._runs import Run
-from .candidates import Candidates, has_former_default
+from .candidates import Candidates
 from .checker import KEEPS_STATE, Checker, Verdict
 from .code import Code
 from .labels import Labels
@@ -28,7 +28,7 @@ _POOLED = "ignore_mismatch=True has pooled runs of {} whose code or data may dif
 _UNCHECKED = (
     "saved runs may have other code than this call, because a check could not run: {}"
 )
-_FORMER_DEFAULT = "backup-workers waited for all workers in the saved runs, but leaves one out in the new runs; set take to get comparable seeds"
+_OTHER_DEFAULTS = "saved runs are kept, but not resumed: their version had another {}"
 _OTHER_VERSION = "saved runs are reused without comparing their code, because another version of relaxed_sgd or Python may have saved them; if your code has changed, give json another name"
 
 
@@ -131,9 +131,8 @@ class Archive:
                 overruled[place] = saved_series, run.record.get("witness")
                 self._labels.join(series, run.record)
                 runs[place] = _renamed(run, planned["identity"])
-        if 0 < len(runs) < len(plan) and any(map(has_former_default, entries)):
-            self._pooled[series].append(_FORMER_DEFAULT)
-            self._warn(_FORMER_DEFAULT)
+        if not entries and (cause := candidates.changed_default(identity)):
+            self._notes.append(_OTHER_DEFAULTS.format(cause))
         if len({overruled.get(place) for place in plan}) > 1:
             name = runs[min(overruled)].algorithm
             text = _POOLED.format(name, len(overruled), len(plan))

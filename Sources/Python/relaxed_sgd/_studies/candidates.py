@@ -9,6 +9,10 @@ from .records import RESUMED_BY, Identity, key_of
 from .saved import Entry, SavedRuns
 from .witness import EVALUATION, STEPS, first_difference
 
+_NO_SETTINGS = "seed", "problem", "code", "version"
+# The keys of an identity that an upgrade can change.
+_DEFAULTS = "methods", "step-size", "collective", "codec-time"
+
 
 class Candidates:
     """The saved runs of a study. `earlier` has the runs of its record file."""
@@ -34,6 +38,21 @@ class Candidates:
             return unknown, len(changed), sum(map(len, changed.values()))
 
         return sorted(self._with_settings(identity), key=distance)
+
+    def changed_default(self, identity: Identity) -> str:
+        """What a saved run with otherwise equal settings lacks of this version, or ""."""
+        ignored = *_NO_SETTINGS, *_DEFAULTS
+        for entry in self.entries:
+            saved = entry.record["identity"]
+            if key_of(saved, *ignored) != key_of(identity, *ignored):
+                continue
+            if "methods" in identity and saved.get("methods") != identity["methods"]:
+                names = (text.rpartition(" ")[0] for text in identity["methods"].split(", "))
+                return f"method for {' and '.join(names)}"
+            for key in ("collective", "codec-time"):
+                if key in identity and key not in saved:
+                    return f"default for {key.replace('-', '_')}"
+        return ""
 
     def objection(self, entry: Entry, identity: Identity, code: Code, form: str) -> str:
         """Why the entry cannot stand for this run, or "". `form` formats two numbers."""
@@ -72,19 +91,12 @@ class Candidates:
         return ""
 
 
-def has_former_default(entry: Entry) -> bool:
-    """Whether a default of the library has changed since version 0.4 saved this run."""
-    identity = entry.record["identity"]
-    is_affected = identity["algorithm"] == "backup-workers"
-    return is_affected and entry.version == "1" and 1 < int(identity["workers"]) < 10
-
-
 def _series(identity: Identity) -> object:
     return key_of(identity, "seed")
 
 
 def _settings(identity: Identity) -> object:
-    return key_of(identity, "seed", "problem", "code", "version")
+    return key_of(identity, *_NO_SETTINGS)
 
 
 def _begin_alike(a: Entry, b: Entry) -> bool:

@@ -50,19 +50,11 @@ extension RunRecords {
     }
 
     /// The runs in the record at `path`. Throws if it is not a record of runs.
-    package static func runs(in path: String) throws(InputError) -> [RunRecord] { try contents(of: path).runs }
-
-    /// The runs in the record at `path`, and the number of CPUs of the machine that wrote it.
-    package static func contents(of path: String) throws(InputError) -> (runs: [RunRecord], cpus: Int?) {
-        let record = try StoredRecord(readingFrom: path)
-        var runs = record.runs
+    package static func runs(in path: String) throws(InputError) -> [RunRecord] {
+        let runs = try StoredRecord(readingFrom: path).runs
         guard !runs.isEmpty, runs.allSatisfy({ $0.points.indices.contains($0.keptPoint) }) else {
             throw InputError(at: path, found: "a record without complete runs", expected: "a record of training runs")
         }
-        // A resumed file gets the current version, so its runs must remember the one that they began with.
-        for index in runs.indices where runs[index].defaults?.version == nil {
-            runs[index].defaults?.version = record.content.version
-        }
-        return (runs, record.content.machine?.onlineCPUs)
+        return runs
     }
 }

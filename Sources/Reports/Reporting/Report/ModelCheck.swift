@@ -28,7 +28,8 @@ struct ModelCheck {
         RunIdentity.differences(
             among: [modelled.runs[0], measured.runs[0]].compactMap { run in
                 var identity = run.identity?.without(
-                    Self.ofClocks + ["tune", RunIdentity.keepsSchedule, RunIdentity.shareOfUsualBatch])
+                    Self.ofClocks + ["tune", "tune-by", RunIdentity.keepsSchedule, RunIdentity.shareOfUsualBatch]
+                        + [RunIdentity.methods])
                 identity?[.stepSize] = run.settings.stepSize
                 identity?[.collective] =
                     run.exchange?.collective.flatMap { $0 == "own" ? nil : $0 } ?? run.identity?[.collective]

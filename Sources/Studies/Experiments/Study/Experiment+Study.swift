@@ -13,15 +13,11 @@ package struct StudyPlan {
     package var lines: [PreparedLine]
     let budget: Double
     let clock: BudgetClock
-    let defaults: DefaultsVersion.Study
 
-    package init(
-        _ lines: [PreparedLine], budget: Double, on clock: @escaping BudgetClock, defaults: DefaultsVersion.Study
-    ) {
+    package init(_ lines: [PreparedLine], budget: Double, on clock: @escaping BudgetClock) {
         self.lines = lines
         self.budget = budget
         self.clock = clock
-        self.defaults = defaults
     }
 }
 
@@ -73,7 +69,6 @@ extension Experiment {
         // The closures of the call refer to this experiment.
         defer { study = nil }
         trials.call = call
-        if !plan.defaults.extendsStoredRuns { trials.closedRuns = Set(records.indices.filter { records[$0] != nil }) }
         for index in runs.indices { scheduler.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.onOverrun) } }
         try owner.make()
         // A host that is not told of runs knows only the state of the latest, such as the statistics of batch

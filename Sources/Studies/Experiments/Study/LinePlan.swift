@@ -43,8 +43,6 @@ struct LinePlan {
     var hasControls = false
     /// Whether the study only measures the line's tau and speed.
     var isQuick = false
-    /// The method, which a resumed study of an earlier version keeps.
-    var defaults = DefaultsVersion().study
 
     var isModelled = false
     var isVirtual = false

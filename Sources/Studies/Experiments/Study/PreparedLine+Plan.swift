@@ -34,7 +34,6 @@ extension PreparedLine {
         plan.hasGivenRepeats = hasGivenRepeats && plan.repeatCount > 0
         plan.hasControls = scope.explainsRun
         plan.isQuick = isQuick
-        plan.defaults = study.defaults
         plan.isModelled = run.options.clock.kind.isModel
         plan.isVirtual = run.options.clock.kind.isVirtual
         plan.mayBeTimedFirst = mayBeTimedFirst

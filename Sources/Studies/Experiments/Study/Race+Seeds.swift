@@ -10,7 +10,7 @@ extension Race {
 
     /// Sets `chosenSeeds` for the lines that have all their planned seeds, and for their baselines.
     func chooseSeeds() {
-        for line in admitted where line.plan.defaults.addsSeeds {
+        for line in admitted {
             guard let own = line.rowsOfPlannedSeeds, !own.isLowerBound,
                 case let baselines = possibleBaselines(for: line), let baseline = baselines.first,
                 let single = baseline.rowsOfPlannedSeeds

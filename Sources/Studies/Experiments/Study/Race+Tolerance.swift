@@ -20,7 +20,7 @@ extension Race {
         let start = line.placeOfDelay ?? LossTable.Place(rows: rows, stepSize: own.stepSize / 2, tau: guess)
         try line.unlessOmitted(in: search.ledger) {
             func rung(near place: LossTable.Place, seeds: Int) throws -> Target.Rung {
-                try target.rung(of: line, near: place, seeds: seeds, on: line.finestGrid, search)
+                try target.rung(of: line, near: place, seeds: seeds, on: .halfSteps, search)
             }
             let reached = try rung(near: placeOfRows, seeds: planned)
             let fresh = try rung(near: LossTable.Place(rows: rows, stepSize: start.stepSize), seeds: seeds)

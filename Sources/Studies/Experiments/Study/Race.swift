@@ -35,9 +35,7 @@ final class Race {
     /// The lines begin with the speeds and the chosen seeds that a resumed record holds.
     init(_ search: LossSearch) {
         let wanted = search.lines.filter { $0.plan.raceKey != nil && $0.progress.hasPlaceForResult }
-        // A finished study of version 0.7 has results without seeds, and no tables to extend.
-        let open = wanted.filter { $0.progress.stored?.own == nil || $0.progress.stored?.own?.seeds != nil }
-        let races = Set(open.map(\.plan.raceKey))
+        let races = Set(wanted.map(\.plan.raceKey))
         self.search = search
         lines = search.lines.filter { races.contains($0.plan.raceKey) && (wanted.contains($0) || $0.isSingle) }
         timings = Timings(lines: lines, ledger: search.ledger)
@@ -180,9 +178,7 @@ final class Race {
                 stepSize: rung.best.stepSize)
             rows.seeds = seeds
             rows.resampledRows = crossing?.resampled
-            if crossing != nil && line.plan.defaults.fitsInterpolation {
-                rows.interpolationError = Self.interpolationError
-            }
+            if crossing != nil { rows.interpolationError = Self.interpolationError }
             line.rowsToTarget = rows
         }
         let isFirst = line.placeOfRows == nil

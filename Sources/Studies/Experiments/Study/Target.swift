@@ -122,7 +122,7 @@ struct Target {
     private func crossing(of line: Line, missing: Rung, reaching: Rung) -> TargetCrossing {
         func loss(of rung: Rung) -> Double { min(start, rung.losses.compactMap(\.midpointMedian).min() ?? start) }
         var fitted = self
-        if line.plan.defaults.fitsInterpolation && missing.best.tau == nil {
+        if missing.best.tau == nil {
             let floor = 2 * loss(of: reaching) - loss(of: missing)
             fitted.scale = max(scale, record.loss - floor)
             // The loss of a built-in model is never negative. A lower floor would give too many rows.
@@ -161,13 +161,8 @@ struct Target {
             }
             return (last, nil)
         }
-        if isNear { return try walk(from: start, on: line.finestGrid) }
+        if isNear { return try walk(from: start, on: .halfSteps) }
         let (last, crossing) = try walk(from: start, on: .powersOfTwo)
-        return crossing != nil && line.plan.defaults.triesHalfSteps
-            ? try walk(from: last.best, on: .halfSteps) : (last, crossing)
+        return crossing != nil ? try walk(from: last.best, on: .halfSteps) : (last, crossing)
     }
-}
-
-extension Line {
-    var finestGrid: LossSearch.Grid { plan.defaults.triesHalfSteps ? .halfSteps : .powersOfTwo }
 }

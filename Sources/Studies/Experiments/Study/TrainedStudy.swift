@@ -15,7 +15,7 @@ final class TrainedStudy: StudyTrials {
     var call: RunScheduler.Call
     /// The tables of interrupted runs in a resumed record.
     var storedTables: [LossTable] = []
-    /// The runs that get no more repeats: those whose repeats have failed, and those of earlier versions.
+    /// The runs that get no more repeats, because a repeat has failed.
     var closedRuns: Set<Int> = []
     private var teams: (threads: [Placement?], team: WorkerTeam, ranks: WorkerTeam?)?
     private let sideBySide = SideBySide()

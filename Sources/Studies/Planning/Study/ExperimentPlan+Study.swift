@@ -99,9 +99,7 @@ extension ExperimentPlan {
             }
         }
         let points = Set(series.map(\.loaded.request.names.swept)).count
-        return StudyPlan(
-            lines, budget: request.budget ?? request.usualBudget * Double(points), on: request.now,
-            defaults: request.data.defaults.study)
+        return StudyPlan(lines, budget: request.budget ?? request.usualBudget * Double(points), on: request.now)
     }
 
     private mutating func prepareLine(ofSeries index: Int, resuming stored: [RunRecord]) throws -> PreparedLine {
@@ -111,18 +109,13 @@ extension ExperimentPlan {
         let counts = series.filter { $0.loaded.number == loaded.number }.map(\.runs[0].workers)
         let isCompared = counts.contains { $0 > 1 } || loaded.algorithms.contains(where: \.facts.isSerial)
         var line = PreparedLine(runs, role: .run)
-        line.entersRace =
-            loaded.mayCompare(run, counts: counts) && isCompared && request.repeats != 0
-            && request.data.defaults.study.findsRowsNeeded
+        line.entersRace = loaded.mayCompare(run, counts: counts) && isCompared && request.repeats != 0
         line.hasGivenStep = request.hasGivenStep
         line.hasGivenRepeats = request.repeats != nil
         line.isQuick = request.isQuick
         line.scope = loaded.studyScope(of: run, counts: counts)
         try checkMemory(of: &line, series: index, freeBytes: request.freeBytes())
-        let same = request.data.defaults.study.shortensEachLine ? stored.filter(run.isOfSameLine) : stored
-        line.stored = same.first.map {
-            $0.defaults ?? ChosenDefaults(cores: nil, hasAutomaticAlgorithm: false, version: "")
-        }
+        line.stored = stored.first(where: run.isOfSameLine)?.defaults
         guard request.hasOpenLength, run.mayBeTimed else { return line }
         let number = Self.algorithmNumber(of: runs)
         let team = try placement(of: run.workers, for: loaded)
@@ -157,8 +150,7 @@ extension ExperimentPlan {
     /// threads, its speed peaks at some N, so it gets a line for each N whose workers have cores of their own.
     private func addRivals(of numbers: [Int], to lines: inout [PreparedLine]) throws {
         let loaded = series[numbers[0]].loaded
-        let defaults = loaded.request.data.defaults.study
-        guard loaded.request.algorithms.named == nil, defaults.hasRival else { return }
+        guard loaded.request.algorithms.named == nil else { return }
         let parallel = numbers.filter { number in
             let run = lines[number].runs[0]
             return lines[number].entersRace && run.workers > 1 && run.placement.oversubscription <= 1
@@ -170,7 +162,7 @@ extension ExperimentPlan {
             return (number: number, copies: run.options.algorithmWithCopies(of: run.problem, on: run.placement))
         }
         let alike = all.filter { ($0.copies == nil) == (all.last?.copies == nil) }
-        for (number, copies) in defaults.timesRivalAtEachN && loaded.request.clock == .native ? alike : all.suffix(1) {
+        for (number, copies) in loaded.request.clock == .native ? alike : all.suffix(1) {
             try addRival(copies, of: number, loaded, to: &lines)
         }
     }

@@ -24,7 +24,7 @@ extension VariantRequest {
     var usualBudget: Double { isQuick ? 2 : 60 }
 
     /// Whether this is a study that chooses its own scales and step sizes.
-    private var hasOwnSteps: Bool { purpose == .staleness && !hasGivenStep && data.defaults.study.tunesSteps }
+    private var hasOwnSteps: Bool { purpose == .staleness && !hasGivenStep }
 
     /// Whether the study tunes the step size of each line. A time limit leaves open over which length it would fall.
     var tunesEachLine: Bool { hasOwnSteps && !isQuick && clock != .mpi && commonOptions.maxSeconds == nil }
@@ -56,7 +56,7 @@ extension VariantRequest {
     var prefersHeldOutFlights: Bool {
         let hasBundledTestRows = problem == nil && data.path == nil && data.test == nil && data.holdOut == nil
         let hasGivenTarget = commonOptions.targetLoss != nil || commonOptions.targetAccuracy != nil
-        let needsUsualRows = hasGivenTarget || modelIn != nil || replay != nil || !data.defaults.study.holdsOutFlights
+        let needsUsualRows = hasGivenTarget || modelIn != nil || replay != nil
         return hasBundledTestRows && tunesEachLine && !needsUsualRows
     }
 

@@ -148,8 +148,10 @@ def test_old_runs_of_two_variants_are_not_mixed_up():
     assert "cannot be told apart" in said(study())
 
 
-def test_new_seeds_with_another_default_of_the_library_get_a_warning():
-    save_as_early_versions_did(train(LOGISTIC.problem(), algorithm="backup-workers")[0])
+def test_runs_of_another_method_are_not_reused_and_the_cause_is_named():
+    (old,) = train(LOGISTIC.problem(), algorithm="backup-workers")
+    del old.record["identity"]["methods"]
+    save_as_early_versions_did(old)
     options = {"algorithm": "backup-workers", "json": "r.json", "resume": True}
-    with pytest.warns(UserWarning, match="waited for all workers"):
-        assert "resuming: 1 of 2" in said(train(LOGISTIC.problem(), seeds=2, **options))
+    text = said(train(LOGISTIC.problem(), seeds=2, **options))
+    assert "resuming: 0 of 2" in text and "method for dropped gradients" in text

@@ -159,7 +159,7 @@ struct CSVLayout {
                 return column(source)
             }
         }
-        joiningWholeNumbers = Set(joining ?? (options.joinsWholeNumbers ? features : []))
+        joiningWholeNumbers = Set(joining ?? features)
         for known in options.like ?? [] where known.kind == .numeric {
             guard let k = column(known.name) else { continue }
             isDayFirst[k] = known.isDayFirst

@@ -21,8 +21,7 @@ extension TableFields {
     /// Chooses the features for training rows, and adds notes on the choice. With `hashing`, all categories are hashed
     /// into that many features.
     func encoding(
-        hashing: Int?, mostCodes: Int, scaling: ColumnScaling, positive: [String]?, joinsSpellings: Bool,
-        composesAccents: Bool
+        hashing: Int?, mostCodes: Int, scaling: ColumnScaling, positive: [String]?
     )
         throws(InputError)
         -> TableEncoding
@@ -45,7 +44,7 @@ extension TableFields {
             // A column without any value becomes categorical with no categories, so that later files may have anything
             // in it.
             let table = texts(ofFeature: k)?.table ?? CategoryTable()
-            let codes = profiles[k].isEmpty ? TableEncoding.Codes(table.codes(composingAccents: composesAccents)) : nil
+            let codes = profiles[k].isEmpty ? TableEncoding.Codes(table.codes) : nil
             // With hashing, later files may have integer categories even if this file has none.
             let mayBeWhole = codes != nil && (hashed != nil || texts(ofFeature: k)?.hasWholeNumbers == true)
             return TableEncoding.Column(
@@ -58,8 +57,8 @@ extension TableFields {
         var joined: [String]?
         if let positive, let classNames, classNames.count > 2 { joined = try classNames.twoClasses(positive: positive) }
         return TableEncoding(
-            columns: columns, hashedFeatures: hashed, joinsSpellings: hashed == nil || !joinsSpellings ? nil : true,
-            composesAccents: composesAccents ? true : nil, fileColumns: layout.names, label: labelName,
+            columns: columns, hashedFeatures: hashed, joinsSpellings: hashed == nil ? nil : true,
+            composesAccents: true, fileColumns: layout.names, label: labelName,
             classNames: joined ?? classNames,
             positive: joined == nil ? nil : positive)
     }

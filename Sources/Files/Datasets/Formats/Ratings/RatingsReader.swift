@@ -29,8 +29,6 @@ public struct RatingsReader: Sendable {
         public var like: (users: NameTable, items: NameTable)?
         /// How the training data were read. These rules apply where the other options and the file do not decide.
         package var earlier: ReadingRules?
-        /// Whether the spellings that give one category in a table also give one user or item.
-        package var joinsSpellings = true
 
         public init() {}
     }
@@ -211,10 +209,10 @@ public struct RatingsReader: Sendable {
             Blocks.elements(of: places.count, length: 1) { chunk in places[chunk].map { numbers[Int($0)] } }
         }
         guard let known else {
-            guard options.joinsSpellings, let joined = all.joiningSpellings() else { return (all, places, 0) }
+            guard let joined = all.joiningSpellings() else { return (all, places, 0) }
             return (joined.table, renumbered(joined.numbers), 0)
         }
-        let numbers = options.joinsSpellings ? known.numbers(ofAnySpelling: all) : known.numbers(of: all)
+        let numbers = known.numbers(ofAnySpelling: all)
         let unknown = Blocks.matches(of: numbers.count) { numbers[$0] == Rating.unknown }
         return (known, renumbered(numbers), unknown)
     }

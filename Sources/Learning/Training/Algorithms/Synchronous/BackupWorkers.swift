@@ -25,8 +25,7 @@ public struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
     let listedRows: (any ListsGradients)?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let fewestBackups = run.options.derived.version.training.fewestBackupWorkers
-        let standard = max(1, run.workers - max(fewestBackups, run.workers / 10))
+        let standard = max(1, run.workers - max(1, run.workers / 10))
         take = try settings.integer("take", default: standard, in: 1...run.workers)
         fastest = FastestWorkers(run)
         listedRows = run.listedRows(listing: take)

@@ -14,7 +14,7 @@ package struct MessageCoding: Sendable {
     /// Whether the error of a message is added to the next one.
     var hasFeedback: Bool
 
-    var omitsZeros: Bool { codec.omitsZeros }
+    package var omitsZeros: Bool { codec.omitsZeros }
 
     package var name: String { codec.description }
 

@@ -1,7 +1,5 @@
 // Defines what a run remembers about how its defaults were chosen.
 
-package import Measurement
-
 /// How the defaults of a run came about. Later decisions, such as the automatic step size, depend on it.
 package struct DerivedDefaults: Sendable {
     /// If set, the first epoch is divided into this many equal parts, and the run ends after the first part.
@@ -13,5 +11,4 @@ package struct DerivedDefaults: Sendable {
     package var epochsOfStepSize: Int?
     /// The default step size that `RunDefaults` chose; nil if it chose none.
     package var usualStepSize: StepSize?
-    package var version = DefaultsVersion()
 }

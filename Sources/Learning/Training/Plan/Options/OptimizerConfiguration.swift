@@ -62,7 +62,7 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
         facts.isPlainStep && value(of: "momentum").flatMap { Double($0) } == 0 ? .sgd : self
     }
 
-    var isLazy: Bool { facts.canBeLazy && value(of: OptimizerSetup.lazySetting.key) == "yes" }
+    package var isLazy: Bool { facts.canBeLazy && value(of: OptimizerSetup.lazySetting.key) == "yes" }
 
     /// The weight decay of the settings; nil if they have none.
     var weightDecay: Double? { values[Self.weightDecaySetting.key]?.number }

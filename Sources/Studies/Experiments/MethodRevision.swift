@@ -1,0 +1,49 @@
+// Lists the methods whose results have changed between versions, so that `--resume` does not mix them.
+
+internal import Measurement
+internal import Platform
+internal import Training
+
+/// A method of the library that a run's settings do not describe completely, with the number of its revision.
+///
+/// The identity of a run has the revisions that it relies on. If you change the results of a method, raise its number or
+/// add an entry. Saved runs that rely on that method are then refused, and all others still resume.
+struct MethodRevision: Sendable {
+    /// What the method does, as an error names it.
+    let name: String
+    private let number: Int
+    private let isUsed: @Sendable (RunRequest, RunNeeds) -> Bool
+
+    private static let study = MethodRevision(name: "staleness studies", number: 2) { run, _ in run.isOfStudy }
+    private static let others = [
+        MethodRevision(name: "default step sizes", number: 2) { run, _ in
+            run.options.stepSize.start == nil && run.survey == nil || run.hasPilot
+        },
+        MethodRevision(name: "codecs", number: 2) { _, needs in needs.coding?.omitsZeros == false },
+        MethodRevision(name: "continued models", number: 2) { run, _ in run.startParameters != nil },
+        MethodRevision(name: "dropped gradients", number: 2) { run, _ in run.options.algorithm.facts.hasSetting("take")
+        },
+        MethodRevision(name: "lazy momentum", number: 2) { run, _ in
+            let optimizer = run.options.stepRule.optimizer
+            return optimizer.isLazy && !optimizer.facts.isAdaptive && run.options.algorithm.facts.hasSetting("state")
+        },
+    ]
+
+    private var text: String { "\(name) \(number)" }
+
+    /// The entry in the identity of `request`; nil if it relies on no revised method. The revision of a study covers all
+    /// its methods, because its lines are matched by their identities.
+    static func entry(of request: RunRequest, _ needs: RunNeeds) -> String? {
+        let used = request.isOfStudy ? [study] : others.filter { $0.isUsed(request, needs) }
+        return used.isEmpty ? nil : used.map(\.text).joined(separator: ", ")
+    }
+
+    /// The methods of `asked` that `stored` lacks in this revision.
+    static func changed(since stored: RunIdentity, in asked: RunIdentity) -> [MethodRevision] {
+        func has(_ identity: RunIdentity, _ method: MethodRevision) -> Bool {
+            identity[RunIdentity.methods]?.split(separator: ",").contains { $0.drop { $0 == " " } == method.text }
+                ?? false
+        }
+        return ([study] + others).filter { has(asked, $0) && !has(stored, $0) }
+    }
+}
