@@ -21,8 +21,11 @@ import Training
         options.stepSize = StepSize(1, decay: 0.3)
         var request = RunRequest(problem: problem, workers: 1, options: options)
         request.placement = .none
-        let setup = StepLadder.Setup(
-            request: request, machine: try Topology.ofThisMachine(), mostAtOnce: 1, stop: StopRequest())
+        let machine = try Topology.ofThisMachine()
+        let run = try PreparedRun.all(of: request, on: machine)[0]
+        let setup = PilotSetup(
+            request: request, budget: PilotBudget(for: run, trial: run.needs), machine: machine, mostAtOnce: 1,
+            stop: StopRequest())
         return try SparseRule(problem: problem, mostRows: 5_000).search(setup)
     }
 

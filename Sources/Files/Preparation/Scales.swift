@@ -90,10 +90,7 @@ extension Scales {
             if let warning { reader.notes.append(warning) }
             return .unscaled
         }
-        let note =
-            "the features have very different scales, so they are standardised"
-        let limit = "; with an algorithm, a fixed step size or a penalty, that needs \(Setting.standardise) by-kind"
-        reader.add([reader.plan.hidden == nil ? note + limit : note], on: rows.name)
+        reader.add(["the features have very different scales, so they are standardised"], on: rows.name)
         return .byKind
     }
 }

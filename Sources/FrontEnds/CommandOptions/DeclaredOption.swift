@@ -126,12 +126,12 @@ func choice(
 public struct StepSearch: Sendable {
     /// The number of trials; nil lets the search run as many as it needs.
     public let trials: Int?
-    /// Whether the trials are compared on held-out training rows.
-    public let byHeldOutRows: Bool
+    /// Whether the trials are compared on held-out training rows; nil leaves that to the library.
+    public let byHeldOutRows: Bool?
 }
 
 /// An option that requests a search. Its value is `step-size`, optionally with the settings `trials=K` and
-/// `by=held-out`.
+/// `by=held-out` or `by=training`.
 func search(_ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits) -> DeclaredOption<StepSearch> {
     let choices = [Setting.stepSize.name]
     return declared(name, "option", help, verbs, traits, choices: choices, example: choices[0], takesHyphens: false) {
@@ -139,11 +139,11 @@ func search(_ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: Optio
         var settings = try NamedSettings(parsing: text, at: place)
         guard choices.contains(settings.name) else { throw InputError(at: place, unknown: text, expected: choices) }
         let trials = try settings.integer("trials", default: 0, in: 1...80)
-        let judge = settings.take("by") ?? "training"
+        let judge = settings.take("by")
         let judges = ["training", "held-out"]
-        guard judges.contains(judge) else { throw InputError(at: place, unknown: judge, expected: judges) }
+        if let judge, !judges.contains(judge) { throw InputError(at: place, unknown: judge, expected: judges) }
         try settings.finish()
-        return StepSearch(trials: trials == 0 ? nil : trials, byHeldOutRows: judge == judges[1])
+        return StepSearch(trials: trials == 0 ? nil : trials, byHeldOutRows: judge.map { $0 == judges[1] })
     }
 }
 

@@ -39,7 +39,7 @@ public final class FileSection: OptionSection {
 
     public let replay = file(
         .replay,
-        "Repeat the run of a --record-order file bit for bit, on one thread. Data and options must be the same.",
+        "Repeat the run of a --record-order file bit for bit, on one thread. The data must be the same. Options that you leave open come from the file.",
         [.train], OptionTraits(rare: true))
 
     public let computeTrace = file(

@@ -72,7 +72,7 @@ public final class RunSection: OptionSection {
         example: "2")
 
     public let epochs = count(
-        .epochs, "Passes over the rows. Default: 5 to 20.", .problems,
+        .epochs, "Passes over the rows. Default: 5 to 20, or 200 for gd.", .problems,
         OptionTraits(
             soughtAs: ["iterations", "passes"],
             help: [
@@ -111,12 +111,12 @@ public final class RunSection: OptionSection {
         .stepSize, "schedule",
         """
         gamma: a number, auto, pilot, theory, or a schedule such as 0.1/t, 0.001*cosine or pilot*linear. Default: pilot \
-        for train without --algorithm, otherwise auto.
+        for train, otherwise auto.
         """, .training,
         OptionTraits(
             otherNames: ["lr", "learning-rate"], soughtAs: ["gamma", "eta", "step"],
             help: [
-                .train: gamma + "pilot, but auto if you name an --algorithm.",
+                .train: gamma + "pilot.",
                 .staleness: gamma + "the best for each algorithm and N, falling to 0.",
             ]),
         example: "0.1")
@@ -148,7 +148,8 @@ public final class RunSection: OptionSection {
         "tune",
         """
         --tune step-size searches for the best step size of each algorithm, so that they are compared fairly. \
-        step-size:trials=K makes K trials, and step-size:by=held-out judges them on held-out rows.
+        step-size:trials=K makes K trials, and step-size:by=training judges them by the training loss instead of \
+        held-out training rows.
         """, .training,
         OptionTraits(soughtAs: ["search", "lr-find"]))
 

@@ -42,7 +42,7 @@ class Problem:
         shapes: The shape of each layer, in the order of x, for codecs, `lars`,
             `layerwise` and `overlap`.
         max_rows: The most rows in one call of `gradient`. Default: no limit.
-        step_size: The step size "auto", ideally 1/L. Default: 0.1.
+        step_size: The default step size, ideally 1/L. Without it, short trials find one.
         name: The name in tables and records.
 
     The functions remain available as the attributes `gradient`, `loss` and `test`.

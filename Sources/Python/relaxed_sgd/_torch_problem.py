@@ -61,7 +61,7 @@ class TorchProblem(Problem):
             Default: 1,024.
         eval_batch_size: The same for evaluations. Default: 256, at most `max_rows`, and
             fewer if that would take much memory.
-        step_size: The step size "auto". Default: 0.1.
+        step_size: The default step size. Without it, short trials find one.
         name: The name in tables and records. Default: that of the model's class.
     """
 

@@ -71,7 +71,7 @@ public struct PreparedRun: Sendable {
     private var tuning: StepSizeTuning?
 
     /// Whether a pilot has yet to find the step size.
-    private(set) var awaitsPilot = false
+    package private(set) var awaitsPilot = false
     let pilotsMomentum: Bool
     let pilotsDenseShare: Bool
     private var pilot: PilotResult?
@@ -93,11 +93,6 @@ public struct PreparedRun: Sendable {
             throw InputError(at: .workers, found: "\(request.workers)", expected: "at least 1")
         }
         guard request.tuningTrials ?? 1 >= 1 else { throw InputError(at: Setting("tune"), "needs at least one trial") }
-        if request.hasPilot && !(request.problem is any SampledProblem) {
-            throw InputError(
-                at: "\(Setting.stepSize) pilot",
-                "needs a built-in model; for your own, use \(Setting("tune")) step-size")
-        }
         // All seeds have the same number of workers.
         let trial = try request.coresForWorkerTrial.flatMap {
             try WorkerCountTrial(for: request.problem, options: request.options(seed: first), cores: $0, place: place)
@@ -197,12 +192,26 @@ public struct PreparedRun: Sendable {
             schedules: request.keepsSchedule || falling == StepSize(nil) ? [own] : [StepSize(nil), falling],
             near: needs.stepSize, seeds: request.seeds.sorted(), budget: request.tuningTrials)
         guard request.tunesByHeldOutRows else { return tuner }
-        if options.partition?.groupColumn != nil {
-            throw InputError(
-                at: "\(Setting("tune")) with by=held-out", "cannot be combined with \(Setting.partition) by:COLUMN")
+        do { tuner.heldOut = try heldOutProblem(for: request) } catch {
+            // By default, a run that cannot spare rows is judged by its training loss.
+            if request.givenTuningByHeldOutRows == true { throw error }
         }
-        tuner.heldOut = try request.heldOut ?? RunRequest.holdingOut(problem)
         return tuner
+    }
+
+    /// The problem on which the tuner's trials train, with a part of the training rows as test rows.
+    private func heldOutProblem(for request: RunRequest) throws(InputError) -> any MinibatchProblem {
+        let place = "\(Setting("tune")) with by=held-out"
+        if options.partition?.groupColumn != nil {
+            throw InputError(at: place, "cannot be combined with \(Setting.partition) by:COLUMN")
+        }
+        guard let heldOut = try request.heldOut ?? RunRequest.holdingOut(problem) else {
+            throw InputError(at: place, "needs a built-in model, and enough rows to hold some out")
+        }
+        var trial = options.forTuningTrial(on: heldOut)
+        trial.stepSize.start = needs.stepSize
+        try TrainingRun.check(problem: heldOut, workers: workers, evaluators: placement.workers.count, options: trial)
+        return heldOut
     }
 
     /// A copy of this run that tries `stepSize` for the tuner.

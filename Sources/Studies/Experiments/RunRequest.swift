@@ -16,7 +16,7 @@ public struct RunRequest {
     /// `options`, including the seeds of faults and stragglers.
     public var seeds: [UInt64]
     /// Whether to search for the best step size. The best one reaches the target soonest. If there is no target, the
-    /// best one gives the lowest training loss.
+    /// best one gives the lowest loss: see `tunesByHeldOutRows`.
     ///
     /// The search tries a constant schedule and a cosine schedule. If `options` sets a schedule other than the default,
     /// the search keeps that schedule.
@@ -24,11 +24,13 @@ public struct RunRequest {
     /// The number of trials for tuning the step size, all with the lowest seed. Default: about 28, spread over all
     /// seeds.
     public var tuningTrials: Int?
-    /// Whether tuning holds out a quarter of the training rows and compares their loss. Only for the library's
-    /// problems.
-    public var tunesByHeldOutRows = false
-    /// Whether short trials on a sample of the training rows (a pilot) choose the step size. Only for the library's
-    /// problems.
+    /// Whether tuning holds out a quarter of the training rows and compares their loss. Otherwise it compares the
+    /// training loss. Default: true for the library's problems, unless the run has a target.
+    public var tunesByHeldOutRows: Bool {
+        get { givenTuningByHeldOutRows ?? (problem is any SampledProblem && !options.hasTarget) }
+        set { givenTuningByHeldOutRows = newValue }
+    }
+    /// Whether short trials (a pilot) choose the step size, as in `relaxed train` without `--step-size`.
     public var pilotsStepSize = false
     /// The name of the series in tables. Default: the algorithm with its settings.
     public var label: String?
@@ -37,6 +39,7 @@ public struct RunRequest {
     /// How threads are pinned.
     public var placement = PlacementPolicy.physicalFirst
 
+    package var givenTuningByHeldOutRows: Bool?
     /// Replaces `placement`.
     package var namedPlacement: PlacementRule?
     /// Options that only this algorithm got, by name. Records list them with `swept`.
@@ -97,13 +100,10 @@ public struct RunRequest {
 
     var hasPilot: Bool { pilotsStepSize && !tunesStepSize }
 
-    /// Returns a copy of `problem` in which a quarter of the training rows are held out as test rows.
-    package static func holdingOut(_ problem: any MinibatchProblem) throws(InputError)
-        -> any MinibatchProblem
-    {
-        if let sample = try (problem as? any SampledProblem)?.sample(share: 1) { return sample }
-        throw InputError(
-            at: "\(Setting("tune")) with by=held-out", "needs a built-in model, and enough rows to hold some out")
+    /// Returns a copy of `problem` in which a quarter of the training rows are held out as test rows. Nil for an own
+    /// problem, and if there are too few rows.
+    package static func holdingOut(_ problem: any MinibatchProblem) throws(InputError) -> (any MinibatchProblem)? {
+        try (problem as? any SampledProblem)?.sample(share: 1)
     }
 
     var keepsSchedule: Bool {

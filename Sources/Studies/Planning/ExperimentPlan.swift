@@ -32,8 +32,10 @@ package struct ExperimentPlan {
         if first.clock == .mpi { Blocks.limitThreads(to: WorkerCount.usual) }
         let stored = try resumed.map { try RunRecords.runs(in: $0) } ?? []
         var requests = requests
-        for index in requests.indices { requests[index].scaleDataOfStudy() }
-        // All variants must be judged by the same rows.
+        // All variants must train on the same features, and be judged by the same rows.
+        if try requests.allSatisfy({ try $0.mayScaleFeatures() }) {
+            for index in requests.indices { requests[index].data.scalesAsNeeded = true }
+        }
         if requests.allSatisfy(\.prefersHeldOutFlights) {
             for index in requests.indices { requests[index].holdOutFlights() }
         }
@@ -248,7 +250,7 @@ extension PreparedRun {
         // Records keep the name under which this option was released.
         if let repeats = texts.removeValue(forKey: "repeats") { texts["pairs"] = repeats }
         if request.hasOtherVariants {
-            // If the algorithm was chosen automatically, leave it out. Naming it would change the other defaults.
+            // If the algorithm was chosen automatically, leave it out. Naming it would change the batch size.
             texts[Setting.algorithm.name] =
                 run.origin.defaults?.hasAutomaticAlgorithm == true ? nil : run.options.algorithm.description
             if texts.removeValue(forKey: Setting.seeds.name) != nil { texts[Setting.seed.name] = "\(run.options.seed)" }

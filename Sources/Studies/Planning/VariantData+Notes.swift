@@ -56,10 +56,11 @@ extension VariantData {
         return "\(workers) workers outnumber the \(rows.rowCount) rows, so some share a row or have none"
     }
 
-    /// A note if a host program's model uses the default step size, which is only a guess; nil otherwise.
+    /// A note if a host program's model gets no search for its step size, so that it is only a guess; nil otherwise.
     private func guessNote(_ runs: [PreparedRun]) -> String? {
         let guesses = runs.contains {
             $0.options.stepSize.start == nil && !$0.options.stepRule.optimizer.facts.isAdaptive && !$0.isTuned
+                && !$0.awaitsPilot
         }
         guard let problem = request.problem as? HostedProblem, problem.facts.stepSize == nil, guesses else {
             return nil
@@ -83,27 +84,6 @@ extension VariantData {
             warning:
                 "the run plans only \(Quantity.plural(updates, "update")); use \(remedies.compactMap(\.self).listed("or"))"
         )
-    }
-
-    /// A note that `--model-in` has restarted the decay of the default step size. The note names the option that would
-    /// continue the old schedule instead.
-    ///
-    /// Nil if there was no restart. Also nil if the model was trained on other rows, because the final step size of the
-    /// old schedule is far too small for new data.
-    package func restartNote(_ run: PreparedRun, _ record: RunRecord) -> Note? {
-        guard rows.continuation?.isRepeated == true, !hasPilot, request.stepSizeChoice == nil, request.tuning == nil,
-            let last = record.points.last,
-            last.epoch > 0,
-            let start = (try? StepSize(parsing: record.settings.stepSize))?.start
-        else { return nil }
-        let epochs = request.defaults(on: kind).usualEpochs
-        var usual = run.options.algorithm.facts.stepSize(for: kind)
-        usual.start = start
-        let next = usual.continued(afterEpochs: epochs, updates: Double(epochs) * Double(last.updates) / last.epoch)
-        guard next != usual else { return nil }
-        return Note(
-            "with \(Setting.modelIn) the step size starts again at \(start), which can raise the loss; "
-                + "\(Setting.stepSize) '\(next)' continues a run of \(epochs) epochs that began with this step size")
     }
 
     /// A warning if a saved model may be worse than one that was trained on all its rows together.

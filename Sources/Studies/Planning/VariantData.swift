@@ -51,7 +51,7 @@ package struct VariantData {
     /// Reads the rows with the threads of `team`. Checks that do not need the rows come first, because reading can take
     /// long.
     package init(_ request: VariantRequest, on machine: Topology, team: WorkerTeam) throws {
-        let weighsFiles = request.algorithms.named == nil && request.stepSizeChoice == nil
+        let weighsFiles = request.stepSizeChoice == nil && request.purpose == .training
         let start = try request.modelIn.map { try weighsFiles ? StartingModel.retrying($0) : StartingModel($0) }
         let input = try request.data.open(after: start?.reading)
         try start?.check(input)
@@ -105,7 +105,7 @@ package struct VariantData {
             survey = try ProblemSurvey(
                 rows.problem, team: team, start: start?.parameters(for: rows, seed: seed), seed: seed)
         }
-        if request.tuning?.byHeldOutRows == true && heldOut == nil {
+        if let tuning = request.tuning, tuning.byHeldOutRows != false, heldOut == nil {
             heldOut = try RunRequest.holdingOut(rows.problem)
         }
     }
@@ -128,9 +128,19 @@ package struct VariantData {
             hasGlobalBatch: fixesGlobalBatch && algorithms[0].facts.isDataParallel)
     }
 
+    /// Whether a pilot finds the step size of built-in algorithms. A study tunes its own, except over MPI.
     var hasPilot: Bool {
         if case .pilot = request.stepSizeChoice { return true }
-        return request.stepSizeChoice == nil && automatic != nil && request.tuning == nil && request.parts.isEmpty
+        let isTraining = request.algorithms.purpose == .training
+        guard !request.hasGivenStep, isTraining || request.clock == .mpi && !request.isQuick else { return false }
+        guard let own = request.problem else { return true }
+        return (own as? HostedProblem).map { $0.facts.stepSize == nil } ?? false
+    }
+
+    /// By default, a run with a program's own algorithm, codec or optimizer gets no pilot. That code may keep a state,
+    /// or ignore the step size.
+    private func hasPilot(for options: TrainingOptions) -> Bool {
+        hasPilot && (request.stepSizeChoice != nil || !request.parts.areUsed(by: options))
     }
 
     /// How a saved model is continued, if a pilot search chooses its step size by default; nil otherwise.
@@ -143,7 +153,7 @@ package struct VariantData {
     /// Regression is excluded, because with the squared loss momentum brings the step size `auto` close to divergence.
     private var pilotsMomentum: Bool {
         let isNetworkForClasses = rows.networkRecord?.hidden.isEmpty == false && rows.mayPredictClasses
-        return isNetworkForClasses && kind == .dense && automatic != nil && hasPilot && !request.hasGivenOptimizer
+        return isNetworkForClasses && kind == .dense && automatic != nil && !request.hasGivenOptimizer
     }
 
     /// The dense share of a network on sparse rows, if the user gives none. A pilot may still change it. A named
@@ -181,29 +191,32 @@ package struct VariantData {
                 options.steps = max(1, length / (workers * options.batchSize))
             }
             if request.purpose == .staleness { defaults.lengthenForStaleness(&options, workers: workers) }
-            // A pilot search picks large steps. They must decay, or they leave noise in the final model.
-            if hasPilot, request.schedule == nil, options.stepSize == StepSize(nil), algorithm.facts.isDataParallel,
-                algorithm.facts.batchSize > 1
-            {
-                options.stepSize.annealing = .linear()
-            }
             try options.completeDenseShare(with: usualDenseShare)
-            // Adagrad's sums already shorten its steps, so the usual decay would stop rare features too early.
-            let isAdagradOnRows = options.stepRule.optimizer.facts.sumsSquares && options.stepSize.decay < 1
-            if isAdagradOnRows, kind == .sparse, hasPilot, request.schedule == nil, automatic != nil {
-                options.stepSize = StepSize(nil, decay: 0.7).stretched(from: defaults.usualEpochs, to: options.epochs)
-            }
-            // A network still learns when a step size that falls in each epoch has become tiny.
-            if rows.problem is SparseNetworkProblem, hasPilot, request.schedule == nil, automatic != nil {
-                options.stepSize = StepSize(options.stepSize.start, annealing: .linear())
-                options.derived.epochsOfStepSize = nil
+            if hasPilot(for: options), request.schedule == nil {
+                useScheduleOfPilot(&options, usualEpochs: defaults.usualEpochs)
             }
             options.replay = replay
-            if request.order == nil, let order = replay?.rowOrder { options.order = order }
-            if request.stepSizeChoice == nil, let stepSize = replay?.stepSize { options.stepSize = stepSize }
             try request.addClock(&options, workers, rows.problem.parameterCount)
             try options.check()
             return options
+        }
+    }
+
+    /// Gives the step sizes that a pilot will choose a schedule that suits them.
+    private func useScheduleOfPilot(_ options: inout TrainingOptions, usualEpochs: Int) {
+        let facts = options.algorithm.facts
+        // A pilot picks large steps. They must decay, or they leave noise in the final model.
+        if options.stepSize == StepSize(nil), facts.isDataParallel, facts.batchSize > 1 {
+            options.stepSize.annealing = .linear()
+        }
+        // Adagrad's sums already shorten its steps, so the usual decay would stop rare features too early.
+        if options.stepRule.optimizer.facts.sumsSquares, options.stepSize.decay < 1, kind == .sparse {
+            options.stepSize = StepSize(nil, decay: 0.7).stretched(from: usualEpochs, to: options.epochs)
+        }
+        // A network still learns when a step size that falls in each epoch has become tiny.
+        if rows.problem is SparseNetworkProblem, facts.rowUse != .allRows {
+            options.stepSize = StepSize(options.stepSize.start, annealing: .linear())
+            options.derived.epochsOfStepSize = nil
         }
     }
 
@@ -231,7 +244,14 @@ package struct VariantData {
     }
 
     private func epochs(usual: Int, batchSize: Int) -> Int {
-        if let automatic { return hasPilot ? automatic.epochs(usual: usual) : usual }
+        if request.algorithms.purpose == .training {
+            guard hasPilot, request.problem == nil, request.parts.isEmpty else { return usual }
+            // Named algorithms train as long as the default training would with their kind of steps.
+            let hasMinibatches = request.algorithms.compared(on: kind).contains(where: \.facts.isDataParallel)
+            let defaults =
+                automatic ?? AutomaticDefaults(rows.problem, rows: rowsOfAllProcesses, hasGlobalBatch: hasMinibatches)
+            return defaults.epochs(usual: usual)
+        }
         return largestWorkerCount.map {
             rows.problem.epochsForStaleness(workers: min($0, cores), batchSize: batchSize, usual: usual)
         } ?? usual
@@ -308,16 +328,19 @@ package struct VariantData {
         run.coresForWorkerTrial = coresForWorkerTrial
         run.tunesStepSize = request.tuning != nil
         run.tuningTrials = request.tuning?.trials
-        run.tunesByHeldOutRows = request.tuning?.byHeldOutRows == true
+        run.givenTuningByHeldOutRows = request.tuning?.byHeldOutRows
         run.heldOut = heldOut
         run.namesSchedule = request.stepSizeChoice != nil
-        run.pilotsStepSize = hasPilot
+        run.pilotsStepSize = hasPilot(for: options)
         run.hasHostedParts = !request.parts.isEmpty
-        run.pilotsMomentum = pilotsMomentum
-        run.pilotsDenseShare = hasPilot && usualDenseShare != nil && options.stepRule.denseShare != nil
+        run.pilotsMomentum = run.pilotsStepSize && pilotsMomentum
+        run.pilotsDenseShare = run.pilotsStepSize && usualDenseShare != nil && options.stepRule.denseShare != nil
         run.survey = request.usesTheoreticalStepSize ? survey : nil
-        run.pilotStepFactor = pilotedContinuation?.stepShare
-        run.options.attached.anchor = anchor
+        run.options.attached.scalesAsNeeded = request.data.scalesAsNeeded
+        if run.pilotsStepSize {
+            run.pilotStepFactor = pilotedContinuation?.stepShare
+            run.options.attached.anchor = anchor
+        }
         if let start { run.startParameters = { start.parameters(for: rows, seed: $0) } }
         run.label = request.names.label
         run.swept = request.names.swept
@@ -348,7 +371,7 @@ package struct VariantData {
         run.origin.defaults = ChosenDefaults(
             cores: request.clock.hasWorkersElsewhere ? nil : coresOfDefaults, hasAutomaticAlgorithm: automatic != nil,
             shortening: shortening)
-        guard automatic != nil else { return }
+        guard hasPilot else { return }
         if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs
         {
             run.origin.pilotOnlyDefaults.append((.epochs, "\(run.options.epochs)"))

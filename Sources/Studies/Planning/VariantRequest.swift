@@ -36,7 +36,7 @@ package struct VariantRequest {
     /// and clock.
     package var commonOptions = TrainingOptions()
     package var stepSizeChoice: StepSizeChoice?
-    package var tuning: (trials: Int?, byHeldOutRows: Bool)?
+    package var tuning: (trials: Int?, byHeldOutRows: Bool?)?
     /// Whether the user has chosen the optimizer or its momentum, even if that is plain SGD.
     package var hasGivenOptimizer = false
     package var batchSize, epochs: Int?
@@ -110,6 +110,15 @@ package struct VariantRequest {
         case .pilot(let schedule): schedule
         case .theory, nil: nil
         }
+    }
+
+    /// Whether features in very different units may be scaled. A number as the step size, a theorem and a penalty all
+    /// refer to the data as they are. A replay follows its recorded run.
+    func mayScaleFeatures() throws(InputError) -> Bool {
+        if let replay { return try RecordedOrder(reading: replay).scalesAsNeeded }
+        let rule = commonOptions.stepRule
+        let hasFixedStep = schedule?.start != nil || usesTheoreticalStepSize || rule.optimizer.facts.ownStepSize != nil
+        return !hasFixedStep && data.l2 == nil && rule.weightDecay == 0
     }
 
     /// This request with weight decay turned into an L2 penalty, for sparse rows; nil if no change is needed.

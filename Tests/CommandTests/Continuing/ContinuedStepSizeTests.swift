@@ -62,13 +62,11 @@ struct ContinuedStepSizeTests {
         #expect(abs(try share("new", .linear) / 0.5 - 1) < 0.01)
     }
 
-    @Test func `a given step size is not scaled, and other rows get no advice to continue the schedule`() throws {
+    @Test func `a given step size is not scaled`() throws {
         try workspace.write("first", DailyFile.linear.rows(96, of: 2...13, seed: 1))
         try workspace.write("next", DailyFile.linear.rows(24, of: 2...13, seed: 2))
         _ = try firstStep("first --model-out m")
         #expect(try firstStep("next --model-in m --step-size 0.3") == 0.3)
-        #expect(try notes("first --algorithm sgd").contains("starts again"))
-        #expect(try !notes("next --algorithm sgd").contains("starts again") && !notes("first").contains("starts again"))
     }
 
     @Test func `a few rows still change a model of very many`() throws {

@@ -44,7 +44,7 @@ import Testing
     }
 
     @Test(arguments: ["asgd", "dsgd", "fedavg", "signed-momentum"])
-    func `a named algorithm gets a pilot on request, whatever the seed, the test rows and the jobs`(algorithm: String)
+    func `a named algorithm gets a pilot, whatever the seed, the test rows and the jobs`(algorithm: String)
         throws
     {
         try workspace.write("rows", Self.rareFeatures(0..<400))
@@ -52,11 +52,11 @@ import Testing
         let line =
             "train rows --algorithm \(algorithm) --workers 2 --batch-size 8 --epochs 2 --clock virtual --compute 1ms"
         let trials = try ["--jobs 1", "--jobs 3 --seed 5 --test test"].map { more -> [Double?] in
-            let trials: [[String: Any]]? = try workspace.runs("\(line) --step-size pilot \(more)")[0]["pilot.trials"]
+            let trials: [[String: Any]]? = try workspace.runs("\(line) \(more)")[0]["pilot.trials"]
             return (trials ?? []).map { $0["heldOutLoss"] as? Double }
         }
         #expect(trials[0].count > 1 && trials[0] == trials[1])
-        #expect(try workspace.runs(line)[0].json["pilot"] == nil)
+        #expect(try workspace.runs(line + " --step-size auto")[0].json["pilot"] == nil)
     }
 
     @Test func `a network gets momentum only if that helps, and if the user has left it open`() throws {
@@ -96,7 +96,7 @@ import Testing
         let line = "train rows --objective squared --standardise none --workers 1 --epochs 1"
         let output = try workspace.relaxed(line + " --json run").output
         let run = try StoredRun.all(in: workspace.text("run"))[0]
-        #expect(output.contains("so it was repeated") && run["pilot.wasDiscarded"] == true)
+        #expect(output.contains("lowered after a run") && run["pilot.wasDiscarded"] == true)
         #expect(try gain(run) == gain(workspace.runs(line + " --step-size auto*0.3^epoch")[0]))
     }
 
@@ -109,14 +109,14 @@ import Testing
         #expect(tuned.lastPoint["loss"] as? Double ?? 1 < 0.8 * (given.lastPoint["loss"] as? Double ?? 0))
     }
 
-    @Test func `tuning says when it overfits, and held-out rows prevent that`() throws {
+    @Test func `tuning does not overfit by default, and says so if the training loss makes it`() throws {
         try workspace.write("rows", Self.noise(0..<200, seed: 3))
         try workspace.write("test", Self.noise(0..<200, seed: 7))
         let line =
             "train rows --test test --algorithm sgd,minibatch-sgd --batch-size 2 --epochs 2 --json run --tune step-size"
-        for (judge, overfits) in [("", true), (":by=held-out", false)] {
+        for (judge, overfits) in [(":by=training", true), ("", false)] {
             let head = try workspace.relaxed(line + judge).output.components(separatedBy: "-----")[0]
-            #expect(head.contains("step-size:by=held-out") == overfits, "\(head)")
+            #expect(head.contains("overfits") == overfits, "\(head)")
             #expect(try StoredRun.all(in: workspace.text("run")).allSatisfy { (gain($0) < -0.2) == overfits })
         }
     }

@@ -46,21 +46,4 @@ import Training
         let outcome = try workspace.relaxed("theory rows --algorithm gradient-aggregation --compute 1ms --json -")
         #expect(try decode(Theory.self, outcome.output).batchSize == 18)
     }
-
-    @Test func `a saved model comes with the step size that continues its run`() throws {
-        let train = "train rows --algorithm sgd --json -"
-        let first: Record = try decode(workspace.relaxed("\(train) --model-out model").output)
-        let note = try workspace.relaxed("\(train) --model-in model --epochs 1").errors
-        let advised = String(try #require(note.firstMatch(of: /--step-size '(.*)' continues a run of 5 epochs/)).1)
-        let (old, new) = (try StepSize(parsing: first.settings.stepSize), try StepSize(parsing: advised))
-        #expect(abs(new.during(epoch: 1).value(0) / old.during(epoch: 6).value(0) - 1) < 1e-3)
-        let continued = try workspace.relaxed("\(train) --model-in model --epochs 1 --step-size \(advised)")
-        #expect(continued.code == 0 && !continued.errors.contains("starts again"))
-        #expect(!(try workspace.relaxed("train rows --algorithm gd --model-in model").errors.contains("starts again")))
-    }
-
-    @Test(arguments: [("2/(1+0.01t)", "0.5/(1+0.0025t)"), ("2/sqrt(1+0.01t)", "1/sqrt(1+0.0025t)")])
-    func `a schedule in t continues after its updates`(schedule: String, rest: String) throws {
-        #expect(try StepSize(parsing: schedule).continued(afterEpochs: 5, updates: 300) == StepSize(parsing: rest))
-    }
 }

@@ -108,7 +108,7 @@ import Testing
         let problem = LinearProblem(objective: LinearObjective(), train: try classificationRows(256), test: nil)
         var options = try paddedOptions("hogwild")
         #expect(options.forTuningTrial(on: problem).clock.paddedSeconds == nil)
-        #expect(try options.forPilot(mostEpochs: 1, sendsMessages: false).clock.paddedSeconds == nil)
+        #expect(try options.forPilot(sendsMessages: false).clock.paddedSeconds == nil)
         options.stepRule.clipNorm = 1
         let run = RunPlan(problem: problem, workers: 2, options: options)
         let twin = try run.makeTwin(team: team(2), stop: StopRequest()).twin

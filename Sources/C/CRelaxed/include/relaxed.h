@@ -84,7 +84,7 @@ typedef struct relaxed_problem {
     int64_t layer_count;
     /// The maximum number of rows in one request. A larger minibatch becomes several requests. Default: no limit.
     int64_t max_rows;
-    /// The value of --step-size auto, ideally 1/L. Default: 0.1, with a note that this is a guess.
+    /// The value of --step-size auto, ideally 1/L. Default: short trials find the step size, starting at 0.1.
     double step_size;
 } relaxed_problem;
 

@@ -10,11 +10,8 @@ import Platform
 import Preparation
 
 extension DataPlan {
-    /// Makes the plan from the options. `hasAutomaticAlgorithm` is true for `relaxed train` without `--algorithm`. That
-    /// command chooses its own defaults to train a good model.
-    ///
-    /// Throws if an option is invalid, as far as this can be checked without data.
-    init(_ given: GivenOptions, path: String?, hasAutomaticAlgorithm: Bool = false) throws(InputError) {
+    /// Makes the plan from the options. Throws if an option is invalid, as far as this can be checked without data.
+    init(_ given: GivenOptions, path: String?) throws(InputError) {
         self.init(path: path)
         func list(_ text: String?) -> [String]? { text?.split(separator: ",").map(String.init) }
         test = given.test
@@ -33,9 +30,6 @@ extension DataPlan {
         isSparse = given.sparse != nil
         cache = given.cacheFile.map { .at($0) } ?? (given.cache == nil ? .none : .besideSource)
         intercept = if given.noIntercept != nil { false } else if given.intercept != nil { true } else { nil }
-        scalesAsNeeded =
-            hasAutomaticAlgorithm && given.stepSize?.hasPrefix("pilot") != false && given.l2 == nil
-            && given.weightDecay == nil
         format = try Self.choice(given.format, .format)
         header = try Self.choice(given.header, .header)
         decimal = try Self.choice(given.decimal, .decimal)

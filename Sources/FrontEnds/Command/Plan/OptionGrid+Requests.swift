@@ -53,9 +53,7 @@ extension OptionGrid.Variant {
         data path: String?, purpose: RunPurpose, hasOtherVariants: Bool, isFirst: Bool,
         isBesideSparseOptimizer: Bool = false, changedByAny: Set<Setting> = []
     ) throws(InputError) -> (request: VariantRequest, output: OutputPlan) {
-        let data = try DataPlan(
-            given, path: path,
-            hasAutomaticAlgorithm: purpose == .training && given.algorithm == nil || given.withTrain != nil)
+        let data = try DataPlan(given, path: path)
         let named = try given.algorithm.map { text throws(InputError) in
             if let listed = algorithms { listed } else { try Algorithm.list(parsing: text) }
         }

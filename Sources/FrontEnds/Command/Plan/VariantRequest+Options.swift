@@ -46,7 +46,6 @@ extension VariantRequest {
         rows[Setting.partition.name] = data.partition?.groupColumn
         // A network may get dense rows, and has standardised targets.
         rows[Setting.hidden.name] = data.hidden == nil ? nil : ""
-        rows["scales"] = data.scalesAsNeeded ? "as needed" : nil
         keys = (
             AnyHashable(rows), AnyHashable(rows.merging(texts.filter { Self.modelOptions.contains($0.key) }) { $1 })
         )
@@ -102,7 +101,6 @@ extension VariantRequest {
         if text == "theory" { return .theory }
         if let own = console.parts.stepSizes[text] { return .given(own) }
         guard text.hasPrefix("pilot") else { return .given(try StepSize(parsing: text)) }
-        if given.replay != nil { throw InputError(at: .replay, "has its own step sizes, so it needs no pilot") }
         return .pilot(schedule: text == "pilot" ? nil : try StepSize(parsing: text, calling: "pilot"))
     }
 

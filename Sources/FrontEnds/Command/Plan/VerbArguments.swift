@@ -70,7 +70,7 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
                 for mark in facts.listMarks { texts[name] = texts[name]?.withoutBlanks(around: mark) }
             }
         }
-        result = Result { () throws(InputError) in try OptionGrid(texts, for: Command.verb) }
+        result = Result { () throws(InputError) in try OptionGrid(texts.completedForReplay, for: Command.verb) }
     }
 
     /// Throws the error of `OptionGrid.init`.

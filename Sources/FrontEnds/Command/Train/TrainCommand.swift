@@ -68,11 +68,10 @@ struct TrainCommand: VerbCommand {
         making.attempt { try output.writeCSV(PointRow.all(of: making.records)) }
         // End the display after the files are written, because it ends the process if the reader has closed the pipe.
         display.end(making.experiment)
-        let restarts = making.experiment.series.lazy.compactMap { index, records in
-            series[index].loaded.restartNote(series[index].runs[0], records[0])
-                ?? series[index].loaded.forgettingWarning(records[0])
+        let warnings = making.experiment.series.lazy.compactMap { index, records in
+            series[index].loaded.forgettingWarning(records[0])
         }
-        if let note = restarts.first { output.note([note]) }
+        if let note = warnings.first { output.note([note]) }
         if let missing = making.records.first?.unfinished { output.note([Note(warning: missing)]) }
         try making.end()
     }

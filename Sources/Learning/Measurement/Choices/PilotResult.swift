@@ -2,25 +2,26 @@
 
 internal import Platform
 
-/// The result of a pilot: short trial runs on a sample of the training rows, and the step size that they chose.
+/// The result of a pilot: short trial runs, and the step size that they chose.
 package struct PilotResult: Codable, Sendable, Equatable {
     package struct Trial: Codable, Sendable, Equatable {
         package let stepSize: Double
-        /// Nil if the trial has diverged.
-        package let heldOutLoss: Double?
+        /// A built-in model has the first, and an own model the second. Both are nil if the trial has diverged.
+        package let heldOutLoss, trainLoss: Double?
         /// Nil unless the pilot chooses it.
         package var denseShare: Double?
 
-        package init(stepSize: Double, heldOutLoss: Double?) {
+        package init(stepSize: Double, heldOutLoss: Double? = nil, trainLoss: Double? = nil) {
             self.stepSize = stepSize
             self.heldOutLoss = heldOutLoss
+            self.trainLoss = trainLoss
         }
     }
 
     fileprivate static let key = "pilot"
 
-    /// The trials in the order in which they ran, starting with the step size `auto`. Empty if the sample was too
-    /// small.
+    /// The trials in the order in which they ran, starting with the step size `auto`. Empty if the run was too
+    /// short, or had too few rows.
     package var trials: [Trial] = []
     /// The number of rows in the sample, including the held-out ones.
     package var rows = 0
@@ -49,27 +50,25 @@ package struct PilotResult: Codable, Sendable, Equatable {
         return isBeyondAuto ? nil : (stepSize ?? trials.first?.stepSize).map { $0 / 4 }
     }
 
-    package var warning: String? {
-        guard wasDiscarded == true else { return nil }
-        let safer = saferStepSize == nil ? "auto" : "a quarter of it"
-        return "the run diverged with the pilot's step size, so it was repeated with \(safer)"
-    }
-
     package var note: Note? {
         guard wasLimited == true else { return nil }
         return Note(
-            "many features are too rare for the pilot's sample, so the step size may be too small; \(Setting("tune")) step-size:by=held-out tries all rows"
+            "many features are too rare for the pilot's sample, so the step size may be too small; \(Setting("tune")) step-size tries all rows"
         )
     }
 
     /// The entry for the run record. `options` are the command-line options that repeat the run without a pilot.
     /// A run that continues a saved model uses only `share` times the step size that the pilot finds for a new model.
     package func figure(repeatedBy options: String, share: Double = 1) -> AlgorithmFigure {
+        if wasDiscarded == true {
+            return AlgorithmFigure(Self.key, self).summarised(
+                under: .stepSize, as: "lowered after a run with the pilot's choice failed")
+        }
         let times = FigureText.Part.number(share, digits: 2)
-        var text: FigureText = "the pilot has too few rows, so the step size is "
+        var text: FigureText = "the run is too short for a pilot, so the step size is "
         if share != 1 { text += "\(times) times " }
         text += "auto"
-        var summary: FigureText = "chosen by a pilot (short trials on a sample)"
+        var summary: FigureText = "chosen by a pilot (short trials)"
         if share != 1 { summary = "\(times) times a pilot's choice for a new model" }
         if !trials.isEmpty {
             let size = factor < 1 ? "auto / \(Int((1 / factor).rounded()))" : "\(Int(factor.rounded())) x auto"
@@ -80,10 +79,8 @@ package struct PilotResult: Codable, Sendable, Equatable {
             if share != 1 { text += " for a new model; the saved model continues with \(times) times that step size" }
             if !options.isEmpty { text += "; to repeat: \(options)" }
         }
-        return AlgorithmFigure(Self.key, self, text: warning == nil ? text : nil, isRemark: true)
-            .summarised(
-                under: .stepSize,
-                as: trials.isEmpty || warning != nil ? nil : summary)
+        return AlgorithmFigure(Self.key, self, text: text, isRemark: true)
+            .summarised(under: .stepSize, as: trials.isEmpty ? nil : summary)
     }
 }
 

@@ -72,16 +72,25 @@ package struct HostedParts: Sendable {
         }
     }
 
-    /// The fingerprints of the parts that a run uses, for its identity; nil if it uses none.
-    package func fingerprint(of options: TrainingOptions) -> String? {
+    /// The names of the optimizers, codecs and schedules of the host that a run uses.
+    private func names(usedBy options: TrainingOptions) -> [String] {
         let names =
             [
                 options.stepRule.optimizer.facts.name, options.exchange.codec?.description,
                 options.stepSize.annealing?.hosted?.name,
             ]
             + OuterStep.optimizerKeys.map { options.algorithm.tree[$0]?.text }
-        let all = ([options.algorithm.hosted?.fingerprint] + names.map { $0.flatMap { fingerprints[$0] } }).compactMap(
-            \.self)
+        return names.compactMap(\.self).filter { links[$0] != nil }
+    }
+
+    package func areUsed(by options: TrainingOptions) -> Bool {
+        options.algorithm.isHosted || !names(usedBy: options).isEmpty
+    }
+
+    /// The fingerprints of the parts that a run uses, for its identity; nil if it uses none.
+    package func fingerprint(of options: TrainingOptions) -> String? {
+        let ofOthers = names(usedBy: options).map { fingerprints[$0] }
+        let all = ([options.algorithm.hosted?.fingerprint] + ofOthers).compactMap(\.self)
         return all.isEmpty ? nil : all.joined(separator: "+")
     }
 

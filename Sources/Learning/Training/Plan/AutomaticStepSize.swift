@@ -10,8 +10,7 @@ struct StepFacts {
     var ownSize: Double?
     /// The expected mean tau if each worker has its own core; nil if the algorithm never has stale gradients.
     var staleness: Double?
-    /// The number of rows that a step averages. Only set for an algorithm that would otherwise get the step size for
-    /// single rows.
+    /// The number of rows that a step averages, if that is more than one minibatch.
     var rowsInMean: Int?
     /// A safety factor on the curvature of a neural network with the squared loss. An algorithm needs this factor if a
     /// step that has overshot is applied again, through the algorithm's state or its messages.
@@ -116,16 +115,12 @@ extension RunPlan {
             * curvature.ofSteps(batchSize: batch, rowsOfModel: problem.rowCount / (sharesModel ? 1 : workers))
     }
 
-    /// The step size `auto` before any limits. Averaging B rows allows B times the step size for one row, but no more
-    /// than the step size for the full gradient.
+    /// The step size `auto` before any limits, for the kind of steps that the algorithm makes.
     private func usualStepSize(rowsInMean: Int?) -> Double {
-        let usual = stepSizeOfProblem
-        return rowsInMean.map { max(usual, min(usual * Double($0), problem.automaticStepSize)) } ?? usual
-    }
-
-    /// The problem's `auto` for the kind of steps that the algorithm makes.
-    private var stepSizeOfProblem: Double {
         let facts = options.algorithm.facts
+        let rows = Double(rowsInMean ?? options.rowsPerUpdate)
+        /// Averaging B rows allows B times the step size for one row, but no more than that for the full gradient.
+        func averaging(_ ofRow: Double) -> Double { max(ofRow, min(ofRow * rows, problem.automaticStepSize)) }
         // A neural network's step size assumes the usual batch size. With smaller batches, asynchronously averaged
         // models would diverge.
         if facts.evaluates == .windows, capabilities.layers?.parameters.count ?? 1 > 1 {
@@ -133,13 +128,13 @@ extension RunPlan {
         }
         if facts.automaticStep != .forRows { return problem.automaticStepSize }
         if facts.stepsAlongRows, let problem = capabilities.inPlace, problem.canStepInPlace {
-            return problem.automaticInPlaceStepSize
+            return averaging(problem.automaticInPlaceStepSize)
         }
         // A neural network's step size assumes batches of 64 rows. With single rows it would diverge, or learn nothing.
         if facts.stepsAlongRows, capabilities.inPlace != nil {
-            return problem.automaticStepSize * min(1, Double(options.batchSize) / 64)
+            return problem.automaticStepSize * min(1, rows / 64)
         }
-        return problem.automaticRowStepSize
+        return averaging(problem.automaticRowStepSize)
     }
 }
 

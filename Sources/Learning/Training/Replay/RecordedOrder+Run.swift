@@ -1,10 +1,10 @@
 // Records the order of a run's updates together with the run's data and options, and checks that a replay has the same
 // data and options. The coordinator's thread uses this code.
 
-public import DataRows
+internal import DataRows
 internal import Losses
 internal import Messaging
-internal import Platform
+package import Platform
 
 extension RecordedOrder {
     /// Takes the order from the log of a run, which has an entry for each gradient.
@@ -76,6 +76,7 @@ extension RecordedOrder {
             Fact(key: "earlyStop", value: options.patience.map { "\($0)" } ?? "none"),
             Fact(key: "evaluationsPerEpoch", value: evaluationTimes(options)),
         ] + optional + declaredFacts(of: options)
+            + (options.attached.scalesAsNeeded ? [Fact(key: scalingKey, value: "true")] : [])
     }
 
     /// The settings for which format 2 has facts of its own, with their own keys and spellings.
@@ -96,8 +97,21 @@ extension RecordedOrder {
         options.stepsPerEvaluation.map { "one in \($0) steps" } ?? "\(options.evaluationsPerEpoch)"
     }
 
-    /// The order in which the recorded run visited its rows. A replay uses it by default.
-    public var rowOrder: RowOrder? { value("order").flatMap(RowOrder.init(rawValue:)) }
+    /// The settings of the recorded run that have a default which can depend on the data, the machine or the version.
+    /// They are spelled as options. A replay takes those that the user leaves open.
+    package var openSettings: [Setting: String] {
+        let length: (Setting, String) = value("steps") == nil ? (.epochs, "epochs") : (.steps, "steps")
+        let keys: [(Setting, String)] = [
+            (.algorithm, "algorithm"), (.workers, "workers"), (.seed, "seed"), (.batchSize, "batchSize"),
+            (.order, "order"), (.stepSize, "stepSize"), (.denseShare, Setting.denseShare.name), length,
+        ]
+        return Dictionary(uniqueKeysWithValues: keys.compactMap { setting, key in value(key).map { (setting, $0) } })
+    }
+
+    private static let scalingKey = "scalesAsNeeded"
+
+    /// Whether the recorded run was to scale features in very different units.
+    package var scalesAsNeeded: Bool { value(Self.scalingKey) != nil }
 
     private static let rowsPerBlockKey = "rowsPerBlock"
 
@@ -105,18 +119,17 @@ extension RecordedOrder {
     /// were, and a replay must give each worker the same rows.
     var keepsWholeBlocks: Bool { value(Self.rowsPerBlockKey) == nil }
 
-    /// The step size of the recorded run. A replay uses it by default.
-    public var stepSize: StepSize? { value("stepSize").flatMap { try? StepSize(parsing: $0) } }
-
     private func value(_ key: String) -> String? { facts.first { $0.key == key }?.value }
 
-    /// The facts that may differ in a replay. Evaluations do not change the updates.
-    private static let free: Set = ["evaluationsPerEpoch"]
+    /// The facts that may differ in a replay. Evaluations do not change the updates, and the checksum of the data
+    /// shows their scales.
+    private static let free: Set = ["evaluationsPerEpoch", scalingKey]
 
     /// Throws if the run differs from the recorded one.
     func check(_ algorithm: any GradientServerAlgorithm, _ stepSize: StepSize) throws(InputError) {
-        let own = try Self.facts(of: algorithm.plan, algorithm, stepSize)
-        for (index, fact) in own.enumerated() where !Self.free.contains(fact.key) {
+        let own = try Self.facts(of: algorithm.plan, algorithm, stepSize).filter { !Self.free.contains($0.key) }
+        let facts = facts.filter { !Self.free.contains($0.key) }
+        for (index, fact) in own.enumerated() {
             let recorded = index < facts.count && facts[index].key == fact.key ? facts[index].value : "nothing"
             if recorded != fact.value {
                 throw InputError(

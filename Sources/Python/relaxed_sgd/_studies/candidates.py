@@ -47,7 +47,9 @@ class Candidates:
             if key_of(saved, *ignored) != key_of(identity, *ignored):
                 continue
             if "methods" in identity and saved.get("methods") != identity["methods"]:
-                names = (text.rpartition(" ")[0] for text in identity["methods"].split(", "))
+                names = (
+                    text.rpartition(" ")[0] for text in identity["methods"].split(", ")
+                )
                 return f"method for {' and '.join(names)}"
             for key in ("collective", "codec-time"):
                 if key in identity and key not in saved:

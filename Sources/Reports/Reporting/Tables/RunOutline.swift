@@ -127,11 +127,8 @@ struct RunOutline {
         guard summary.method == .exact || summary.method == .sampled, record.updates > 0 else { return nil }
         if summary.all.count == 0 { return "the run ended before an update was sampled" }
         guard summary.counts == .mergeDelay else { return nil }
-        // A named algorithm would lose the step sizes that the pilot has found for a neural network.
-        let isNetwork = record.figures["denseShare"] as Double? != nil
-        let remedy = isNetwork ? "relaxed staleness" : "\(Setting.algorithm) hogwild:layout=shared"
         return "on average, a worker's copy lacked \(Quantity.grouped(UInt64(summary.all.mean.rounded()))) updates of "
-            + "the others (merge delay); \(remedy) measures tau"
+            + "the others (merge delay); \(Setting.algorithm) hogwild:layout=shared measures tau"
     }
 
     /// Further notes that a reader needs to understand this run.

@@ -56,7 +56,7 @@ enum RunWarnings {
         runs.flatMap { run -> [String?] in
             // A study's own search stops at the best step size of one worker on purpose.
             let isOfStudy = run.speedUp != nil && run.settings.options?["tune"] == nil
-            return [isOfStudy ? nil : run.tuning?.warning, overfitting(run), run.pilot?.warning]
+            return [isOfStudy ? nil : run.tuning?.warning, overfitting(run)]
                 + [run.overflowWarning, run.underflowWarning]
         }.compactMap(\.self).distinct
     }
@@ -70,12 +70,10 @@ enum RunWarnings {
             chosen.secondsToTarget == nil, let own = chosen.testLoss,
             let best = tuning.trials.filter({ $0.stepSize < tuning.stepSize }).compactMap(\.testLoss).min()
         else { return nil }
-        // Only built-in models record the loss of a constant prediction. They are also the only models for which
-        // `by=held-out` works.
+        // Only built-in models record the loss of a constant prediction.
         let constant: Double? = run.figures["constantLoss"]
         guard own - best > 0.1 * abs((constant ?? run.points[0].loss) - best) else { return nil }
         return "the tuned step size overfits: a smaller one has a lower test loss"
-            + (constant == nil ? "" : "; use \(Setting("tune")) step-size:by=held-out")
     }
 
     /// One line for each distinct warning, naming the contestants that it applies to.
@@ -160,12 +158,14 @@ enum RunWarnings {
         return "latency slows ring-allreduce down; try \(Setting.collective) recursive-doubling"
     }
 
-    /// The warning that a comparison of algorithms uses default step sizes, which can change the ranking. Nil if the
-    /// step sizes of all runs were tuned, swept or given by the user.
+    /// The warning that a comparison of algorithms has default step sizes that no search has found, as those of own
+    /// algorithms. Nil if all runs had a search, or were given their step sizes.
     private static func untunedSteps(of runs: [RunRecord]) -> String? {
         guard runs.contains(where: { $0.algorithmLabel != runs[0].algorithmLabel }) else { return nil }
         let defaults = runs.filter { run in
-            !run.isTuned && run.theory == nil && run.settings.options.map { $0[Setting.stepSize.name] == nil } ?? false
+            let isSearched = run.isTuned || run.pilot?.trials.isEmpty == false
+            let isOpen = run.settings.options.map { $0[Setting.stepSize.name] == nil } ?? false
+            return isOpen && !isSearched && run.theory == nil
         }
         if defaults.isEmpty { return nil }
         return "default step sizes can change the ranking; \(Setting("tune")) step-size compares fairly"

@@ -6,7 +6,7 @@ internal import Theory
 internal import Training
 
 /// Doubles the step size as long as each doubling clearly lowers the loss on held-out rows. Then chooses half of the
-/// best step size, as a safety margin.
+/// best step size, as a safety margin. If the trials are almost the run itself, it takes the best step size instead.
 struct CautiousRule: PilotRule {
     /// The sample is an eighth of the rows, within these limits.
     private static let sampleRows = 2_000.0...100_000.0
@@ -14,24 +14,48 @@ struct CautiousRule: PilotRule {
     /// best constant prediction.
     private static let margin = 0.01
     private static let momentum = 0.9
+    /// The sample has rows for this many steps, if the data do. Staleness, local steps and momentum take time to act.
+    private static let stepsPerEpoch = 32.0
+    /// The usual number of trials of one climb.
+    private static let usualTrials = 7
+    /// Trials on at least this many rows, and on half of all rows, need no safety margin.
+    private static let preciseRows = 4_000.0
 
     let problem: any SampledProblem
     /// The number of updates, if the run ends within its first epoch; nil otherwise.
     let steps: Int?
+    /// The epochs of the run.
+    let epochs: Int
 
-    func search(_ setup: StepLadder.Setup) throws -> PilotResult {
+    func search(_ setup: PilotSetup) throws -> PilotResult {
         var setup = setup
-        let rowsPerUpdate = setup.request.workers * setup.request.options.batchSize
-        let share = problem.usualShare(within: Self.sampleRows, atLeast: 8 * Double(rowsPerUpdate))
-        setup.request.options.steps = steps.map { max(min($0, 20), Int(share * Double($0))) }
+        let momenta = setup.request.pilotsMomentum ? [nil, Self.momentum] : [nil]
+        let trials = Self.usualTrials * momenta.count
+        let usual = problem.usualShare(within: Self.sampleRows, atLeast: Self.stepsPerEpoch * Double(setup.rowsPerStep))
+        guard let share = setup.fit(share: usual, trials: trials) else { return PilotResult() }
+        if let steps {
+            let affordable = setup.budget.rows(ofEach: trials) / Double(setup.rowsPerStep)
+            setup.request.options.steps = max(1, Int(max(min(Double(steps), 20, affordable), share * Double(steps))))
+        }
+        let isLikeRun =
+            share >= 0.5 && share * Double(problem.rowCount) >= Self.preciseRows
+            && setup.request.options.epochs == epochs
         guard let sample = try problem.sample(share: share) else { return PilotResult() }
         var result = PilotResult()
         var lossToBeat = Double.infinity
-        for momentum in setup.request.pilotsMomentum ? [nil, Self.momentum] : [nil] {
+        for momentum in momenta {
             guard let ladder = StepLadder(setup, on: sample, momentum: momentum) else { return PilotResult() }
             let found = try Self.climb(ladder, hasAllRows: share == 1)
             if found.loss <= lossToBeat {
-                result = try ladder.result(choosing: found.rung)
+                var rung = found.rung
+                if isLikeRun {
+                    rung = try ladder.lastGain(from: rung, by: 1)
+                    if rung == 0 { rung = try ladder.lastGain(from: 0, by: -1) }
+                } else if rung == 0 && setup.request.workers > 1 {
+                    // `auto` is meant for plain SGD, and an exchange can add so much noise that it is too large.
+                    rung = try ladder.lastGain(from: 0, by: -1, margin: Self.margin)
+                }
+                result = try ladder.result(choosing: rung)
                 lossToBeat = found.lossToBeat
             }
         }

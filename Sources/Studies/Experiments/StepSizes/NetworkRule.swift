@@ -10,6 +10,8 @@ struct NetworkRule: PilotRule {
     /// The sample is an eighth of the rows, within these limits. A network needs more rows than a linear model to show
     /// what its rare features gain.
     private static let sampleRows = 20_000.0...50_000.0
+    /// The usual number of trials for one dense share.
+    private static let usualTrials = 4
     private static let shares = 0x1p-10...1.0
     /// Another share must lower the loss by this part of the loss of a constant prediction.
     private static let leastGain = 0.002
@@ -20,17 +22,18 @@ struct NetworkRule: PilotRule {
 
     /// The best step size for one share.
     private struct Best {
-        var setup: StepLadder.Setup
+        var setup: PilotSetup
         let loss: Double
         let constantLoss: Double
         var share: Double? { setup.request.options.stepRule.denseShare }
     }
 
-    func search(_ setup: StepLadder.Setup) throws -> PilotResult {
-        let share = problem.usualShare(within: Self.sampleRows)
-        guard let sample = try problem.compactSample(share: share, isShuffled: setup.shufflesOnce)?.problem else {
-            return PilotResult()
-        }
+    func search(_ setup: PilotSetup) throws -> PilotResult {
+        var setup = setup
+        let trials = Self.usualTrials * (choosesShare ? 3 : 1)
+        guard let share = setup.fit(share: problem.usualShare(within: Self.sampleRows), trials: trials),
+            let sample = try problem.compactSample(share: share, isShuffled: setup.shufflesOnce)?.problem
+        else { return PilotResult() }
         var result = PilotResult()
         guard var best = try climb(setup.afterShuffle, on: sample, &result) else { return PilotResult() }
         let first = best.share
@@ -52,7 +55,7 @@ struct NetworkRule: PilotRule {
     }
 
     /// Walks up from the step size of `setup`, or else down. Adds the trials to `result`.
-    private func climb(_ setup: StepLadder.Setup, on sample: SparseNetworkProblem, _ result: inout PilotResult) throws
+    private func climb(_ setup: PilotSetup, on sample: SparseNetworkProblem, _ result: inout PilotResult) throws
         -> Best?
     {
         let order = [0, 1] + StepLadder.downwards + StepLadder.upwards.dropFirst()

@@ -1,4 +1,4 @@
-// Finds a step size by short runs on a sample of the training rows. The main thread uses this code.
+// Finds a step size by short trial runs. The main thread uses this code.
 
 package import Measurement
 internal import Messaging
@@ -13,43 +13,60 @@ package struct Pilot {
     private static let mostEpochs = 20
 
     private let machine: Topology
-    /// Cached results. Runs share a result if they differ only in their clock or network. For some algorithms, the
-    /// number of workers may differ, too.
-    private var known: [ObjectIdentifier: [RunIdentity: PilotResult]] = [:]
+    private var known: [Work: PilotResult] = [:]
+
+    /// What decides a result. Runs share it if they differ only in their network. For some algorithms, the number of
+    /// workers may differ, too.
+    private struct Work: Hashable {
+        let problem: ObjectIdentifier
+        let trial: RunIdentity
+        let rows: Double
+    }
 
     package init(on machine: Topology) { self.machine = machine }
 
     /// The step size for `run`. Nil if a stop is requested before the end.
     package mutating func search(for run: PreparedRun, mostAtOnce: Int, stop: StopRequest) throws -> PilotResult? {
-        guard let problem = run.problem as? any SampledProblem else { return PilotResult() }
+        let problem = run.problem
         let start = monotonicNanoseconds()
-        let key = ObjectIdentifier(problem as AnyObject)
         var request = try Self.trial(of: run)
         let identity = request.identity(hasChosenWorkers: false)
-        if let result = known[key]?[identity] { return result }
         // Compute `auto` from all rows, because the sample may lack the longest ones.
-        request.options.stepSize.start = try? TrainingRun.firstStepSize(
-            of: problem, workers: request.workers, request.options)
-        var result = try Self.rule(for: run, problem).search(
-            StepLadder.Setup(request: request, machine: machine, mostAtOnce: mostAtOnce, stop: stop))
+        guard
+            let needs = try? RunNeeds(
+                problem: problem, workers: request.workers, evaluators: 1, options: request.options)
+        else { return PilotResult() }
+        let budget = PilotBudget(for: run, trial: needs)
+        let work = Work(problem: ObjectIdentifier(problem as AnyObject), trial: identity, rows: budget.rows(ofEach: 1))
+        if let result = known[work] { return result }
+        request.options.stepSize.start = needs.stepSize
+        var result = try Self.rule(for: run).search(
+            PilotSetup(request: request, budget: budget, machine: machine, mostAtOnce: mostAtOnce, stop: stop))
         if stop.isRequested { return nil }
         result.seconds = Double(monotonicNanoseconds() - start) / 1e9
-        known[key, default: [:]][identity] = result
+        known[work] = result
         return result
     }
 
     /// Converts the run into a trial, which still uses all rows. The trial has a single worker if the run's threads
     /// race on one model, or if its workers only split a minibatch among them. The trials of all other algorithms run
     /// in virtual time.
+    ///
+    /// An own model keeps its batch size, because a larger one may not fit into memory. Over MPI it gets one worker,
+    /// because its program serves only the ranks of one process.
     private static func trial(of run: PreparedRun) throws -> RunRequest {
-        let options = run.options
+        let isBuiltIn = run.problem is any SampledProblem
+        let servesOneRank = !isBuiltIn && run.options.clock.processes != nil
+        let options = servesOneRank ? run.options.forOneWorker(on: run.problem) : run.options
         let dividesRows =
-            options.algorithm.facts.dividesMinibatch && options.exchange.attack == nil
-            && options.exchange.aggregate == nil && options.stepRule.clipNorm == nil
-        let isAlone = run.needs.isInPlace || dividesRows || run.workers == 1 && !options.hasHostedSteps
+            options.algorithm.facts.dividesMinibatch && isBuiltIn && options.exchange.attack == nil
+            && options.exchange.aggregate == nil && options.exchange.codec == nil && options.stepRule.clipNorm == nil
+        let isSingle = run.workers == 1 && isBuiltIn && !options.hasHostedSteps
+        let isAlone = run.needs.isInPlace || dividesRows || isSingle
         var request = RunRequest(
-            problem: run.problem, workers: isAlone ? 1 : run.workers,
-            options: try options.forPilot(mostEpochs: mostEpochs, sendsMessages: !isAlone))
+            problem: run.problem, workers: isAlone || servesOneRank ? 1 : run.workers,
+            options: try options.forPilot(sendsMessages: !isAlone))
+        request.options.shorten(toEpochs: mostEpochs)
         if dividesRows { request.options.batchSize = min(Int(Int32.max), options.batchSize * run.workers) }
         request.pilotsMomentum = run.pilotsMomentum
         request.pilotsDenseShare = run.pilotsDenseShare
@@ -60,9 +77,13 @@ package struct Pilot {
         return request
     }
 
-    private static func rule(for run: PreparedRun, _ problem: any SampledProblem) -> any PilotRule {
+    private static func rule(for run: PreparedRun) -> any PilotRule {
+        guard let problem = run.problem as? any SampledProblem else {
+            return OwnModelRule(automaticStepSize: run.needs.stepSize, rowsOfRun: run.usualRows)
+        }
         let options = run.options
-        let cautious = CautiousRule(problem: problem, steps: options.epochs > 1 ? nil : options.steps)
+        let cautious = CautiousRule(
+            problem: problem, steps: options.epochs > 1 ? nil : options.steps, epochs: options.epochs)
         // The other rules renumber the parameters, so they cannot start from a saved model.
         guard run.needs.isInPlace, options.startParameters == nil, cautious.steps == nil else { return cautious }
         if let ratings = problem as? RatingsProblem { return RatingsRule(problem: ratings) }

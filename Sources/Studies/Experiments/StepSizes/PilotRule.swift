@@ -6,7 +6,7 @@ internal import Training
 /// A strategy of the pilot: it draws samples of the rows, and chooses a step size from trials on them.
 /// `Bench/Checks/Defaults` evaluates the strategies.
 protocol PilotRule {
-    func search(_ setup: StepLadder.Setup) throws -> PilotResult
+    func search(_ setup: PilotSetup) throws -> PilotResult
 }
 
 extension SampledProblem {

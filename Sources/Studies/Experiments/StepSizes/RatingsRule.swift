@@ -7,17 +7,19 @@ internal import Training
 /// overfit with `auto`.
 struct RatingsRule: PilotRule {
     private static let mostRows = 100_000.0
+    private static let usualTrials = 5
     /// The minimum density of the sample, relative to the full data. A sample with fewer ratings per user and item
     /// overfits sooner than the run, and would choose too small a step size.
     private static let leastRelativeDensity = 0.5
 
     let problem: RatingsProblem
 
-    func search(_ setup: StepLadder.Setup) throws -> PilotResult {
-        let share = min(1, Self.mostRows / Double(problem.rowCount))
-        guard let sample = try problem.compactSample(share: share, isShuffled: setup.shufflesOnce) else {
-            return PilotResult()
-        }
+    func search(_ setup: PilotSetup) throws -> PilotResult {
+        var setup = setup
+        let usual = min(1, Self.mostRows / Double(problem.rowCount))
+        guard let share = setup.fit(share: usual, trials: Self.usualTrials),
+            let sample = try problem.compactSample(share: share, isShuffled: setup.shufflesOnce)
+        else { return PilotResult() }
         // Adagrad shortens its own steps, so a smaller size would only stop it early.
         let mayLower = !setup.request.options.stepRule.optimizer.facts.sumsSquares
         let lower = mayLower && sample.relativeDensity >= Self.leastRelativeDensity ? Array(StepLadder.downwards) : []

@@ -23,18 +23,23 @@ struct SparseRule: PilotRule {
     /// `usualDecay`.
     private static let shortDecay = 0.2
     private static let usualDecay = 0.3
+    /// The usual number of trials on both samples. The first sample is often much smaller than the second.
+    private static let usualTrials = 10
 
     let problem: any SparseRowsProblem
     var mostRows = 200_000.0
 
-    func search(_ setup: StepLadder.Setup) throws -> PilotResult {
-        let share = problem.usualShare(within: Self.firstRows)
-        guard let first = try Self.stage(setup, of: problem, share: share) else { return PilotResult() }
-        let larger = min(1, share * first.neededGrowth, mostRows / Double(problem.rowCount))
+    func search(_ setup: PilotSetup) throws -> PilotResult {
+        var setup = Self.shortened(setup)
+        guard let share = setup.fit(share: problem.usualShare(within: Self.firstRows), trials: Self.usualTrials),
+            let first = try Self.stage(setup, of: problem, share: share)
+        else { return PilotResult() }
+        let wanted = min(1, share * first.neededGrowth, mostRows / Double(problem.rowCount))
+        let larger = setup.fit(share: wanted, trials: Self.usualTrials) ?? share
         let grows = larger >= Self.leastGrowth * share
         let last = try (grows ? Self.stage(setup, of: problem, share: larger) : nil) ?? first
         var result = last.result
-        // Record that `mostRows` limited the sample, unless the sample still has more than half of the rows.
+        // Record that `mostRows` or the budget limited the sample, unless the sample still has more than half of the rows.
         if last.neededGrowth > 1, max(share, larger) <= 0.5, larger < share * first.neededGrowth {
             result.wasLimited = true
         }
@@ -44,11 +49,11 @@ struct SparseRule: PilotRule {
     /// Searches on one sample. Also returns the factor by which the sample should grow. Nil if the sample is too small
     /// for a run.
     private static func stage(
-        _ setup: StepLadder.Setup, of problem: any SparseRowsProblem, share: Double
+        _ setup: PilotSetup, of problem: any SparseRowsProblem, share: Double
     ) throws -> (result: PilotResult, neededGrowth: Double)? {
         guard !setup.stop.isRequested,
             let sample = try problem.compactSample(share: share, isShuffled: setup.shufflesOnce),
-            let ladder = StepLadder(shortened(setup.afterShuffle), on: sample.problem)
+            let ladder = StepLadder(setup.afterShuffle, on: sample.problem)
         else { return nil }
         let best = try ladder.best(along: StepLadder.upwards)
         let isEnough = try sample.neededGrowth <= toleratedGrowth || hasSeenGain(ladder, best: best)
@@ -66,12 +71,11 @@ struct SparseRule: PilotRule {
     }
 
     /// Shortens the trials to two epochs. Runs with a slow decay overfit more, so their trials keep the full length.
-    private static func shortened(_ setup: StepLadder.Setup) -> StepLadder.Setup {
+    private static func shortened(_ setup: PilotSetup) -> PilotSetup {
         var short = setup
         var options = setup.request.options
         guard options.epochs > 2, options.stepSize.decay <= usualDecay else { return setup }
-        options.stepRule.warmUpEpochs *= 2 / Double(options.epochs)
-        options.epochs = 2
+        options.shorten(toEpochs: 2)
         options.stepSize.decay = min(shortDecay, options.stepSize.decay)
         short.request.options = options
         return short

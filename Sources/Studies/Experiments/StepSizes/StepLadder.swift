@@ -1,6 +1,5 @@
 // Makes the trials of a pilot on one sample. The main thread uses this code.
 
-internal import DataRows
 internal import Measurement
 internal import Platform
 internal import Training
@@ -10,25 +9,6 @@ internal import Training
 ///
 /// Spare cores run the next trials speculatively. Trials that no rule asks for do not affect the result.
 final class StepLadder {
-    /// The settings that all trials of a pilot share.
-    struct Setup {
-        /// The trial run, still on all rows. Its initial step size is rung 0.
-        var request: RunRequest
-        let machine: Topology
-        let mostAtOnce: Int
-        let stop: StopRequest
-
-        /// Whether a sample should be drawn in a random order. Otherwise each trial would shuffle a copy of its own.
-        var shufflesOnce: Bool { request.options.order == .shuffleOnce }
-
-        /// The setup for a sample that has already been shuffled, so that trials do not shuffle it again.
-        var afterShuffle: Setup {
-            var setup = self
-            if shufflesOnce { setup.request.options.order = .blocks }
-            return setup
-        }
-    }
-
     static let upwards = 1...14
     static let downwards = (-6...(-1)).reversed()
     /// The lowest rung to which diverging trials can drive the search: about a millionth of `auto`.
@@ -40,7 +20,7 @@ final class StepLadder {
     /// The maximum number of concurrent trials. Few searches need more than this in total.
     private static let mostAtOnce = 8
     /// A step size counts as better only if it lowers the loss by this share of `constantLoss`.
-    private static let leastGain = 0.001
+    static let leastGain = 0.001
     /// A search stops when the loss exceeds the lowest one by this share of `constantLoss`.
     private static let clearLoss = 0.01
 
@@ -56,7 +36,7 @@ final class StepLadder {
     private(set) var constantLoss: Double
 
     /// Spare cores try the rungs in the given `order`. Returns nil if the sample is too small for the run.
-    init?(_ setup: Setup, on sample: any SampledProblem, momentum: Double? = nil, order: [Int] = [0] + upwards) {
+    init?(_ setup: PilotSetup, on sample: any SampledProblem, momentum: Double? = nil, order: [Int] = [0] + upwards) {
         var request = setup.request
         request.problem = sample
         guard let first = try? PreparedRun.all(of: request, on: setup.machine)[0] else { return nil }
@@ -105,6 +85,15 @@ final class StepLadder {
         return best
     }
 
+    /// Walks from `rung` by `step`, as long as each rung lowers the loss by the share `margin` of `constantLoss`.
+    func lastGain(from rung: Int, by step: Int, margin: Double = StepLadder.leastGain) throws -> Int {
+        var rung = rung
+        while (Self.lowest...Self.upwards.upperBound).contains(rung + step), let own = try loss(at: rung),
+            let next = try loss(at: rung + step), next < own - margin * constantLoss
+        { rung += step }
+        return rung
+    }
+
     /// `rung` itself, unless its trial diverges. The search then walks down to the first trial that does not, and takes
     /// at least one more rung, because the run makes more updates than a trial. It continues while the loss improves.
     func stable(atMost rung: Int) throws -> Int {
@@ -116,10 +105,7 @@ final class StepLadder {
         guard try hasDiverged(rung) else { return rung }
         var lower = rung - 1
         while lower > Self.lowest, try hasDiverged(lower) || hasDiverged(lower + 1) { lower -= 1 }
-        while lower > Self.lowest, let own = try loss(at: lower), let next = try loss(at: lower - 1),
-            next < own - Self.leastGain * constantLoss
-        { lower -= 1 }
-        return lower
+        return try lastGain(from: lower, by: -1)
     }
 
     /// The result of the pilot: the step size of the stable rung at or below `wanted`, and the trials that were asked

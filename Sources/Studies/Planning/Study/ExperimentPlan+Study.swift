@@ -16,15 +16,10 @@ extension VariantData {
     /// The notes on what a study leaves out.
     var studyNotes: [String] {
         let isSteered = maySteerRuns && request.repeats == nil && !request.isQuick
-        let notes = [
-            isSteered
-                ? "a callback may steer the runs, so they are not repeated; with \(Setting("repeats")), repeats run without it"
-                : nil,
-            request.clock == .mpi && !request.hasGivenStep && !request.isQuick
-                ? "over MPI, the step size is not tuned; tune it on the virtual clock, and give \(Setting.stepSize)"
-                : nil,
+        guard isSteered else { return [] }
+        return [
+            "a callback may steer the runs, so they are not repeated; with \(Setting("repeats")), repeats run without it"
         ]
-        return notes.compactMap(\.self)
     }
 
     /// Whether the study finds the best step size of each run.

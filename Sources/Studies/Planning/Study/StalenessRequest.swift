@@ -117,7 +117,6 @@ public struct StalenessRequest: Sendable {
             request.commonOptions.clock.processes = layout
         }
         guard includesDefaultTraining else { return [request] }
-        request.data.scalesAsNeeded = stepSize == nil && data.l2 == nil && options.stepRule.weightDecay == 0
         return [request, try request.ofDefaultTraining(given: givenSettings, isHosted: false)]
     }
 

@@ -23,11 +23,10 @@ extension VariantRequest {
     /// The default budget for each point of a sweep, in seconds.
     var usualBudget: Double { isQuick ? 2 : 60 }
 
-    /// Whether this is a study that chooses its own scales and step sizes.
-    private var hasOwnSteps: Bool { purpose == .staleness && !hasGivenStep }
-
     /// Whether the study tunes the step size of each line. A time limit leaves open over which length it would fall.
-    var tunesEachLine: Bool { hasOwnSteps && !isQuick && clock != .mpi && commonOptions.maxSeconds == nil }
+    var tunesEachLine: Bool {
+        purpose == .staleness && !hasGivenStep && !isQuick && clock != .mpi && commonOptions.maxSeconds == nil
+    }
 
     /// The same study of the algorithm that `relaxed train` would choose. `given` has the settings that differ from their
     /// defaults.
@@ -41,13 +40,6 @@ extension VariantRequest {
     }
 
     // MARK: The data
-
-    /// Lets a study scale its data as `relaxed train` does. A penalty refers to the data as they are.
-    mutating func scaleDataOfStudy() {
-        guard hasOwnSteps, data.l2 == nil, commonOptions.stepRule.weightDecay == 0 else { return }
-        data.scalesAsNeeded = true
-        keys = ([keys.rows, "scaled"] as [AnyHashable], [keys.model, "scaled"] as [AnyHashable])
-    }
 
     /// Whether a study of the bundled flights should be judged by held-out rows.
     ///

@@ -50,7 +50,9 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     public var serverStateCount: Int { plan.problem.parameterCount + 1 }
     /// A batch that covers the model several times is applied faster as a whole vector.
     var store: GradientStore { plan.listedRows(listing: batch / 4) == nil ? .vectors : plan.storeOfCoordinates }
-    func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: 0, rowsInMean: batch) }
+    func stepFacts(workers: Int) -> StepFacts {
+        StepFacts(staleness: 0, rowsInMean: batch.multiplied(by: plan.options.batchSize))
+    }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
         try makeGradients(for: worker)

@@ -11,7 +11,7 @@ public import Platform
 /// On dense rows, and with options such as momentum, it runs as a single rank with its own vectors. All batches then
 /// have B rows.
 @_documentation(visibility: internal)
-public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, AdjustsAutomaticStep {
+public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "minibatch-sgd", summary: "serial SGD along mean gradients of `\(Setting.batchSize)` rows",
         section: "1.2.3",
@@ -25,8 +25,6 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, AdjustsAutomatic
     private let plan: RunPlan
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) { plan = run }
-
-    func stepFacts(workers: Int) -> StepFacts { StepFacts(rowsInMean: plan.options.batchSize) }
 
     // MARK: In shared memory
 

@@ -22,6 +22,8 @@ package struct RunAttachments: Sendable {
     var chosenLayout: ChosenLayout?
     /// The penalty that keeps the model close to `startParameters`. It follows from the saved model and the rows.
     package var anchor: Anchor?
+    /// Whether features in very different units were to be scaled, which a recorded order remembers.
+    package var scalesAsNeeded = false
     /// The cores of the workers, if they are threads of one process on the native clock.
     var places: [Placement.Worker]?
     /// Receives the gradients of sampled updates, when `RunExplainer` measures the gradient error.

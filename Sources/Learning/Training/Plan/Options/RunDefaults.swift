@@ -41,6 +41,9 @@ package struct RunDefaults: Sendable {
 
     package var usualEpochs: Int { kind == .ratings ? 20 : 5 }
 
+    /// An epoch of an algorithm that reads all rows in each step is a single update, so it needs many.
+    private func usualEpochs(of algorithm: Algorithm) -> Int { algorithm.facts.rowUse == .allRows ? 200 : usualEpochs }
+
     /// The batch size, before it is reduced for lack of rows.
     package func batchSize(of algorithm: Algorithm) -> Int { batchSize ?? algorithm.facts.batchSize(among: compared) }
     private func order(of algorithm: Algorithm) -> RowOrder { order ?? algorithm.facts.order(for: kind) }
@@ -61,7 +64,7 @@ package struct RunDefaults: Sendable {
         options.order = order(of: options.algorithm)
         options.batchSize = batchSize ?? min(rowsPerWorker, usual)
         options.derived.shareOfUsualBatch = Double(options.batchSize) / Double(usual)
-        options.epochs = epochs ?? wanted(usualEpochs, options.batchSize)
+        options.epochs = epochs ?? wanted(usualEpochs(of: options.algorithm), options.batchSize)
         if keepsStepSize { return }
         let step =
             options.stepRule.optimizer.facts.ownStepSize.map { StepSize($0) }

@@ -34,6 +34,7 @@ package struct RunNeeds: Sendable {
     package let isPlainSGDWithDelays: Bool
     package let orderBytesPerUpdate: Int
     package let plannedRows: Double
+    package let nominalSecondsPerRow: Double
 
     /// Throws the same errors as `TrainingRun.init`, without touching any memory. `evaluators` is the number of threads
     /// that evaluate.
@@ -47,6 +48,7 @@ package struct RunNeeds: Sendable {
         isPlainSGDWithDelays = plan.isPlainSGDWithDelays
         orderBytesPerUpdate = plan.orderBytesPerUpdate
         plannedRows = plan.plannedRows
+        nominalSecondsPerRow = plan.nominalSecondsPerRow
         hasTwin = plan.hasTwin
         comparesGradients = plan.comparesGradients
         switch plan.workers {

@@ -129,16 +129,6 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
         return copy
     }
 
-    /// The rest of the schedule after a run of `epochs` epochs with `updates` updates, rounded to four digits.
-    package func continued(afterEpochs epochs: Int, updates: Double) -> StepSize {
-        guard let start, decay < 1 || power != .constant else { return self }
-        let passed = power == .constant ? 1 : 1 + growth * updates
-        let divisor = power == .inverseSquareRoot ? passed.squareRoot() : passed
-        return StepSize(
-            Self.rounded(start * pow(decay, Double(epochs)) / divisor), decay: decay, power: power,
-            growth: Self.rounded(growth / passed))
-    }
-
     /// Parses the forms above. Throws an error at `--step-size` for any other text.
     public init(parsing text: String) throws(InputError) { try self.init(parsing: text, calling: "auto") }
 

@@ -93,9 +93,16 @@ extension TrainingOptions {
         derived.epochsOfStepSize = nil
     }
 
-    /// The options for a pilot on a sample of the rows. The pilot makes the same kind of steps as the run, for at most
-    /// `mostEpochs` epochs, and measures nothing. Its result depends neither on the run's seed nor on the machine.
-    package func forPilot(mostEpochs: Int, sendsMessages: Bool) throws(InputError) -> TrainingOptions {
+    /// Ends the run after `most` epochs, if it is longer. The warm-up keeps its share of the run.
+    package mutating func shorten(toEpochs most: Int) {
+        guard most < epochs else { return }
+        stepRule.warmUpEpochs *= Double(most) / Double(epochs)
+        epochs = most
+    }
+
+    /// The options for a pilot on a sample of the rows. The pilot makes the same kind of steps as the run, and measures
+    /// nothing. Its result depends neither on the run's seed nor on the machine.
+    package func forPilot(sendsMessages: Bool) throws(InputError) -> TrainingOptions {
         var trial = TrainingOptions(algorithm)
         trial.batchSize = batchSize
         trial.order = order
@@ -110,9 +117,8 @@ extension TrainingOptions {
         trial.trainLoss = .never
         trial.staleness = .off
         trial.attached.probing = .off
-        trial.epochs = min(epochs, mostEpochs)
+        trial.epochs = epochs
         trial.stepSize = stepSize
-        trial.stepRule.warmUpEpochs *= Double(trial.epochs) / Double(epochs)
         if partition?.groupColumn == nil { trial.partition = partition }
         guard sendsMessages else {
             trial.maxSeconds = clock.kind.isModel ? nil : maxSeconds

@@ -1,0 +1,37 @@
+// Estimates the processor time of a run from counted work. The coordinator's thread uses this code.
+
+internal import Messaging
+
+extension RunParts {
+    /// The processor time for one row on a typical core, summed over all ranks.
+    ///
+    /// It depends only on the problem and the settings, so a decision that rests on it is the same on every machine. It
+    /// can be off by a factor of three.
+    var nominalSecondsPerRow: Double {
+        let rowsPerStep = Double(run.options.rowsPerUpdate)
+        let usesMatrixProducts = run.capabilities.sparseRows == nil && rowsPerStep >= 8
+        let ofRow = 20e-9 + run.problem.operationsPerRow * (usesMatrixProducts ? 0.05e-9 : 0.25e-9)
+        let ofPasses = passesPerStep * Double(run.problem.parameterCount) * 0.5e-9
+        return ofRow + (secondsOfCalls + ofPasses) / rowsPerStep
+    }
+
+    /// The fixed cost of a minibatch. Nothing is known about a host's gradient, so it counts as slow.
+    private var secondsOfCalls: Double {
+        if run.capabilities.isHosted { return 2e-3 }
+        guard case .ranks = workers else { return 0 }
+        return run.options.clock.kind.isVirtual ? 1e-6 : 0.1e-6
+    }
+
+    /// The passes over all parameters for each minibatch.
+    private var passesPerStep: Double {
+        guard case .ranks(let plan) = workers else {
+            let rule = run.options.stepRule
+            return rule.needsOptimizer && !rule.hasSparseOptimizer ? 1 : 0
+        }
+        if (plan.algorithm as? any StepsSparsely)?.listedRows != nil { return 0 }
+        switch (plan.algorithm as? any StoresGradients)?.store {
+        case .derivatives, .coordinates: return 0
+        case .vectors, nil: return plan.exchange.coding == nil ? 1 : 3
+        }
+    }
+}

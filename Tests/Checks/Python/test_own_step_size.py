@@ -1,0 +1,76 @@
+"""An own model without a step size gets one from short trials."""
+
+import numpy as np
+import pytest
+import relaxed_sgd as rs
+
+VIRTUAL = {"clock": "virtual", "compute": "1ms"}
+
+
+class LeastSquares:
+    def __init__(self, size, rows=2048):
+        self.a = size * np.random.default_rng(1).normal(size=(rows, 10))
+        self.b = self.a @ np.arange(10)
+        self.rows_seen = self.evaluations = 0
+
+    def gradient(self, x, rows):
+        self.rows_seen += len(rows)
+        return (self.a[rows] @ x - self.b[rows]) @ self.a[rows] / len(rows)
+
+    def loss(self, x):
+        self.evaluations += 1
+        return float(np.mean((self.a @ x - self.b) ** 2) / 2)
+
+    def train(self, declared=None, **options):
+        problem = rs.Problem(
+            np.zeros(10),
+            rows=len(self.b),
+            gradient=self.gradient,
+            loss=self.loss,
+            step_size=declared,
+        )
+        with np.errstate(all="ignore"):
+            return rs.train(problem, workers=2, **options)[0]
+
+
+@pytest.mark.parametrize("size", [0.03, 1, 30])
+@pytest.mark.parametrize(
+    "options",
+    [
+        VIRTUAL,
+        {},
+        {"algorithm": "asgd", "batch_size": 16},
+        {"algorithm": "hogwild", "batch_size": 16},
+    ],
+)
+def test_the_step_size_follows_the_scale_of_the_model(size, options):
+    run = LeastSquares(size).train(**options)
+    assert run.loss < 0.02 * run.record["points"][0]["loss"]
+
+
+def test_the_trials_are_the_same_on_every_clock_and_call_no_callback():
+    points = []
+    real = LeastSquares(3).train(callback=points.append)
+    simulated = LeastSquares(3).train(seed=5, **VIRTUAL)
+    assert len(points) == len(real.record["points"])
+    assert real.record["pilot"]["trials"] == simulated.record["pilot"]["trials"] != []
+
+
+def test_the_trials_of_a_long_run_are_at_most_a_third_of_all_work():
+    model = LeastSquares(3, rows=50_000)
+    run = model.train(evaluations_per_epoch=0, **VIRTUAL)
+    trials = len(run.record["pilot"]["trials"])
+    work = model.rows_seen - run.record["samples"] + (trials + 1) * 50_000 / 3
+    assert trials >= 3 and work <= run.record["samples"] / 2
+
+
+def test_a_declared_step_size_and_an_own_algorithm_get_no_trials():
+    async def plain(worker):
+        async for _ in worker.steps():
+            await worker.backward()
+            await worker.descend()
+
+    declared = LeastSquares(1).train(declared=0.25, **VIRTUAL)
+    assert declared.record["settings"]["stepSize"] == "0.25"
+    own = LeastSquares(1).train(algorithm=plain, **VIRTUAL)
+    assert "pilot" not in declared.record and "pilot" not in own.record
