@@ -42,9 +42,9 @@ import Testing
         try #require(try workspace.relaxed(survey.replacing("data.csv", with: name)).code == 0)
         let page = try workspace.text("survey.html")
         #expect(page.ranges(of: "<script").count == 1 && page.ranges(of: "</script").count == 1)
-        #expect(page.contains("includes your command line, the names of your files"))
+        #expect(page.contains("Please send this page"))
         let again = try workspace.relaxed("report survey.html --out -").output
-        #expect(again == page.replacing("survey.json", with: "survey.html"))
+        #expect(again == page)
         try workspace.write("cut.html", String(page.dropLast(200)))
         try expectRefusal("report cut.html --out -", in: workspace, ["a page without a record"])
     }
@@ -57,10 +57,41 @@ import Testing
         #expect(try workspace.text("survey.html").contains("What the workers gain, for the neural network"))
     }
 
-    @Test func `the command of a part keeps an empty value`() throws {
-        #expect(try workspace.shell("relaxed \(survey) --missing '' --sparse").code == 0)
-        let text = try workspace.text("survey.json")
-        #expect(text.contains(" --missing '' ") && text.contains(" --sparse --"))
+    @Test(arguments: ["", "--sparse", "--hidden 4"]) func `no output to send holds a word of the table`(form: String)
+        throws
+    {
+        let rows = (0..<200).map { k in
+            let doctor = ["Dr Quillfeather", "dr quillfeather", "Vanished"][k % 3]
+            let diagnosis = ["melanoma", "naevus", "keratosis"][k * k % 7 % 3]
+            return "\(doctor),\"$91,357\",\(k % 40),wardword\(k % 2),\(diagnosis)\n"
+        }
+        let table = "Confidential trial Zebra9\ndoctorcol,salarycol,agecol,wardcol,diagnosiscol\n" + rows.joined()
+        try #require(try workspace.shell("mkdir jdoe77").code == 0)
+        try workspace.write("jdoe77/acmerows.csv", table)
+        try workspace.write("jdoe77/acmetest.csv", table)
+        let folder = workspace.folder.path + "/jdoe77"
+        let outcome = try workspace.relaxed(
+            "survey \(folder)/acmerows.csv --test \(folder)/acmetest.csv --label diagnosiscol --positive melanoma "
+                + "--ignore wardcol --category agecol --missing Vanished \(form) --workers 2 --budget 1ms "
+                + "--out \(folder)/acmepage.html")
+        try #require(outcome.code == 0 && outcome.errors.contains("Quillfeather"), "\(outcome.errors)")
+        let again = try workspace.relaxed("report \(folder)/acmepage.json --out -").output
+        let planted = [
+            "quillfeather", "vanished", "melanoma", "naevus", "keratosis", "91,357", "wardword", "zebra9", "doctorcol",
+            "salarycol", "agecol", "wardcol", "diagnosiscol", "jdoe77", "acme", workspace.folder.path.lowercased(),
+            Workspace.command.path.lowercased(),
+        ]
+        for text in [try workspace.text("jdoe77/acmepage.html"), try workspace.text("jdoe77/acmepage.json"), again] {
+            #expect(planted.filter(text.lowercased().contains) == [])
+            #expect(text.contains("--label=PRIVATE") && text.contains("own data"))
+        }
+    }
+
+    @Test func `the page of an earlier version's record does not ask to be sent`() throws {
+        try #require(try workspace.relaxed(survey).code == 0)
+        try workspace.write("old.json", workspace.text("survey.json").replacing(/"isShareable" *: true,/, with: ""))
+        let page = try workspace.relaxed("report old.json --out -").output
+        #expect(page.contains("Do not publish this page") && !page.contains("Please send"))
     }
 
     @Test func `tau is that of the shared model, and the gain is that of the fastest layout`() throws {
@@ -76,7 +107,7 @@ import Testing
         #expect(outcome.code == 0 && outcome.errors.contains("relaxed report 'my record.json'"), "\(outcome.errors)")
         let page = try workspace.text("survey.html")
         #expect(page.contains("on one shared model misses") && page.contains("Median time of AllReduce"))
-        #expect(page.contains("relaxed report 'my record.json'") && !page.contains("<figure"))
+        #expect(page.contains("relaxed report survey.html") && !page.contains("my record") && !page.contains("<figure"))
     }
 
     @Test(arguments: [

@@ -29,6 +29,7 @@ struct SurveyRequestTests {
         #expect(try workspace.relaxed("survey rows --workers 2 --budget 1ms").code == 0)
         #expect(try outline(result.record) == outline(workspace.text("survey.json")))
         #expect(result.description.contains("1. With 2 workers"))
+        #expect(!result.record.contains(workspace.folder.path) && !result.record.contains(CommandLine.arguments[0]))
     }
 
     @Test func `a stopped survey names the parts that are missing`() throws {

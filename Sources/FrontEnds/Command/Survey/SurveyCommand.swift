@@ -27,10 +27,11 @@ struct SurveyCommand: VerbCommand {
     func run() throws {
         let (page, file) = try files()
         let output = try OutputPlan(given, inputs: [data, given.test])
-        let environment = console.environment(seed: nil)
+        let request = try request()
+        let environment = request.environment
         let stop = console.stopRequest()
         var line = ProgressLine(isQuiet: output.isQuiet)
-        let measured = try request().measure(stop: stop) { note in
+        let measured = try request.measure(stop: stop) { note in
             line.clear()
             output.note([note])
         } progress: { name, share in

@@ -146,7 +146,9 @@ extension ReportFigures {
                 ), ("machine", machine),
                 ("built with", toolchain), ("started", content.startedAt),
             ]
-            return HTML.table([records[index].path, ""], lines.compactMap { line in line.1.map { [line.0, $0] } })
+            // The page of a survey is published, so it has no path.
+            let title = survey == nil ? records[index].path : "survey"
+            return HTML.table([title, ""], lines.compactMap { line in line.1.map { [line.0, $0] } })
         }.joined()
     }
 

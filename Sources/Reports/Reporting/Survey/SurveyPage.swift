@@ -35,11 +35,13 @@ extension ReportFigures {
     /// later with `command`.
     package func surveyPage(command: String) throws -> (html: String, hint: String?) {
         do { return (try page(theme: nil, targetLoss: nil, title: nil), nil) } catch is InputError {
-            let hint = "gnuplot is not installed, so the page has no figures. Where it is, this adds them: \(command)"
+            let lack = "gnuplot is not installed, so the page has no figures. Where it is, this adds them: "
+            // The page must not name the user's files.
+            let inPage = lack + "relaxed report survey.html --out figures.html"
             let body =
-                surveyAnswers + "<p>\(HTML.escaped(hint))</p>\n" + mainTables + surveyTables(targetLoss: nil)
+                surveyAnswers + "<p>\(HTML.escaped(inPage))</p>\n" + mainTables + surveyTables(targetLoss: nil)
                 + origin + surveyEnding
-            return (Self.document(title: surveyTitle, theme: nil, body), hint)
+            return (Self.document(title: surveyTitle, theme: nil, body), lack + command)
         }
     }
 
@@ -57,11 +59,14 @@ extension ReportFigures {
 
     /// The request to send the page, and the record that makes it complete.
     private var surveyEnding: String {
-        let sentences = [
+        let request = [
             "<b>Please send this page to the RelaxedSGD project:</b> open an issue in its repository, and attach this file.",
             "It holds the whole record, so <code>relaxed report</code> can read it alone.",
-            "That record includes your command line, the names of your files and a description of this machine, but no rows of your data.",
+            "That record describes this machine, and has the size, a checksum and the losses of the data.",
+            "It has no cell, label, column name or path.",
         ]
+        let warning = "<b>Do not publish this page:</b> an earlier version wrote its record, which may quote your data."
+        let sentences = survey?.isShareable == true ? request : [warning]
         return "<p>\(sentences.joined(separator: " "))</p>\n" + EmbeddedRecord.element(records[0].source)
     }
 

@@ -24,6 +24,11 @@ package struct SurveyFacts: Codable, Sendable {
     package static let algorithms = [hogwild, asgd]
     static let hogwild = "hogwild"
     static let asgd = "asgd"
+    /// The options whose values a record may show. The values of others may be paths, column names or labels.
+    package static let shareableOptions: Set = [
+        "algorithm", "budget", "decimal", "format", "hash", "header", "hidden", "hold-out", "max-seconds", "objective",
+        "seed", "with-train", "workers",
+    ]
     /// The largest number of workers.
     let workers: Int
     let nodes: Int
@@ -34,11 +39,14 @@ package struct SurveyFacts: Codable, Sendable {
     /// The same for the most disturbed core; nil in older records.
     package var loadOfBusiestCore: Double?
     var parts: [Part] = []
+    /// True if the record holds only allowed keys. Older records lack it, and may quote their data.
+    let isShareable: Bool?
 
     package init(_ machine: Topology, workers: Int, budgetSeconds: Double) {
         self.workers = workers
         nodes = max(1, machine.nodes.count)
         self.budgetSeconds = budgetSeconds
+        isShareable = true
     }
 
     /// The warning that other programs were using the cores; nil if the machine was idle.
@@ -51,9 +59,12 @@ package struct SurveyFacts: Codable, Sendable {
 
 /// The record of `relaxed survey`. It has the same keys as the records of its parts (`runs`, `rows` and `latency`), so
 /// `report` and `bench compare` can read it.
+///
+/// Users publish this record. Of its parts, only the runs have read their data, and `ShareableRun` filters these.
 package struct SurveyRecord: Encodable {
     private struct PartRecord: Decodable {
-        let runs, networkRuns, rows: [UntypedValue]?
+        var runs, networkRuns: [UntypedValue]?
+        let rows: [UntypedValue]?
         let latency: UntypedValue?
         let cacheLineSeconds: Double?
         let warnings: [String]?
@@ -72,10 +83,12 @@ package struct SurveyRecord: Encodable {
 
     /// Adds the record that a part has written.
     package mutating func add(_ json: [UInt8], of part: SurveyFacts.Part) throws {
-        let record = try JSONDecoder().decode(PartRecord.self, from: Data(json))
+        var record = try JSONDecoder().decode(PartRecord.self, from: Data(json))
+        record.runs = record.runs?.map(ShareableRun.record)
+        record.networkRuns = record.networkRuns?.map(ShareableRun.record)
         parts.append(record)
         facts.parts.append(part)
-        warnings += (record.warnings ?? []).map { "\(part.name): \($0)" }
+        if record.runs == nil { warnings += (record.warnings ?? []).map { "\(part.name): \($0)" } }
     }
 
     package func encode(to encoder: any Encoder) throws {

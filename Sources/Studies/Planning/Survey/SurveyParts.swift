@@ -18,12 +18,14 @@ struct SurveyParts {
         let share: Double
         /// The maximum number of rounds. Further rounds run only while there is time.
         var rounds = 1
+        /// Whether the part reads the user's data, which its errors may then quote.
+        var readsData = false
         /// Returns one round, given the `seconds` that all rounds together may take.
         let job: (_ seconds: Double, _ round: Int) throws -> Job
     }
 
     struct Job {
-        /// The command that does the same, without `relaxed`.
+        /// The command that does the same, without `relaxed`, as `SurveyRequest.shareableWords` writes it.
         let words: [String]
         /// Returns the record as JSON, also if runs diverge or are interrupted.
         let run: (StopRequest, _ noted: (Note) -> Void) throws -> String
@@ -52,12 +54,13 @@ struct SurveyParts {
         let isOfExample = request.data.path == nil && request.data.hidden == nil
         let ofNetwork =
             isOfExample ? [Part(name: "network", share: 0.4) { seconds, _ in network(within: seconds) }] : []
-        return [Part(name: "training", share: 0.55, rounds: isShort ? 1 : 5, job: training)] + ofNetwork + [
-            // The later parts can shorten their rounds, but a matrix of latencies is of use only as a whole.
-            Part(name: "latency", share: 0.05) { seconds, _ in latency(within: 2 * seconds) },
-            Part(name: "collectives", share: 0.25) { seconds, _ in collectives(within: seconds) },
-            Part(name: "codecs", share: 0.15) { seconds, _ in try codecs(within: seconds) },
-        ]
+        return [Part(name: "training", share: 0.55, rounds: isShort ? 1 : 5, readsData: true, job: training)]
+            + ofNetwork + [
+                // The later parts can shorten their rounds, but a matrix of latencies is of use only as a whole.
+                Part(name: "latency", share: 0.05) { seconds, _ in latency(within: 2 * seconds) },
+                Part(name: "collectives", share: 0.25) { seconds, _ in collectives(within: seconds) },
+                Part(name: "codecs", share: 0.15) { seconds, _ in try codecs(within: seconds) },
+            ]
     }
 
     private var isShort: Bool { request.budgetSeconds < 20 }
@@ -94,12 +97,7 @@ struct SurveyParts {
         options["budget"] = budget.map { $0.text + "s" }
         options["with-train"] = ""
         study.commandOptions = options
-        let flags = request.flags.union(["with-train"])
-        let words = options.sorted { $0.key < $1.key }.flatMap { name, value -> [String] in
-            if flags.contains(name) { return ["--\(name)"] }
-            return value.isEmpty ? ["--\(name)", ""] : ["--\(name)=\(value)"]
-        }
-        return Job(words: ["staleness"] + words + (request.data.path.map { ["--", $0] } ?? [])) { [study] stop, noted in
+        return Job(words: ["staleness"] + request.shareableWords(options)) { [study] stop, noted in
             let result = try StalenessRequest.run([study], stop: stop) { for text in $0 { noted(Note(text)) } }
             for text in result.notes { noted(Note(text)) }
             return try JSONOutput.text(of: result.file)

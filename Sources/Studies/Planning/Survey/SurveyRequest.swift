@@ -26,7 +26,7 @@ public struct SurveyRequest: Sendable {
     /// The options of `relaxed staleness` that stand for `data`, by name. The record has a command for each part.
     package var dataOptions: [String: String] = [:]
     /// The names of the options that take no value.
-    package var flags: Set<String> = []
+    package var flags: Set<String> = ["with-train"]
     /// See `VariantRequest.now`.
     package var now: BudgetClock = realClock
 
@@ -35,13 +35,32 @@ public struct SurveyRequest: Sendable {
 
     public init(_ data: DataPlan) { self.data = data }
 
+    /// The header of the record. It has the command of this survey, not the words that the user has typed.
+    package var environment: RunEnvironment {
+        var options = dataOptions
+        options[Setting.workers.name] = workers.map { "\($0)" }
+        options["budget"] = Quantity.plain(budgetSeconds, digits: 6) + "s"
+        return RunEnvironment(seed: nil, commandLine: ["relaxed", "survey"] + shareableWords(options))
+    }
+
+    /// The words for `options` and the data, with a placeholder for each value that a record must not show.
+    func shareableWords(_ options: [String: String]) -> [String] {
+        let placeholder = "PRIVATE"
+        let words = options.sorted { $0.key < $1.key }.map { name, value in
+            if flags.contains(name) { return "--\(name)" }
+            return "--\(name)=\(SurveyFacts.shareableOptions.contains(name) ? value : placeholder)"
+        }
+        return words + (data.path == nil ? [] : [placeholder])
+    }
+
     /// Runs all parts. When `stop` is requested, it returns what it has. A part that fails is named in the warnings.
     /// Throws `InputError` if the request or the data is unusable.
     ///
     /// `noted` gets each note at once, because one may say that a part will take long.
     public func run(stop: StopRequest = StopRequest(), noted: (String) -> Void = { _ in }) throws -> SurveyResult {
+        let environment = environment
         let record = try measure(stop: stop, noted: { noted($0.text) }, save: { _ in })
-        return try SurveyResult(record, RunEnvironment(seed: nil), name: "survey.json")
+        return try SurveyResult(record, environment, name: "survey.json")
     }
 
     /// `save` gets the record so far after each part, and `progress` gets what runs.
@@ -94,7 +113,9 @@ public struct SurveyRequest: Sendable {
                 } catch let error as InputError where index == 0 && round == 0 {
                     throw error
                 } catch {
-                    record.warnings.append("the part \(part.name) is missing: \(error)")
+                    let missing = "the part \(part.name) is missing"
+                    if part.readsData { noted(Note(warning: "\(missing): \(error)")) }
+                    record.warnings.append(part.readsData ? missing : "\(missing): \(error)")
                     break
                 }
                 if stop.isRequested { record.warnings.append("the part \(part.name) was interrupted") }
