@@ -155,6 +155,20 @@ import Training
         #expect("\(hurried)".contains("--budget"), "\(hurried)")
     }
 
+    @Test func `on the virtual clock, the budget alone decides the length of the runs`() throws {
+        func runs(budget: Double, tick: Double) throws -> [RunRecord] {
+            var request = try request("asgd")
+            request.epochs = nil
+            request.repeats = 0
+            request.budgetSeconds = budget
+            request.now = steppingClock(by: tick)
+            return try request.run().records
+        }
+        let quick = try runs(budget: 0.05, tick: 1e-9)
+        #expect(try quick.map(\.points) == runs(budget: 0.05, tick: 20).map(\.points))
+        #expect(try zip(quick, runs(budget: 1, tick: 20)).allSatisfy { $0.samples < $1.samples })
+    }
+
     @Test func `a study that cannot keep its budget says so before its first run`() throws {
         var request = try request("asgd")
         request.repeats = 2

@@ -68,14 +68,11 @@ import Testing
         #expect(try StoredRun.all(in: workspace.text("record")).map { try $0.results() } == before)
     }
 
-    @Test(arguments: [("wall", true), ("virtual", false)])
-    func `the budget shortens runs on the wall clock, but not in virtual time`(clock: String, isShortened: Bool) throws
-    {
+    @Test(arguments: ["wall", "virtual"]) func `the budget shortens runs on a modelled clock`(clock: String) throws {
         let line = "\(study) --clock \(clock) --latency 1us --compute 1us --batch-size 8 --budget 1ms --json record"
-        let outcome = try workspace.relaxed(line)
-        #expect(outcome.errors.contains("runs of asgd are shortened") == isShortened)
+        #expect(try workspace.relaxed(line).errors.contains("runs of asgd are shortened"))
         let rows = try StoredRun.all(in: workspace.text("record")).map { $0["samples"] ?? 0 }
-        #expect(rows.count == 2 && rows.allSatisfy { ($0 < 3_000) == isShortened }, "\(rows)")
+        #expect(rows.count == 2 && rows.allSatisfy { $0 < 3_000 }, "\(rows)")
     }
 
     @Test(arguments: ["--repeats", "--pairs"]) func `the repeats keep their former name`(option: String) throws {

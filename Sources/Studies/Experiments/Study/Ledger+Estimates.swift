@@ -2,9 +2,7 @@
 
 import Measurement
 
-extension Ledger {
-    typealias Pace = (secondsPerRow: Double, secondsPerRun: Double)
-
+extension Ledger: TimeEstimates {
     /// A shorter timing would mostly show noise.
     private static let shortestSeconds = 0.005
     /// On a busy machine, several runs in a row may wait this long for a core. Shorter timings get more retries.
@@ -21,30 +19,10 @@ extension Ledger {
     private static let leastShareOfTraining = 0.25
     /// A timed trial takes this share of the step size `auto`, because a trial that diverges would end early.
     private static let safeShareOfStep = 0.0625
-    /// Besides the run itself, a repeat trains one worker twice, and times it for a fifth of a run.
-    private static let singleRunsOfRepeat = 2.2
 
-    func seconds(ofTrials count: Int, of line: Line, rows: Double) -> Double {
-        let pace = paceOfTrials(line)
-        let turns = (Double(count) / Double(line.plan.width)).rounded(.up)
-        return turns * (pace.secondsPerRun + rows * pace.secondsPerRow)
-    }
+    func width(of line: Line) -> Int { line.plan.width }
 
-    func secondsOfTraining(_ line: Line, rows: Double) -> Double {
-        min(line.plan.mostSeconds, rows * paceOfRuns(line).secondsPerRow)
-    }
-
-    func secondsOfRun(_ line: Line, rows: Double) -> Double {
-        paceOfRuns(line).secondsPerRun + secondsOfTraining(line, rows: rows)
-    }
-
-    /// The time of `count` repeats of each long run.
-    func seconds(ofRepeats count: Int, of line: Line) -> Double {
-        let ofSingle = Self.singleRunsOfRepeat * secondsOfRun(line.single, rows: line.rows)
-        return Double(count * line.plan.runCount) * (secondsOfRun(line, rows: line.rows) + ofSingle)
-    }
-
-    private func paceOfRuns(_ line: Line) -> Pace {
+    func paceOfRuns(_ line: Line) -> Pace {
         if line.plan.hasTrials && !line.plan.isReplayed { return paceOfTrials(line) }
         let pace = line.paceOfRuns ?? measure(line) { try trials.time(line, rows: $0, seconds: nil).rows }
         line.paceOfRuns = pace
@@ -52,7 +30,7 @@ extension Ledger {
     }
 
     /// A replay takes as long as a trial of the single worker.
-    private func paceOfTrials(_ line: Line) -> Pace {
+    func paceOfTrials(_ line: Line) -> Pace {
         let losses = line.plan.isReplayed ? line.single.losses : line.losses
         if let known = losses.pace { return known }
         let pace = measure(line) { rows in

@@ -62,6 +62,8 @@ struct LinePlan {
     var stepsPerPass = 1
     /// The counted work of a trial. A unit takes very roughly a nanosecond.
     var work = (perRow: 100.0, perTrial: 1e6)
+    /// The same for a long run, which is never replayed. It includes an estimate for passes over the whole model.
+    var workOfRun = (perRow: 100.0, perTrial: 1e6)
 
     /// The rows that judge the trials. Its loss has a meaning only if it is given.
     var target = RaceTarget(loss: 0, isOnTestRows: true, isSample: false, isGiven: false)
@@ -69,6 +71,9 @@ struct LinePlan {
     var constantLoss: Double?
     var continuesModel = false
 
-    /// On the virtual clock, the budget must not change a run. Given repeats need their tuned baseline.
+    /// Whether counted work chooses the length of the runs, so that it does not depend on the machine.
+    var hasCountedLength: Bool { isVirtual && lengths.count > 1 }
+
+    /// On the virtual clock, the machine's speed must not change a run. Given repeats need their tuned baseline.
     var mustBeTuned: Bool { isTuned && (isVirtual || hasGivenRepeats) }
 }

@@ -40,6 +40,11 @@ extension PreparedLine {
         describeTrials(in: &plan, recipe, single: study.lines[plan.single].runs[0], mostAtOnce: mostAtOnce)
         describeLoss(in: &plan, recipe)
         plan.work = countedWork(isReplayed: plan.isReplayed, recipe)
+        plan.workOfRun = countedWork(isReplayed: false, recipe)
+        if run.needs.hasDenseSteps {
+            let ofStep = Work.ofParameter * Double(run.problem.parameterCount)
+            plan.workOfRun.perRow += ofStep / Double(run.options.rowsPerUpdate)
+        }
         return plan
     }
 
@@ -79,12 +84,15 @@ extension PreparedLine {
         plan.continuesModel = run.options.startParameters != nil
     }
 
-    /// Very rough nanoseconds. They decide the planned seeds, so they must not be measured, nor changed lightly.
+    /// Very rough nanoseconds. They decide the planned seeds, and the length of runs on the virtual clock. So they
+    /// must not be measured, nor changed lightly.
     private enum Work {
         static let ofTrial = 1e6
         static let ofRow = 100.0
         static let operationsInUnit = 10.0
         static let ofMessage = 1e3
+        /// A dense step passes over each parameter several times.
+        static let ofParameter = 0.5
         static let ofCallToHost = 3e5
         /// Training on a row takes as long as judging this many.
         static let judgedRowsPerRow = 3.0

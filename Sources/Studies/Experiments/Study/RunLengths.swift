@@ -34,8 +34,8 @@ struct RunLengths {
         let missing = timed.filter { $0.plan.storedLength == nil }
         // The stored lines take part, so that a resumed study has the lengths and the waves of an undisturbed one.
         if !missing.isEmpty { fit(timed) }
-        seconds = missing.map(cost).reduce(0, +)
-        secondsOfRuns = missing.map(secondsOfRuns(of:)).reduce(0, +)
+        seconds = missing.map { cost(of: $0, by: ledger) }.reduce(0, +)
+        secondsOfRuns = missing.map { secondsOfRuns(of: $0, by: ledger) }.reduce(0, +)
         waves = missing.isEmpty ? [lines.filter(\.hasRuns)] : waves(of: timed)
         for line in lines { line.length = line.plan.storedLength ?? line.length }
         // A line without runs is shortened like the longest line that it is compared with.
@@ -80,7 +80,8 @@ struct RunLengths {
     }
 
     private func isFarSlower(_ line: Line, than other: Line) -> Bool {
-        ledger.secondsOfTraining(line, rows: 1) > Self.farSlower * ledger.secondsOfTraining(other, rows: 1)
+        let times = estimates(for: line)
+        return times.secondsOfTraining(line, rows: 1) > Self.farSlower * times.secondsOfTraining(other, rows: 1)
     }
 
     /// Divides the lines with runs into waves. Those that were not `timed` are in the first.
@@ -100,21 +101,28 @@ struct RunLengths {
         return [withRuns.filter { !later.joined().contains($0) }] + later
     }
 
-    private func secondsOfRuns(of line: Line) -> Double {
-        Double(line.plan.runCount) * ledger.secondsOfRun(line, rows: line.rows)
+    /// The times that decide the length and the wave of a line.
+    private func estimates(for line: Line) -> any TimeEstimates {
+        if line.plan.hasCountedLength { CountedWork() } else { ledger }
+    }
+
+    private func cost(of line: Line) -> Double { cost(of: line, by: estimates(for: line)) }
+
+    private func secondsOfRuns(of line: Line, by times: any TimeEstimates) -> Double {
+        Double(line.plan.runCount) * times.secondsOfRun(line, rows: line.rows)
     }
 
     /// The seconds of all work that grows with the length of a line's runs.
-    private func cost(of line: Line) -> Double {
-        var seconds = secondsOfRuns(of: line)
-        if line.plan.hasGivenRepeats { seconds += ledger.seconds(ofRepeats: line.plan.repeatCount, of: line) }
+    private func cost(of line: Line, by times: any TimeEstimates) -> Double {
+        var seconds = secondsOfRuns(of: line, by: times)
+        if line.plan.hasGivenRepeats { seconds += times.seconds(ofRepeats: line.plan.repeatCount, of: line) }
         if line.isLeftUntuned { return seconds }
         if line.plan.isTuned {
             let sharing = lines.count { $0.losses === line.losses && $0.rows == line.rows && $0.hasRuns }
-            seconds += ledger.seconds(ofTrials: Self.tuningTrials, of: line, rows: line.rows) / Double(sharing)
+            seconds += times.seconds(ofTrials: Self.tuningTrials, of: line, rows: line.rows) / Double(sharing)
         }
         if paysForTarget(line) {
-            seconds += ledger.seconds(ofTrials: Self.tuningTrials, of: line.single, rows: line.rows)
+            seconds += times.seconds(ofTrials: Self.tuningTrials, of: line.single, rows: line.rows)
         }
         return seconds
     }

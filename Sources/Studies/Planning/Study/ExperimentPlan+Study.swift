@@ -80,7 +80,8 @@ extension ExperimentPlan {
         if request.budget != nil && !needsBudget {
             throw InputError(
                 at: Setting("budget"),
-                "can shorten nothing here: it needs repeats, or runs of default length on the native or the wall clock")
+                "can shorten nothing here: it needs repeats, or runs of default length in one process; on the virtual clock, these also need a built-in model"
+            )
         }
         for (index, (loaded, runs)) in series.enumerated() {
             lines[index].mayBeTimedFirst = runs[0].mayBeTimed && (needsBudget || request.problem == nil)

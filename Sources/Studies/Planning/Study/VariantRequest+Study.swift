@@ -12,12 +12,13 @@ extension VariantRequest {
         stepSizeChoice != nil || tuning != nil || commonOptions.stepRule.optimizer.facts.ownStepSize != nil
     }
 
-    /// Whether the study may shorten its runs: the user has not given their length.
+    /// Whether the study may shorten its runs: the user has not given their length. On the virtual clock, counted work
+    /// decides the length, and the work of a program's own model cannot be counted.
     var hasOpenLength: Bool {
         let isGiven =
             epochs != nil || commonOptions.steps != nil || commonOptions.rounds != nil
             || commonOptions.maxSeconds != nil
-        return !isGiven && (clock == .native || clock == .wall || isQuick && clock.isModel)
+        return !isGiven && (clock == .virtual ? isQuick || problem == nil : clock != .mpi)
     }
 
     /// The default budget for each point of a sweep, in seconds.

@@ -25,6 +25,8 @@ package struct RunNeeds: Sendable {
     package private(set) var updates: Int?
     /// Whether the workers change one model in shared memory.
     package private(set) var isInPlace = false
+    /// Whether each step of a rank passes over all parameters, although the rows are sparse.
+    package private(set) var hasDenseSteps = false
     /// Whether a `RunExplainer` can repeat this run.
     package let mayBeRepeated: Bool
     /// Whether a twin can follow the run's updates.
@@ -65,6 +67,9 @@ package struct RunNeeds: Sendable {
             ranks = own.algorithm.ranks(workers: plan.run.workers)
             collective = own.exchange.name
             coding = own.exchange.coding
+            if case .vectors = own.store ?? .vectors {
+                hasDenseSteps = problem.hasSparseGradients && own.listedRows == nil
+            }
             rankThreads = options.clock.kind.isVirtual ? nil : ranks
             updates = own.counting == nil ? own.steps.total : nil
         }
