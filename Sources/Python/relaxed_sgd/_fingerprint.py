@@ -7,7 +7,6 @@ import concurrent.futures
 import contextlib
 import copyreg
 import csv
-import functools
 import hashlib
 import importlib.util
 import inspect
@@ -26,7 +25,8 @@ from ._inspection import bytecode, checksum
 from ._inspection.packages import is_own, version_at, version_of
 
 # Fingerprints can be compared only if their versions are equal. Raise the number
-# whenever a value gets another hash. The bytecode changes with the version of Python.
+# whenever a value gets another hash, unless its saved runs should be made again. The
+# bytecode changes with the version of Python.
 VERSION = f"2 {sys.implementation.cache_tag}"
 
 _PLAIN = (type(None), bool, int, float, complex, str, range, type(...))
@@ -37,8 +37,6 @@ _OF_PACKAGE = "the version of"
 # Once this many names are recorded, only whole variables get a name, and their items do
 # not.
 _MOST_NAMES = 512
-# A list with more items than this is hashed from a sample.
-_MOST_ITEMS = 1 << 20
 # Objects from these packages only display or log values, so they are not hashed.
 _DISPLAYS = {"logging", "tqdm", "rich", "tensorboard", "tensorboardX", "wandb"}
 _CONTAINERS = (list, dict, collections.deque, collections.defaultdict)
@@ -99,7 +97,6 @@ class Reading:
         imported: The names of the values that belong to modules.
         portable: The names of plain data, whose hash is the same in any version of Python.
         start_times: Variables that are only subtracted from the time. They do not count.
-        sampled: The names of the values of which only samples count.
         reached: The objects that the value's code reads.
         collections: The lists that the value's code only appends to. They do not count.
         failure: Why a part could not be read, or "".
@@ -110,7 +107,6 @@ class Reading:
         self.imported: set[str] = set()
         self.portable: set[str] = set()
         self.start_times: dict[str, str] = {}
-        self.sampled: set[str] = set()
         self.reached: list[Any] = []
         self.collections: list[Any] = []
         self.failure = ""
@@ -121,7 +117,6 @@ class Reading:
         # visited.
         self._unportable: set[int] = set()
         self._unportable_visits = 0
-        self._files = functools.cache(checksum.mapped_files)
         # The name of the value that is being read, and whether it belongs to a module.
         self._path = ""
         self._is_imported = False
@@ -134,7 +129,7 @@ class Reading:
         if kind in _PLAIN:
             return ascii(value)
         if kind in (bytes, bytearray, mmap.mmap):
-            return self._of_array(np.frombuffer(value, np.uint8))
+            return _of_array(np.frombuffer(value, np.uint8))
         if kind is tuple:
             return _hashed(f"({','.join(map(self._text, value))})".encode())
         if kind is _Named:
@@ -187,9 +182,6 @@ class Reading:
     def _parts(self, value: Any) -> Any:
         """Breaks the value into simpler values that represent it in the hash."""
         kind, torch = type(value), sys.modules.get("torch")
-        if kind is list and len(value) > _MOST_ITEMS:
-            self.sampled.add(self._path or "the data")
-            return len(value), value[:: len(value) >> 12]
         if kind is list and len(value) > _MOST_NAMES:
             # Do not name rows of data, because that would take longer than hashing
             # them.
@@ -215,12 +207,12 @@ class Reading:
             array = np.asarray(value)
             if array.dtype.hasobject:
                 return array.shape, array.ravel().tolist()
-            return str(array.dtype), array.shape, self._of_array(array)
+            return str(array.dtype), array.shape, _of_array(array)
         if torch is not None and isinstance(value, torch.Tensor):
             if value.layout != torch.strided:
                 sparse = value.detach().to_sparse().coalesce()
                 return tuple(value.shape), sparse.indices(), sparse.values()
-            content = self._of_array(checksum.array_of(value))
+            content = _of_array(checksum.array_of(value))
             return f"{value.dtype} {tuple(value.shape)} {value.requires_grad} {content}"
         if torch is not None and isinstance(value, torch.nn.Module):
             # Ignore the keys of hooks, which only reflect the order in which this
@@ -242,11 +234,6 @@ class Reading:
         if kind is types.FunctionType:
             return self._of_function(value)
         return _of_code(value) or _as_pickled(value)
-
-    def _of_array(self, array: Any) -> str:
-        if is_sampled := checksum.needs_sampling(array, self._files):
-            self.sampled.add(self._path or "the data")
-        return f"{array.size} {checksum.checksum(array, is_sampled=is_sampled)}"
 
     def _of_function(self, function: types.FunctionType) -> tuple[Any, ...]:
         code, scope = function.__code__, function.__globals__
@@ -307,6 +294,10 @@ class Reading:
 
 def _hashed(data: Any) -> str:
     return "#" + hashlib.sha256(data).hexdigest()[:32]
+
+
+def _of_array(array: Any) -> str:
+    return f"{array.size} {checksum.checksum(array)}"
 
 
 def _is_display(kind: type) -> bool:

@@ -88,9 +88,6 @@ class Archive:
                 self._check_other_seeds(missing, checker)
         if self._candidates is None or not self._candidates.entries:
             return runs, self._notes
-        if self._compared and code.sampled:
-            names = ", ".join(code.sampled[:4])
-            self._notes.append(f"the fingerprint only samples {names}")
         checks = "".join(f"; {n} had {text}" for text, n in self._compared.items())
         return runs, [
             f"resuming: {len(runs)} of {len(plan)} runs{checks}",

@@ -41,7 +41,6 @@ class Code:
         self.imported: Values = {}
         self.start_times: Values = {}
         self._portable = {name: read.portable for name, read in readings.items()}
-        self.sampled = sorted({n for read in readings.values() for n in read.sampled})
         self.failures: list[str] = []
         # One fingerprint for the problem and the callback together, then one for each
         # part.

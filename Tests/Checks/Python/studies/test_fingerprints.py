@@ -8,6 +8,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
+import pandas
 import pytest
 import torch
 from relaxed_sgd._fingerprint import Reading, fingerprint
@@ -29,12 +30,21 @@ def hashed(monkeypatch):
     "view",
     [lambda a: a, np.asarray, torch.from_numpy, lambda a: a[::2], lambda a: a.base],
 )
-def test_a_mapped_file_is_sampled(view, tmp_path, hashed):
-    tokens = np.memmap(tmp_path / "tokens", np.int16, "w+", shape=1 << 30)
-    first = Reading({"tokens": view(tokens)})
-    assert sum(hashed) == 256 << 10 and first.sampled == {"tokens"}
-    tokens[-2:] = 1
-    assert fingerprint({"tokens": view(tokens)}) != first.digest
+def test_a_mapped_file_counts_whole(view, tmp_path):
+    tokens = np.memmap(tmp_path / "tokens", np.int16, "w+", shape=1 << 20)
+    first = fingerprint({"tokens": view(tokens)})
+    tokens[777_776] = 1
+    assert fingerprint({"tokens": view(tokens)}) != first
+
+
+@pytest.mark.parametrize("dtype", [float, object, "str", "category"])
+def test_a_long_frame_counts_whole(dtype):
+    def frame(odd):
+        values = np.zeros((1 << 20) + 1, np.int8)
+        values[[1, odd]] = 1
+        return pandas.DataFrame({"a": values}).astype(dtype)
+
+    assert fingerprint(frame(777_776)) != fingerprint(frame(777_777))
 
 
 @pytest.mark.parametrize(
@@ -44,17 +54,18 @@ def test_a_mapped_file_is_sampled(view, tmp_path, hashed):
 def test_an_array_in_memory_counts_whole_and_is_not_copied(view, hashed):
     rows = np.zeros((1500, 700), np.int16)
     first = Reading(view(rows))
-    assert sum(hashed) == rows.nbytes and max(hashed) <= 1 << 20 and not first.sampled
+    assert sum(hashed) == rows.nbytes and max(hashed) <= 1 << 20
     rows[777, 333] = 1
     assert fingerprint(view(rows)) != first.digest
 
 
-def test_the_note_names_an_array_beyond_256_mb(tmp_path, hashed):
+def test_one_changed_byte_of_256_mb_ends_resuming(tmp_path):
     table = np.zeros((256 << 20) + 1, np.uint8)
     problem = LOGISTIC.problem(gradient=lambda x, rows: x + table[0])
-    for _ in range(2):
-        runs = train(problem, json=tmp_path / "r.json", resume=True)
-    assert "the fingerprint only samples table" in str(runs) and sum(hashed) < 1 << 20
+    train(problem, json=tmp_path / "r.json", resume=True)
+    table[77_777_777] = 1
+    runs = train(problem, json=tmp_path / "r.json", resume=True)
+    assert "resuming: 0 of 1" in str(runs)
 
 
 @pytest.mark.parametrize(
