@@ -74,7 +74,6 @@ final class RecordingConsole: Console {
     func show(_ text: String) { output.withLock { $0 += text } }
     func flush() -> Int32? { nil }
     func say(_ text: String) { errors.withLock { $0 += text } }
-    func outlivesReader(_ continues: Bool) {}
 
     func stopRequest() -> StopRequest {
         let stop = StopRequest()

@@ -25,8 +25,8 @@ protocol Console: Sendable {
     func note(_ note: Note)
     /// Returns a request that is set when the user interrupts the command.
     func stopRequest() -> StopRequest
-    /// Chooses whether the command continues after the reader of standard output has closed the pipe.
-    func outlivesReader(_ continues: Bool)
+    /// Lets a closed pipe end the command at once, because it has no other output. Default: it continues.
+    func endWithReader()
     /// The machine on which benchmarks run. Default: the real one.
     var benchMachine: BenchMachine { get }
     /// The clock that measures a study's budget. Default: the real one.
@@ -36,6 +36,8 @@ protocol Console: Sendable {
 extension Console {
     var benchMachine: BenchMachine { BenchMachine() }
     var budgetClock: BudgetClock { realClock }
+
+    func endWithReader() {}
 
     func note(_ note: Note) { say(note.description.printable + "\n") }
 

@@ -22,5 +22,5 @@ struct ProcessConsole: Console {
 
     func stopRequest() -> StopRequest { Interruption.stopRequest() }
 
-    func outlivesReader(_ continues: Bool) { signal(SIGPIPE, continues ? SIG_IGN : SIG_DFL) }
+    func endWithReader() { ClosedPipes.stopTolerating() }
 }

@@ -21,9 +21,13 @@ package func runCommandLine(_ words: [String]) -> Int32 {
     // Ignore SIGXFSZ, so that exceeding the file size limit gives an error message instead of killing the process.
     signal(SIGXFSZ, SIG_IGN)
     Interruption.endAtOnce()
+    ClosedPipes.tolerate()
     let console = ProcessConsole(commandLine: words)
-    defer { _ = console.flush() }
-    return Relaxed.run(on: console)
+    let code = Relaxed.run(on: console)
+    _ = console.flush()
+    // The exit code of a failure says more than that of a closed pipe.
+    if code == 0 { ClosedPipes.stopTolerating() }
+    return code
 }
 
 struct Relaxed: ParsableCommand {
@@ -77,7 +81,7 @@ struct Relaxed: ParsableCommand {
         }
         MPIWorld.end()
         // Some output may still be in a buffer, and writing it can fail.
-        if console.flush() == nil { return 0 }
+        if console.flush() == nil || ClosedPipes.hasOccurred { return 0 }
         say("error: standard output could not be written")
         return 1
     }

@@ -47,7 +47,6 @@ extension VerbCommand {
         running?.show(result.findings + BenchmarkResult.text(of: calls + result.warnings))
         output.note(Array(result.notes.dropFirst(plan.notes.count)))
         try output.write(result)
-        running?.end()
         if stop.isRequested && !result.isComplete { throw Interruption.exitCode }
         if !result.isComplete || result.rows.contains(where: { $0.wrong > 0 }) { throw ExitCode(1) }
     }

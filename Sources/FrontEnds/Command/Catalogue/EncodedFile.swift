@@ -29,7 +29,8 @@ struct EncodedFile: JSONRecord {
         try Self.requireMemory(for: largest.shape, at: checkpoint.file(of: largest).place(of: largest.name))
         let buffer = try PageBuffer<Float>(count: largest.count, hugePages: true)
         let metadata = try checkpoint.layout == CheckpointLayout() ? nil : checkpoint.layout.bytes()
-        var writer = try ContainerWriter(tensorCount: tensors.count, metadata: metadata, to: Self.create(out))
+        var writer = try ContainerWriter(
+            tensorCount: tensors.count, metadata: metadata, to: Self.create(out, from: checkpoint.paths))
         var line = ProgressLine(isQuiet: given.quiet != nil)
         var faults: [(tensor: String, error: InputError)] = []
         for (index, tensor) in tensors.enumerated() {
@@ -108,7 +109,7 @@ struct EncodedFile: JSONRecord {
         var files = FileSet()
         for target in targets {
             let header = try format.header(of: target.tensors, metadata: target.metadata, at: option)
-            var written = try Self.create(target.path)
+            var written = try Self.create(target.path, from: [path])
             try unsafe written.write(header.span.bytes)
             for (entry, tensor) in target.parts {
                 line.update(Self.progress(done, of: tensors))
@@ -128,7 +129,7 @@ struct EncodedFile: JSONRecord {
         }
         line.clear()
         if hasShards {
-            var written = try Self.create(out)
+            var written = try Self.create(out, from: [path])
             try written.write(
                 String(decoding: layout.index(of: targets.map { (baseName($0.path), $0.tensors) }), as: UTF8.self))
             try files.add(written)
@@ -181,8 +182,8 @@ struct EncodedFile: JSONRecord {
         return StoredTensor(name: entry.name, shape: entry.shape, type: type, byteCount: bytes)
     }
 
-    private static func create(_ out: String) throws -> AtomicFile {
-        try AtomicFile(replacing: console.file(out), option: "\(Options.output.out)")
+    private static func create(_ out: String, from sources: [String]) throws -> AtomicFile {
+        try AtomicFile(replacing: console.file(out), option: "\(Options.output.out)", copying: sources)
     }
 
     /// Throws unless a tensor fits into memory with its message and the codec's buffers.

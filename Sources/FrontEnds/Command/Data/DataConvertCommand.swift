@@ -33,15 +33,14 @@ struct DataConvertCommand: VerbCommand {
         let target = given.to.flatMap(Target.init) ?? (out.lowercased().hasSuffix(".csv") ? .csv : .libsvm)
         try OutputTargets.requireDistinct([("DATA", data == "-" ? nil : data), ("FILE", out)])
         let plan = try DataPlan(given, path: data)
-        try OutputTargets.requireDistinct(
-            [("FILE", out)],
-            from: given.inputFiles + [given.like, data] + DenseReader.labelFiles(named: [given.label], images: [data]))
+        let sources = [data] + DenseReader.labelFiles(named: [given.label], images: [data])
+        try OutputTargets.requireDistinct([("FILE", out)], from: given.inputFiles + [given.like] + sources)
         let input = try plan.open()
         if input.format == .ratings {
             throw InputError(at: data, found: "ratings", expected: "sparse or dense rows")
         }
         let team = try WorkerTeam(placement: given.place(workers: plan.readers(on: .ignoringLoad())).placement)
-        var file = try RowWriter(AtomicFile(replacing: console.file(out)))
+        var file = try RowWriter(AtomicFile(replacing: console.file(out), copying: sources))
         let rows = try read(input, plan, target, team)
         given.noteIfNamedAsCompressed(out)
         if !rows.hasLabels {

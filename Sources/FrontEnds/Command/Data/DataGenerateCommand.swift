@@ -16,7 +16,9 @@ struct DataGenerateCommand: ParsableCommand {
 extension VerbCommand {
     fileprivate func rowWriter() throws -> RowWriter {
         _ = try OutputPlan(given)
-        return try RowWriter(AtomicFile(replacing: console.file(given.out ?? "-"), option: "\(Options.output.out)"))
+        let out = given.out ?? "-"
+        if !OutputPlan.isReplaceable(out) { console.endWithReader() }
+        return try RowWriter(AtomicFile(replacing: console.file(out), option: "\(Options.output.out)"))
     }
 }
 

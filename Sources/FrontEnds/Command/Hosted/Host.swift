@@ -120,7 +120,6 @@ package final class Host: Console {
     func flush() -> Int32? { nil }
     func say(_ text: String) { reported.withLock { $0.notes += text } }
     func stopRequest() -> StopRequest { stop }
-    func outlivesReader(_ continues: Bool) {}
 
     // MARK: Runs
 

@@ -51,7 +51,6 @@ struct StalenessCommand: VerbCommand {
         if let path = given.stalenessOut {
             making.attempt { try StalenessFile.write(RunRecords(byWorkers: result.records), to: path) }
         }
-        // End the display last, because it ends the process if the reader of standard output has closed the pipe.
         display.end(result.records)
         try making.end()
     }

@@ -28,6 +28,5 @@ struct StalenessDisplay {
             let saving = writesRecord ? "" : "; \(Options.output.json) saves all results"
             running.show("\n\(Options.output.details) adds losses, step sizes and each run\(saving)\n")
         }
-        running.end()
     }
 }

@@ -66,7 +66,6 @@ struct TrainCommand: VerbCommand {
         try making.handOver(making.records)
         making.save()
         making.attempt { try output.writeCSV(PointRow.all(of: making.records)) }
-        // End the display after the files are written, because it ends the process if the reader has closed the pipe.
         display.end(making.experiment)
         let warnings = making.experiment.series.lazy.compactMap { index, records in
             series[index].loaded.forgettingWarning(records[0])

@@ -158,7 +158,6 @@ final class TrainingDisplay {
             }
             running.show(StagesTable.text())
         }
-        running.end()
     }
 
     /// The note below a sweep's table. It replaces the notes on single runs, which would repeat for each point. It

@@ -23,6 +23,11 @@ public struct AtomicFile: ~Copyable {
     ///
     /// Throws `InputError` like `check`, and `FileWriteError` if the system refuses to create the file.
     public init(replacing path: String, option: String? = nil) throws {
+        try self.init(replacing: path, option: option, copying: [])
+    }
+
+    /// Opens a file for data from the files `sources`. It is no more readable than any of them.
+    package init(replacing path: String, option: String? = nil, copying sources: [String]) throws {
         let opened: (descriptor: Int32, temporary: String?, target: String, replacesTarget: Bool)
         switch try Destination(of: path, option: option) {
         case .stream(let stream):
@@ -32,7 +37,7 @@ public struct AtomicFile: ~Copyable {
         case .direct(let device):
             opened = unsafe (open(device, O_WRONLY | O_CLOEXEC), nil, device, false)
         case .file(let target, let mode):
-            let (descriptor, temporary) = Self.create(beside: target, mode: mode)
+            let (descriptor, temporary) = Self.create(beside: target, mode: mode, CopyPermissions(of: sources))
             opened = (descriptor, temporary, target, true)
         }
         guard opened.descriptor >= 0 else { throw FileWriteError(path: path, reason: Self.reason(errno)) }
@@ -53,6 +58,8 @@ public struct AtomicFile: ~Copyable {
             if written > 0 {
                 rest = rest.extracting(droppingFirst: written)
                 writtenBytes += written
+            } else if ClosedPipes.excuses(errno) {
+                return
             } else if errno != EINTR {
                 throw FileWriteError(path: path, reason: Self.reason(errno))
             }
@@ -119,9 +126,11 @@ public struct AtomicFile: ~Copyable {
         _ = try Destination(of: path, option: option)
     }
 
-    private static func create(beside target: String, mode: mode_t?) -> (descriptor: Int32, temporary: String?) {
+    private static func create(beside target: String, mode: mode_t?, _ permissions: CopyPermissions) -> (
+        descriptor: Int32, temporary: String?
+    ) {
         let unnamed = O_DIRECTORY | 0o20_000_000  // O_TMPFILE, which Swift does not import
-        var descriptor = unsafe open(folderName(target), O_WRONLY | O_CLOEXEC | unnamed, mode_t(0o666))
+        var descriptor = unsafe open(folderName(target), O_WRONLY | O_CLOEXEC | unnamed, permissions.initialMode)
         var temporary: String?
         // Falls back to a named file if /proc is missing, because an unnamed file is linked through /proc later.
         if descriptor >= 0, unsafe access(link(to: descriptor), F_OK) != 0 {
@@ -130,12 +139,13 @@ public struct AtomicFile: ~Copyable {
         }
         if descriptor < 0 {
             let named = atFreeName(beside: target) {
-                unsafe open($0, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode_t(0o666))
+                unsafe open($0, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, permissions.initialMode)
             }
             guard let named else { return (-1, nil) }
             (descriptor, temporary) = named
         }
         if let mode { fchmod(descriptor, mode) }
+        permissions.restrict(descriptor)
         return (descriptor, temporary)
     }
 
