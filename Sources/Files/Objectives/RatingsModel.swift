@@ -31,17 +31,6 @@ public struct RatingsModel: Sendable {
         self.items = items
     }
 
-    /// Returns a message with the number of predictions outside the scale of the training ratings; nil if there are
-    /// none.
-    public func scaleNote(on predictions: [Float]) -> String? {
-        guard let range else { return nil }
-        let count = Blocks.sum(of: predictions.count) { block in block.count { !range.contains(predictions[$0]) } }
-        if count == 0 { return nil }
-        return
-            "\(count) of \(predictions.count) predictions are outside the scale of the training ratings, \(range.lowerBound) to "
-            + "\(range.upperBound)"
-    }
-
     /// Returns the `count` items with the highest predicted ratings for a user, best first, without those in `rated`.
     /// `user` is nil for an unknown user.
     public func best(_ count: Int, for user: Int?, without rated: Set<UInt32> = []) -> [(item: Int, rating: Float)] {

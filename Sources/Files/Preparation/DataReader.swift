@@ -43,6 +43,8 @@ package final class DataReader {
 
     /// How the training data were read; nil if there are none yet.
     private(set) var earlier: ReadingRules?
+    /// The fields of libffm to keep apart in all files; nil until the first file has decided.
+    var fieldCount: Int?
     /// The test file, if `countTestRows` has already opened it. A pipe cannot be opened again.
     private(set) var openedTest: (input: DataInput, sparseRows: SparseDataset?)?
 
@@ -50,6 +52,7 @@ package final class DataReader {
         self.plan = plan
         self.team = team
         self.earlier = earlier
+        fieldCount = earlier.map { $0.fieldCount ?? 1 }
     }
 
     /// Adds the plan's options and the spelling of a training file to the `earlier` rules, and returns the result. It
@@ -63,6 +66,7 @@ package final class DataReader {
         rules.labels = rules.labels ?? labels
         rules.labels?.classes = nil
         rules.classes = classes
+        rules.fieldCount = fieldCount == 1 ? nil : fieldCount
         rules.missing = joined(rules.missing, plan.missing)
         rules.ignored = joined(rules.ignored, plan.ignored)
         rules.categories = joined(rules.categories, plan.categories)
@@ -73,6 +77,7 @@ package final class DataReader {
         // A file that happens to have another spelling must not change what the model's earlier files mean.
         let isGiven = plan.separator != nil || plan.decimal != nil || plan.header != nil || plan.ratingColumns != nil
         rules.table = isGiven ? spelling ?? rules.table : rules.table ?? spelling
+        if let literal = spelling?.literalColumns { rules.table?.literalColumns = literal }
         earlier = rules
         return rules
     }
@@ -124,13 +129,13 @@ package final class DataReader {
     package func sparseFile(_ input: DataInput, fromZero: Bool = false, for purpose: Purpose) throws
         -> DatasetFile.Loaded
     {
-        let file = DatasetFile(
+        var file = DatasetFile(
             input.path, cache: plan.cache, countsFromZero: fromZero || plan.countsFromZero,
             labels: input.isSparseMatrix ? label(of: input, for: purpose) : nil)
+        file.fieldCount = fieldCount
         let loaded = try Stage.reading.time { try file.load(team: team, from: input) }
-        notes += [loaded.cacheFailure.map { "\($0); the parsed rows are not cached" }, input.sharedIndexNote]
-            .compactMap(\.self)
-        if purpose == .training || purpose == .testing, input.declaredLabels == nil { notes += loaded.notes }
+        fieldCount = fieldCount ?? loaded.fieldCount ?? 1
+        if let failure = loaded.cacheFailure { notes.append("\(failure); the parsed rows are not cached") }
         return loaded
     }
 
@@ -183,17 +188,12 @@ package final class DataReader {
     }
 
     /// Whether a new network gets a dense copy of these rows, whose columns can then be centred. That is so if the copy is
-    /// small, or if the user asks for a scaling. Adds a note if only their size keeps the rows sparse.
+    /// small, or if the user asks for a scaling.
     private func becomeDense(_ rows: SparseDataset) -> Bool {
         guard plan.hidden != nil, !plan.isSparse, !plan.hasOwnFile else { return false }
         let isAsked = plan.scaling != nil && plan.scaling != .unscaled
         let isText = plan.scalesAsNeeded && Self.resemblesText(rows)
-        if rows.canBeDense && (isAsked || rows.hasSmallDenseCopy && !isText) { return true }
-        // The features of the bundled flights are 0 or 1, and need no centring.
-        if plan.path == nil { return false }
-        let remedy = rows.canBeDense ? "; \(Setting.standardise) by-kind makes them dense" : ""
-        add(["the rows stay sparse, so the neural network's inputs are not centred" + remedy], on: baseName(rows.name))
-        return false
+        return rows.canBeDense && (isAsked || rows.hasSmallDenseCopy && !isText)
     }
 
     /// Whether a row has only a few of many features. Standardising would inflate the rare ones, and a dense step would
@@ -241,6 +241,7 @@ package final class DataReader {
             options.usualLabel = label
         }
         var reader = TableReader(team: team, options: options)
+        if purpose == .training, plan.test == nil { reader.holdOut = plan.holdOut.map { ($0, plan.seed) } }
         reader.widensScales = start != nil
         reader.hasIntercept = start?.hasIntercept ?? true
         if let encoding = known?.encoding { return try reader.read(input, as: .like(encoding)) }

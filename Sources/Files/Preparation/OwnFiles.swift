@@ -48,6 +48,11 @@ struct OwnFiles {
             return try own ?? reader.read(input, like: columns, for: .training)
         }
         var file = try reader.read(input, like: known, for: .training)
+        let fieldCount = try group.share(ControlMessage(reader.fieldCount ?? 1)).map { $0.first(Int.self) }.max()
+        if fieldCount != reader.fieldCount {
+            reader.fieldCount = fieldCount
+            file = try reader.read(reader.plan.open(after: reader.earlier), like: known, for: .training)
+        }
         let fromZero = file.columns.countsFromZero == true
         if try group.share(ControlMessage(fromZero)).contains(where: { $0.first(Bool.self) }), !fromZero,
             file.rows.sparse != nil

@@ -44,17 +44,6 @@ extension PreparedData: TrainingRows {
     }
 }
 
-extension DenseDataset {
-    /// Says which text columns have many categories, each of which becomes a 0/1 column; nil if there are none.
-    package var categoryNote: String? {
-        let wide = categoryCounts.filter { $0.count > 20 }
-        if wide.isEmpty { return nil }
-        let shown = wide.prefix(10).map { "\"\($0.column)\" (\(Quantity.grouped($0.count)))" }
-        return "\(name): text columns with more than 20 categories: \(shown.joined(separator: ", "))"
-            + (wide.count > 10 ? " and \(wide.count - 10) more" : "") + "; \(Setting.ignore) leaves columns out"
-    }
-}
-
 extension DenseColumn.Kind {
     package var name: String {
         switch self {

@@ -65,16 +65,15 @@ public struct PreparedData {
         var train = try labels.applied(to: file.rows)
         let isNumbered = !input.isSparseMatrix || start != nil
         var test = try Self.readTest(like: &file, isNumbered: isNumbered, reader).map(labels.applied)
-        reader.notes += [train, test].compactMap { $0?.dense?.missingNote }
         holdOut = test == nil ? plan.holdOut : nil
         if let holdOut { (train, test) = try train.split(holdOut, seed: plan.seed, groups: &file.groups) }
         // Here and after scaling, free the earlier copy of the rows before the next one is made.
         file.rows = train
         if start == nil { try (union.map { try labels.applied(to: $0.rows) } ?? train).refuseOneClass() }
         if start != nil, union == nil, let note = train.absentClassesNote { reader.notes.append(note) }
-        let mismatch = train.dense.flatMap { test?.dense.flatMap($0.classMismatch) }
-        let split = labels.loss == .squared ? nil : holdOut.flatMap { test?.note(onClassesHeldOutBy: $0, from: train) }
-        reader.notes += [train.dense?.categoryNote, mismatch ?? split].compactMap(\.self)
+        if labels.loss != .squared, let holdOut, let note = test?.note(onClassesHeldOutBy: holdOut, from: train) {
+            reader.notes.append(note)
+        }
         // Find the groups before scaling, because they are named after the original values.
         if file.groups == nil, let column = plan.partition?.groupColumn, let rows = train.sparse {
             file.groups = try RowGroups(column: column, floats: rows.values(ofColumn: column))

@@ -30,11 +30,8 @@ extension Scales {
         self.init(scaling: plan.scaling ?? .byKind)
         switch rows {
         case .dense(let rows):
-            let own = try Standardisation(fitting: rows, scaling: scaling)
-            inputs = own
+            inputs = try Standardisation(fitting: rows, scaling: scaling)
             targets = loss == .squared ? Standardisation(fittingLabelsOf: rows) : nil
-            let heavy = own.logarithmicColumns.map { rows.columns[$0].name }
-            reader.add(ColumnScaling.note(onLogarithmsOf: heavy), on: rows.name)
         case .sparse(let rows):
             if columns.encoding != nil {
                 if scaling != .all { scaling = .unscaled }
@@ -48,11 +45,6 @@ extension Scales {
                 fitting: rows, scaling, except: columns.encoding?.scaledFeatures ?? [],
                 hasIntercept: plan.intercept ?? true,
                 centresTargets: loss == .squared && targets == nil && plan.scaling != .unscaled)
-            if let mean = features?.targetOffset, mean != 0 {
-                let note =
-                    "training starts from the mean target, \(Float(mean)); \(Setting.standardise) none starts from 0"
-                reader.add([note], on: rows.name)
-            }
         }
     }
 

@@ -59,8 +59,7 @@ import Training
             let options =
                 "--label y --standardise \(scaling.rawValue) --l2 \(isJoined && !isSparse ? 0.2 : 0.1) --algorithm gd "
                 + "--epochs 1000 --evaluations-per-epoch 0 \(isJoined ? "--positive eel" : "") \(isSparse ? "--sparse" : "")"
-            let notes = try train("a.csv", options, test: "b.csv").notes
-            #expect(notes.contains("heavy tails") == (scaling == .logarithmic))
+            _ = try train("a.csv", options, test: "b.csv")
             let all = try predictions("b.csv", isRegression ? "scores" : "probabilities").compactMap { Double($0) }
             return isJoined && !isSparse ? stride(from: 1, to: all.count, by: 2).map { all[$0] } : all
         }
@@ -74,7 +73,7 @@ import Training
             return "\(amount),s\($0 % 1_001),\(3 * amount)"
         }
         let plain = try train("t.csv", "--label y --algorithm sgd")
-        #expect(plain.notes.contains("sparse rows") && plain.last.r2 ?? 0 > 0.999)
+        #expect(try workspace.text("m").contains("# table ") && plain.last.r2 ?? 0 > 0.999)
         #expect(try train("t.csv", "--label y --algorithm sgd --standardise log").last.r2 ?? 1 < 0.9)
     }
 

@@ -49,10 +49,10 @@ import Testing
         "data info log.tsv", "staleness log.tsv --workers 1,2 --epochs 1",
         "train log.tsv --algorithm cyclades --workers 2 --epochs 1",
         "train log.tsv --algorithm local-sgd --partition by:3 --hold-out 20% --epochs 1 --clock virtual --compute 1ms",
-    ]) func `verbs say that they read sparse rows`(line: String) throws {
+    ]) func `verbs read a table with many categories`(line: String) throws {
         try workspace.write("log.tsv", log(0..<1_100))
         let outcome = try workspace.relaxed("\(line) --label 1")
-        #expect(outcome.code == 0 && outcome.errors.contains("read as sparse rows"), "\(outcome.errors)")
+        #expect(outcome.code == 0, "\(outcome.errors)")
     }
 
     @Test(arguments: [

@@ -27,14 +27,14 @@ import Testing
 
     @Test func `only the default training keeps a small file of texts sparse`() throws {
         try workspace.write("data", words(60, first: 2_000))
-        #expect(try workspace.relaxed("train data --hidden 4 --workers 1").errors.contains("rows stay sparse"))
-        #expect(try !workspace.relaxed("train data --hidden 4 \(fixed)").errors.contains("rows stay sparse"))
+        #expect(try workspace.relaxed("train data --hidden 4 --workers 1").output.contains(" per row"))
+        #expect(try !workspace.relaxed("train data --hidden 4 \(fixed)").output.contains(" per row"))
     }
 
     @Test func `the default training learns what no linear model can, and can be repeated`() throws {
         try workspace.write("data", words(1_500, first: 40_000))
         let outcome = try workspace.relaxed("train data --hidden 16 --workers 1 --json record")
-        #expect(outcome.code == 0 && outcome.errors.contains("rows stay sparse"), "\(outcome.errors)")
+        #expect(outcome.code == 0 && outcome.output.contains(" per row"), "\(outcome.errors)")
         let run = try StoredRun.all(in: workspace.text("record"))[0]
         #expect(run.lastPoint["accuracy"] as? Double == 1 && run.text("settings.algorithm") == "hogwild")
         let share = try #require(run["pilot.denseShare", as: Double.self])

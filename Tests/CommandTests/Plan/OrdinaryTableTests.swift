@@ -31,18 +31,10 @@ import Testing
         )
     }
 
-    @Test func `notes say what was done with an ID, dates and gaps`() throws {
+    @Test func `a column that is left out gets a note, and ordinary dates and gaps get none`() throws {
         let notes = try trained("t.csv").notes
-        #expect(
-            ["\"customer\" has a different text", "\"joined\" has dates", "6 missing values"].allSatisfy(
-                notes.contains), "\(notes)")
-    }
-
-    @Test func `the note on gaps tells numbers from categories`() throws {
-        try workspace.write("cities.csv", Self.header + Self.rows().joined().replacing("Oslo,TRUE", with: ",TRUE"))
-        let (numbers, both) = try (trained("t.csv").notes, trained("cities.csv").notes)
-        #expect(numbers.contains("a missing number becomes") && !numbers.contains("a missing category"))
-        #expect(both.contains("16 missing values; a missing number") && both.contains("a missing category is"))
+        #expect(notes.contains("\"customer\" has a different text"), "\(notes)")
+        #expect(!notes.contains("joined") && !notes.contains("missing"), "\(notes)")
     }
 
     @Test(arguments: ["", "--sparse"]) func `other ways to save the table give its result`(form: String) throws {

@@ -83,7 +83,7 @@ import Testing
     func `a note says that a few short dates may be codes`(start: String, isDoubted: Bool) throws {
         try workspace.write("few.csv", "when,y\n" + (0..<20).map { "\(start)\($0 % 3 + 1),\($0 % 2)\n" }.joined())
         let notes = try workspace.relaxed("train few.csv --label y --algorithm sgd --epochs 1").errors
-        #expect(notes.contains("has dates") && notes.contains("--category") == isDoubted)
+        #expect(notes.contains("has dates") == isDoubted && notes.contains("--category") == isDoubted)
     }
 
     @Test(arguments: ["", "--sparse", "--hash 999"])

@@ -129,16 +129,6 @@ struct DataReadingTests {
         }
     }
 
-    @Test func `columns that become many indicators are named`() throws {
-        try workspace.write("data.csv", "id,few,y\n" + (0..<60).map { "t\($0 % 30),\($0 % 3)a,\($0 % 2)\n" }.joined())
-        let expected = "text columns with more than 20 categories: \"id\" (30); --ignore leaves columns out"
-        for line in ["data info data.csv", "train data.csv --label y --epochs 1"] {
-            let outcome = try workspace.relaxed(line)
-            #expect(outcome.code == 0 && outcome.errors.contains("note: data.csv: \(expected)"), "\(outcome.errors)")
-        }
-        #expect(try workspace.relaxed("data info data.csv --ignore id").errors == "")
-    }
-
     @Test func `a header of years says what --header yes does`() throws {
         try workspace.write("data.csv", "2019,2020,label\n1,2,0\n3,4,1\n5,6,0\n7,8,1\n")
         let refused = try workspace.relaxed("train data.csv --label label")

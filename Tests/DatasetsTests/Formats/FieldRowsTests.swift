@@ -26,13 +26,43 @@ import Testing
         #expect(error?.place.hasSuffix(":5") == true)
     }
 
-    @Test func `indices that start anew in each field get a note, whose remedy ends it`() throws {
-        func note(_ index: (_ field: Int, _ value: Int) -> Int) throws -> String? {
-            let lines = (0..<40).map { "1 0:\(index(0, $0 % 5)):1 1:\(index(1, $0 % 7)):1\n" }
-            return try DataInput(scratch.file("rows.ffm", lines.joined())).sharedIndexNote
+    private func load(_ text: String, fieldCount: Int? = nil, cache: DatasetFile.Cache = .none) throws
+        -> DatasetFile.Loaded
+    {
+        let path = scratch.path + "/fields.ffm"
+        // Writing the same text again would make its cache out of date.
+        if (try? scratch.text("fields.ffm")) != text { try scratch.file("fields.ffm", text) }
+        var file = DatasetFile(path, cache: cache)
+        file.fieldCount = fieldCount
+        return try file.load(team: WorkerTeam(placement: .unpinned(workers: 2)))
+    }
+
+    @Test(arguments: [
+        ("1 0:1:1 1:2:1\n0 0:2:1 1:3:1\n", 2), ("1 0:1:1 1:3:1\n0 0:2:1 1:4:1\n", 1),
+        // Fields that count by themselves, and hashes.
+        ("1 0:0:1 1:0:1 2:9000000:1\n", 3), ("1 0:77:1 1:77:1 2:9000000:1\n", 1), ("1 0:0:1 1:0:1 1:4000000000:1\n", 1),
+    ]) func `fields stay apart if they share an index`(text: String, fieldCount: Int) throws {
+        #expect(try load(text).fieldCount == fieldCount)
+    }
+
+    @Test func `an index that only the last row shares keeps the fields apart`() throws {
+        let lines = (0..<3_000).map { "1 0:\($0):1 1:\($0 + 3_000):2\n" }.joined() + "0 0:5:1 1:5:2\n"
+        #expect(checkedRows(try load(lines).dataset).last == [10: 1, 11: 2])
+    }
+
+    @Test func `a later file has the fields of the first`() throws {
+        let rows = try load("1 0:1:1 2:7:3 3:1:5\n", fieldCount: 3).dataset
+        #expect(checkedRows(rows)[0].filter { $0.value != 0 } == [3: 1, 23: 3])
+        #expect(throws: InputError.self) { try load("1 0:4000000000:1\n", fieldCount: 3) }
+    }
+
+    @Test func `a cache gives the fields that the text would give`() throws {
+        let text = "1 0:1:1 1:1:2\n"
+        for (given, isCached) in [(nil, false), (nil, true), (2, true), (1, false), (1, true), (nil, false)] {
+            let loaded = try load(text, fieldCount: given, cache: .besideSource)
+            #expect(loaded.isFromCache == isCached && loaded.fieldCount == given ?? 2)
+            #expect(checkedRows(loaded.dataset) == [given == 1 ? [0: 3] : [2: 1, 3: 2]])
         }
-        #expect(try note { $1 }?.hasSuffix("2 * INDEX + FIELD") == true)
-        #expect(try note { 2 * $1 + $0 } == nil)
     }
 
     @Test func `damaged rows are refused or read alike by any number of workers`() {
@@ -40,7 +70,7 @@ import Testing
         let accepted = (0..<400).count { _ in
             let bytes = damaged(Array(text.utf8), &random)
             let found = try? rows(bytes)
-            _ = try? DataInput(scratch.file("rows.ffm", bytes)).sharedIndexNote
+            _ = try? load(String(decoding: bytes, as: UTF8.self))
             #expect(found == (try? rows(bytes, workers: 2)))
             return found != nil
         }

@@ -109,10 +109,6 @@ import Testing
         #expect(firsts.sorted() == (0..<200).map { (k: Int) in Double(k) })
         #expect(try data.split(holdingOut: 0.2, seed: 1).test.allValues == test.allValues)
         #expect(try data.split(holdingOut: 0.2, seed: 2).test.allValues != test.allValues)
-        #expect(train.classMismatch(with: test) == nil)
-        let every = try data.split(holdingOutEvery: 5)
-        #expect(
-            every.train.classMismatch(with: every.test)?.contains("\"4\" is 100% of the held-out rows and 0%") == true)
         #expect(throws: InputError.self) { try data.split(holdingOut: 0.001, seed: 1) }
     }
 }

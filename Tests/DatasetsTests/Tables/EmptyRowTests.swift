@@ -25,7 +25,6 @@ import Testing
         let text = "n,c,m\n,,\n1,a,$5\n\n , ,\r\n,\n2,b,$6\n,,\n,,".replacing(",", with: separator)
         let found = try read(text.utf8, chunkBytes: chunkBytes)
         #expect(found.rows == ["- - - -", "1 1 0 5", "- - - -", "- - - -", "2 0 1 6", "- - - -", "- - - -"])
-        #expect(found.notes.contains("kept: 5 rows have no values (first in line 2)"))
         #expect(try read(text.utf8, needsEveryRow: false).rows == ["1 1 0 5", "2 0 1 6"])
     }
 

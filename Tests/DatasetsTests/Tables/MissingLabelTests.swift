@@ -36,7 +36,7 @@ import Testing
     @Test func `predictions keep every row, and then have no labels`() throws {
         let found = try read("x,y\n1,a\n2,\n3,b\n", needsEveryRow: true)
         #expect(found.dataset.allValues == [[1], [2], [3]] && found.dataset.labelName == nil)
-        #expect(found.notes == ["kept: 1 row has no label (line 3)"])
+        #expect(found.notes.isEmpty)
     }
 
     @Test(arguments: [("2.5", false), ("300", false), ("1", true), ("0", true), ("a", true)])

@@ -271,7 +271,7 @@ import Testing
         ("op,x\nsum,2\nmax,1\nsum,3\n", "op=max op=sum x", 3, ""),
         ("a;y\n999;0\n1.036;1\n", "a y", 2, "1.036 is read with a decimal point"),
         ("m,y\n5kg,0\n6kg,1\n7kg,1\n", "m=5kg m=6kg m=7kg y", 3, "quantities"),
-        ("t;x\n2023-05-04 10:00;5\n2023-05-04 10:00;6\n", "t x", 2, "has dates"),
+        ("t;x\n2023-05-04 10:00;5\n2023-05-04 10:00;6\n", "t x", 2, ""),
     ]) func `doubtful tables keep their rows and columns, and a note says how they were read`(
         text: String, columns: String, rows: Int, note: String
     ) throws {

@@ -63,7 +63,7 @@ import Testing
             #expect(abs(Double(row[0] ?? 0) - expected) < 1e-6)
         }
         #expect(found.rows.map { $0[1] } == [nil, nil, 1, nil, nil, nil])
-        #expect(found.notes.contains("|x|): count\n") && found.notes.hasSuffix("--category C1"))
+        #expect(found.notes.hasSuffix("--category C1"))
     }
 
     @Test func `a table stays dense up to 1,000 categories, and unique texts do not count`() throws {
@@ -73,9 +73,7 @@ import Testing
         let found = try sparse(table(1_001), as: .automatic, workers: 3)
         let expected: [[UInt32: Float]] = (0..<UInt32(1_100)).map { [$0 % 1_001: 1] }
         #expect(found.rows == expected)
-        #expect(
-            found.notes.contains("\"site\" has 1001 different texts") && found.notes.contains("\"key\" has a different")
-        )
+        #expect(found.notes.contains("\"key\" has a different"))
     }
 
     @Test func `codes are hashed on request and beyond the limit, and collisions add up`() throws {

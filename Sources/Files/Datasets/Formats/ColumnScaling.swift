@@ -9,10 +9,4 @@ public enum ColumnScaling: String, Codable, Sendable, CaseIterable {
     /// Categories are scaled, too.
     case all
     case unscaled = "none"
-
-    package static func note(onLogarithmsOf columns: [String]) -> [String] {
-        if columns.isEmpty { return [] }
-        let names = columns.prefix(20).joined(separator: ", ") + (columns.count > 20 ? ", …" : "")
-        return ["columns with heavy tails are read as sign(x) ln(1 + |x|): \(names)"]
-    }
 }

@@ -26,6 +26,8 @@ package struct ReadingRules: Codable, Sendable, Equatable {
     package var labels: DeclaredLabels?
     /// The names of the classes of sparse rows that came from an array or a matrix.
     package var classes: ClassNames?
+    /// The number of libffm's fields that have features of their own: see `FieldNumbering`. Nil if fields are ignored.
+    package var fieldCount: Int?
 
     package init(format: DataFormat? = nil) { self.format = format?.rawValue }
 
@@ -45,7 +47,9 @@ package struct ReadingRules: Codable, Sendable, Equatable {
     }
 
     /// Whether rules that were read from a file are consistent.
-    package var isValid: Bool { table?.isValid != false && classes?.isValid != false }
+    package var isValid: Bool {
+        table?.isValid != false && classes?.isValid != false && fieldCount ?? 1 > 0
+    }
 
     /// Records the format of a training file, unless an earlier one had another format.
     package mutating func addFormat(of input: DataInput) {

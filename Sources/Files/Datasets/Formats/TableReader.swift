@@ -31,6 +31,8 @@ package struct TableReader {
     package var widensScales = false
     /// Whether the model has an intercept, without which widening cannot move the centre of a column.
     package var hasIntercept = true
+    /// The rows that will be held out for testing. The scales of sparse rows are fitted without them.
+    package var holdOut: (rule: HoldOut, seed: UInt64)?
     package var dense: DenseReader
     package var mostCodes = TableEncoding.mostCodes
     private let team: WorkerTeam
@@ -85,6 +87,9 @@ package struct TableReader {
 
     /// The encoding for sparse rows; nil if the rows should be dense.
     private func encoding(of fields: TableFields, as form: Form) throws(InputError) -> TableEncoding? {
+        if let holdOut {
+            fields.isHeldOut = try holdOut.rule.rows(among: fields.rowCount, name: fields.name, seed: holdOut.seed)
+        }
         if case .like(let encoding) = form {
             return widensScales ? encoding.widened(to: fields, hasIntercept: hasIntercept) : encoding
         }
@@ -100,8 +105,6 @@ package struct TableReader {
         guard let most = counts.max(), most > CategoryTable.limit else {
             return needsSparseRows ? try fitted(usual: .byKind) : nil
         }
-        let column = fields.name(ofFeature: counts.firstIndex(of: most)!)
-        fields.notes.append("column \"\(column)\" has \(most) different texts, so the table is read as sparse rows")
         return try fitted()
     }
 }

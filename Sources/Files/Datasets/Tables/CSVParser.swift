@@ -58,7 +58,7 @@ internal import Glibc
                 var value = Double.nan
                 if unsafe slot == CSVTarget.ignored || textColumns[column] {
                     let field = unsafe try cursor.field()
-                    if unsafe slot == CSVTarget.label && syntax.isMissing(field) { isUnlabelled = true }
+                    if unsafe slot == CSVTarget.label && syntax.isMissing(field, in: column) { isUnlabelled = true }
                 } else if let short = unsafe Self.shortNumber(&q, powers, point),
                     unsafe CSVCursor.endsField(&q, end, separator)
                 {
@@ -125,7 +125,7 @@ internal import Glibc
                 let slot = slots[column]
                 if unsafe !textColumns[column] || slot == CSVTarget.ignored { continue }
                 var value = Double.nan
-                if unsafe !syntax.isMissing(field) {
+                if unsafe !syntax.isMissing(field, in: column) {
                     let position = unsafe start - base
                     let (number, isNew) = unsafe tables[column].number(of: field)
                     // Validate each field the first time it is seen. A field that ends in a zero byte is always

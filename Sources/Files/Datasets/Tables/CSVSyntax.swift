@@ -16,6 +16,8 @@ struct CSVSyntax {
     /// The numbers among `missing`.
     let missingNumbers: [Double]
     let emptyRows: EmptyRows
+    /// The columns in which words such as `NA` are categories.
+    var literalColumns: Set<Int> = []
 
     private static let never: UInt8 = 0xFF
 
@@ -31,6 +33,12 @@ struct CSVSyntax {
     /// Whether a field means a missing value, according to `CSVField.isMissing` or to the options.
     func isMissing(_ field: CSVField) -> Bool {
         unsafe field.isMissing || !missing.isEmpty && missing.contains(Array(field.text))
+    }
+
+    /// Like `isMissing`, but a literal column has only the empty field and the words of the options.
+    func isMissing(_ field: CSVField, in column: Int) -> Bool {
+        guard unsafe isMissing(field) else { return false }
+        return unsafe field.text.isEmpty || !literalColumns.contains(column) || missing.contains(Array(field.text))
     }
 
     /// The decimal mark of unquoted numbers. If the mark is also the field separator, unquoted numbers cannot contain

@@ -23,39 +23,40 @@ struct DateColumn {
     var isAmbiguous: Bool { monthFirst != nil && dayFirst != nil && monthFirst != dayFirst }
 
     /// Returns each string as days, whether the day comes first (nil if it does not matter), the years for which two
-    /// digits stand, and a remark for the user.
+    /// digits stand, and a note if the strings leave a doubt.
     ///
     /// `trained` is the order in the training rows, which decides ambiguous dates. `known` is the window of the
     /// training rows; nil if these are the training rows.
     func read(dayFirst trained: Bool?, years known: YearWindow?)
-        -> (days: [Double], isDayFirst: Bool?, years: YearWindow, remark: String)
+        -> (days: [Double], isDayFirst: Bool?, years: YearWindow, doubt: String?)
     {
         let own: Bool? =
             if monthFirst == dayFirst { nil } else if isAmbiguous { trained ?? false } else { monthFirst == nil }
-        var remark = hasDate ? "has dates, read as days since 1970" : "has times, read as shares of a day"
-        if hasDuration { remark = "has durations, read as days" }
+        var doubts: [String] = []
         if let own, let trained {
-            remark += "; the \(own ? "day" : "month") comes first, \(own == trained ? "as" : "unlike") in training"
+            if own != trained { doubts.append("the \(own ? "day" : "month") comes first, unlike in training") }
         } else if isAmbiguous {
-            remark += "; the month is taken to come first, so write them as 2024-12-31 if it does not"
+            doubts.append("the month is taken to come first, so write them as 2024-12-31 if it does not")
         }
         let days = (own == true ? dayFirst : monthFirst) ?? []
         let short = Set(shortYears.lazy.compactMap(\.self))
         let years = known ?? (short.isEmpty ? YearWindow(days: days.compactMap(\.self)) : YearWindow(shortYears: short))
         if short.contains(where: { years != .usual || (30..<69).contains($0) }) {
-            remark += "; years of two digits are read as \(years.first) to \(years.first + 99)"
+            doubts.append("years of two digits are read as \(years.first) to \(years.first + 99)")
         }
         if known == nil && areMonths {
-            remark += "; to learn seasons, add a column with the names of the months, or use \(Setting.category)"
+            doubts.append("to learn seasons, add a column with the names of the months, or use \(Setting.category)")
         } else if known == nil && mayBeCodes {
-            remark += "; if they are codes, \(Setting.category) reads them as categories"
+            doubts.append("if they are codes, \(Setting.category) reads them as categories")
         }
         if let (count, first) = placeholders {
-            remark +=
-                count == 1 ? "; one field, \(first), is missing" : "; \(count) fields such as \(first) are missing"
+            doubts.append(
+                count == 1 ? "one field, \(first), is missing" : "\(count) fields such as \(first) are missing")
         }
         let shifted = zip(days, shortYears).map { ($0 ?? .nan) + ($1.map(years.shift) ?? 0) }
-        return (shifted, trained ?? own, years, remark)
+        let kind = if hasDuration { "durations" } else if hasDate { "dates" } else { "times" }
+        let doubt = doubts.isEmpty ? nil : "has \(kind); " + doubts.joined(separator: "; ")
+        return (shifted, trained ?? own, years, doubt)
     }
 
     init?(_ table: CategoryTable) {

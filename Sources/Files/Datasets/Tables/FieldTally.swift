@@ -20,8 +20,8 @@ struct FieldTally {
         var numbers = 0
         /// The first field that is not a number.
         var odd: Sample?
-        /// The first number in a special notation, such as `1,036` or `$5`, and its value.
-        var written: (sample: Sample, value: Double)?
+        /// Whether any number has a special notation, such as `1,036` or `$5`.
+        var hasNotation = false
         /// How many fields are percentages.
         var percents = 0
         /// How many fields are other nonzero numbers.
@@ -34,9 +34,7 @@ struct FieldTally {
         static func += (reading: inout Reading, later: Reading) {
             reading.numbers += later.numbers
             reading.odd = Sample.first(reading.odd, later.odd)
-            if let other = later.written, other.sample.position < reading.written?.sample.position ?? .max {
-                reading.written = other
-            }
+            reading.hasNotation = reading.hasNotation || later.hasNotation
             reading.percents += later.percents
             reading.others += later.others
             reading.firstPercent = Sample.first(reading.firstPercent, later.firstPercent)
@@ -125,7 +123,7 @@ struct FieldTally {
             return reading
         }
         reading.numbers = times
-        if !isBareNumber { reading.written = (sample, number.value) }
+        reading.hasNotation = !isBareNumber
         if number.unit == .percent {
             reading.percents = times
             reading.firstPercent = sample
@@ -140,8 +138,8 @@ struct FieldTally {
     // MARK: Verdict
 
     enum Verdict {
-        /// The column is numeric, with this decimal mark. The note shows the user how one field is read.
-        case numbers(DecimalMark, note: String)
+        /// The column is numeric, with this decimal mark.
+        case numbers(DecimalMark)
         case categories
         case mistake(CSVFault)
     }
@@ -164,9 +162,7 @@ struct FieldTally {
                     expected: "\(Setting.decimal) . for \(a), or \(Setting.decimal) , for \(b)"))
         }
         if let mark = whole.first(where: { $0 == usual }) ?? whole.first {
-            guard let (sample, value) = readings[mark]!.written else { return .categories }
-            let text = String(decoding: sample.text, as: UTF8.self)
-            return .numbers(mark, note: "column \"\(column)\" has numbers such as \(text), read as \(value.written)")
+            return readings[mark]!.hasNotation ? .numbers(mark) : .categories
         }
         let best = DecimalMark.allCases.max { readings[$0]!.agreement.numbers < readings[$1]!.agreement.numbers }!
         let (numbers, odd) = readings[best]!.agreement

@@ -17,6 +17,12 @@ package struct TableSpelling: Codable, Sendable, Equatable {
     var otherDecimalColumns: [String]?
     /// The label's column if the table has declared it as categories; otherwise nil.
     var categoricalLabel: String?
+    /// The columns in which a data frame had a declared category such as `NA`, which is then no missing value. Nil if
+    /// such words are missing values even in declared categories: for a file, and in the models of earlier versions.
+    package var literalColumns: [String]?
+    /// True if the entries that a data frame's sparse column does not store are 0. Only the Python package uses this
+    /// rule. In a model that lacks it, they have the column's fill value.
+    var fillsGapsWithZeros: Bool?
     /// What the table has declared about its labels. A model keeps that in its `ReadingRules` instead.
     package var labels: DeclaredLabels?
     /// For ratings: the indices of the user, the item and the rating.

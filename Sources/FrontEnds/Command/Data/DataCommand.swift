@@ -51,7 +51,6 @@ struct DataInfoCommand: VerbCommand {
                         at: "\(Options.data.positive)",
                         "is for libsvm; \(input.path) is \(input.format.rawValue), whose labels are counted one by one")
                 }
-                if let note = loaded.dataset.categoryNote { output.note(note) }
                 info = DataInfo(loaded, name: input.path, format: input.format, workers: workers, top: top)
             case .sparse(let table, let bytes, let seconds, let notes):
                 reader.add(notes, on: table.dataset.name)

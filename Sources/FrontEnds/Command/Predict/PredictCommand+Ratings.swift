@@ -18,9 +18,7 @@ extension PredictCommand {
         let evaluation = try rated.map {
             try RatingsEvaluator(data: $0, shape: model.shape).evaluate(model.parameters.span, team: reader.team)
         }
-        let predictions = model.predictions(for: data)
-        if let note = model.scaleNote(on: predictions) { given.note(note) }
-        let lines = given.out == nil ? nil : PredictionForm.lines(ratings: predictions)
+        let lines = given.out == nil ? nil : PredictionForm.lines(ratings: model.predictions(for: data))
         return Prediction(
             rows: data.rowCount, lossName: "squared loss", evaluation: evaluation,
             labelledRows: data.hasValues ? nil : rated?.rowCount, unknown: data.unknown, lines: lines)

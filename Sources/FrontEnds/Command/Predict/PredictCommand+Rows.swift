@@ -20,11 +20,9 @@ extension PredictCommand {
         if let rows = file.rows.sparse, let note = model.noteOnNumbering(of: rows, isArray: input.isArray) {
             reader.add([note], on: rows.name)
         }
-        for note in reader.notes + [file.rows.dense?.missingNote].compactMap(\.self) { given.note(note) }
-        if file.rows.sparse?.countsFromZero == true, !input.isArray {
-            let remark =
-                preparation.columns.countsFromZero == true ? "as in training" : "and are moved up by one for the model"
-            given.note("\(file.rows.name): features count from 0, \(remark)")
+        for note in reader.notes { given.note(note) }
+        if file.rows.sparse?.countsFromZero == true, preparation.columns.countsFromZero != true, !input.isArray {
+            given.note("\(file.rows.name): features count from 0, and are moved up by one for the model")
         }
         var found = try score(file, by: model, preparation, reader)
         if given.out != nil, let labelled = reader.labelledRows(of: file, in: input, like: columns) {

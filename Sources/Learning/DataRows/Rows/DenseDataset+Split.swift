@@ -18,34 +18,6 @@ extension DenseDataset {
         return (try copy(rest.count) { rest[$0] }, try copy(held.count) { held[$0] })
     }
 
-    /// A warning for the user if the shares of the classes differ between the held-out rows `test` and these training
-    /// rows.
-    ///
-    /// Returns nil if the shares are similar, or if the two do not have the same list of classes.
-    public func classMismatch(with test: DenseDataset) -> String? {
-        guard let classNames, test.classNames == classNames else { return nil }
-        func shares(_ data: DenseDataset) -> [Double] {
-            let counts = Blocks.map(of: data.rowCount) { rows in
-                var counts = [Int](repeating: 0, count: classNames.count)
-                for row in rows { counts[Int(data.label(ofRow: row))] += 1 }
-                return counts
-            }
-            return classNames.indices.map { k in Double(counts.reduce(0) { $0 + $1[k] }) / Double(data.rowCount) }
-        }
-        let own = shares(self)
-        let others = shares(test)
-        let differences = classNames.indices.map { others[$0] - own[$0] }
-        // This is five standard errors. Between two random samples of these sizes, chance alone hardly ever causes a
-        // larger difference.
-        let chance = 5 * (0.25 / Double(test.rowCount) + 0.25 / Double(rowCount)).squareRoot()
-        guard let most = classNames.indices.max(by: { abs(differences[$0]) < abs(differences[$1]) }),
-            abs(differences[most]) > max(0.1, chance)
-        else { return nil }
-        func percent(_ share: Double) -> String { "\(Int((100 * share).rounded()))%" }
-        return "class \(TextLines.shown(classNames[most])) is \(percent(others[most])) of the held-out rows and "
-            + "\(percent(own[most])) of the others: \(Setting.holdOut) 20% holds out rows at random"
-    }
-
     /// Holds out rows k, 2k, 3k, … of the file, counted from 1, for testing. The others are for training. Both keep the
     /// order of the file.
     ///

@@ -273,23 +273,4 @@ public final class DenseDataset: Sendable {
     package func release(rows: Range<Int>) {
         values.release(rows.lowerBound * storedWidth..<rows.upperBound * storedWidth)
     }
-
-    /// Says how many values are missing, and how `Standardisation` will treat them; nil if none is.
-    package var missingNote: String? {
-        if case .bytes = values { return nil }
-        defer { withExtendedLifetime(self) {} }
-        let numbers = unsafe values.numbers
-        let count = Blocks.matches(of: values.count) { unsafe numbers[$0].isNaN }
-        if count == 0 { return nil }
-        let isCategory: [Bool] =
-            packing?.fields.map { $0.categories != nil }
-            ?? columns.map { if case .indicator = $0.kind { true } else { false } }
-        let categories = Blocks.matches(of: values.count) {
-            unsafe numbers[$0].isNaN && isCategory[$0 % isCategory.count]
-        }
-        var note = "\(name): \(count) missing value\(count == 1 ? "" : "s")"
-        if categories < count { note += "; a missing number becomes its column's mean in the training rows" }
-        if categories > 0 { note += "; a missing category is a category of its own if it occurs in the training rows" }
-        return note
-    }
 }

@@ -8,6 +8,17 @@ public enum HoldOut: Hashable, Sendable {
     case every(Int)
     /// A random share of the rows, above 0 and below 1.
     case share(Double)
+
+    /// Tells for each of `count` rows whether it is held out. Throws if none or all would be.
+    package func rows(among count: Int, name: String, seed: UInt64) throws(InputError) -> [Bool] {
+        switch self {
+        case .share(let share):
+            return try heldOut(share, of: count, name: name, seed: seed)
+        case .every(let k):
+            try requireRows(toHoldOutEvery: k, of: count, name: name)
+            return Blocks.elements(of: count) { ($0 + 1).isMultiple(of: k) }
+        }
+    }
 }
 
 extension SparseDataset {
@@ -15,18 +26,9 @@ extension SparseDataset {
     package func split(_ holdOut: HoldOut, seed: UInt64, groups: inout RowGroups?) throws(InputError) -> (
         train: SparseDataset, test: SparseDataset
     ) {
-        let rest: [Int]
-        let held: [Int]
-        switch holdOut {
-        case .share(let share):
-            let isHeld = try heldOut(share, of: rowCount, name: name, seed: seed)
-            rest = Blocks.indices(of: rowCount) { !isHeld[$0] }
-            held = Blocks.indices(of: rowCount) { isHeld[$0] }
-        case .every(let k):
-            try requireRows(toHoldOutEvery: k, of: rowCount, name: name)
-            rest = Blocks.indices(of: rowCount) { !($0 + 1).isMultiple(of: k) }
-            held = Blocks.indices(of: rowCount) { ($0 + 1).isMultiple(of: k) }
-        }
+        let isHeld = try holdOut.rows(among: rowCount, name: name, seed: seed)
+        let rest = Blocks.indices(of: rowCount) { !isHeld[$0] }
+        let held = Blocks.indices(of: rowCount) { isHeld[$0] }
         groups = groups?.copy(rest.count) { rest[$0] }
         return (try copy(rest), try copy(held))
     }

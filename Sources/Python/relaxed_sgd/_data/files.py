@@ -19,7 +19,7 @@ from .arrays import (
     with_nine_digits,
     write_arrays,
 )
-from .frames import is_frame, names_of, write_frame
+from .frames import is_frame, names_of, with_zeros, write_frame
 from .labels import encoded
 from .model_file import ModelFile
 
@@ -44,9 +44,9 @@ def paths_for_training(
     are_paths = all(own is None or _is_path(own) for own in sets.values())
     start = None if are_paths else _model_at(given.get("model_in"))
     for keyword, own in sets.items():
-        if start and _is_pair(own):
+        if _is_pair(own):
             sets[keyword] = _suiting(start, own[0], keyword), own[1]
-        elif start and is_frame(own):
+        elif is_frame(own):
             sets[keyword] = _suiting(start, own, keyword)
     pairs = [keyword for keyword, own in sets.items() if _has_frame(own)]
     options: dict[str, Any] = {}
@@ -65,11 +65,19 @@ def paths_for_training(
     if are_tables:
         label = start.label if start and label is None else label
         decimal = _decimal(given, start, options)
+    keeps_blanks = start.keeps_categories if start else is_frame(sets["data"])
 
     def path(keyword: str) -> str:
         own, file = sets[keyword], folder / keyword
         if is_frame(own):
-            write_frame(own, keyword, file, label=label, decimal=decimal)
+            write_frame(
+                own,
+                keyword,
+                file,
+                label=label,
+                decimal=decimal,
+                keeps_blanks=keeps_blanks,
+            )
             return str(file)
         if _is_path(own):
             return _checked_path(own, keyword)
@@ -110,7 +118,10 @@ def path_for_predicting(
     if is_frame(rows) and (model.columns or model.reading.get("table")):
         if model.columns and set(model.columns) <= set(names_of(rows)):
             rows = rows.loc[:, np.isin(names_of(rows), model.columns)]
-        write_frame(rows, "rows", file, decimal=_decimal(given, model, options))
+        decimal = _decimal(given, model, options)
+        write_frame(
+            rows, "rows", file, decimal=decimal, keeps_blanks=model.keeps_categories
+        )
     elif (numbers := numbers_of(rows, "rows")).ndim < 2:
         raise ValueError(
             f"rows: found the shape {numbers.shape}, expected (rows, columns)"
@@ -120,8 +131,12 @@ def path_for_predicting(
     return str(file), options
 
 
-def _suiting(model: ModelFile, rows: Any, keyword: str) -> Any:
-    """The rows with the names and the types of the table that has trained the model."""
+def _suiting(model: ModelFile | None, rows: Any, keyword: str) -> Any:
+    """The rows as the model reads them: with the names and the types of its table."""
+    if is_frame(rows) and (model is None or model.fills_gaps):
+        rows = with_zeros(rows)
+    if model is None:
+        return rows
     if is_frame(rows):
         truths = (name for name, own in rows.dtypes.items() if own.kind == "b")
         types = {name: "Int8" for name in truths if str(name) in model.numeric}

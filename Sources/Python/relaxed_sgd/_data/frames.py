@@ -14,11 +14,11 @@ from typing import Any
 
 import numpy as np
 
-from .._notes import warn
 from .labels import declaration
 
 _MARK = "#relaxed-frame:"
-_MISSING_WORDS = {"", "na", "n/a", "nan", "null", "?"}
+# The name of a category of only blanks, because an empty field is a missing value.
+_BLANK = "(blank)"
 _NESTED = re.compile(r"(large_|fixed_size_)?list|struct|map")
 # Until this year, some time zones had offsets with seconds, which ISO 8601 lacks.
 _LAST_YEAR_OF_ODD_ZONES = 1972
@@ -32,10 +32,43 @@ def names_of(frame: Any) -> list[str]:
     return [str(name) for name in frame.columns]
 
 
+def with_zeros(frame: Any) -> Any:
+    """The frame with 0 for the entries that its sparse columns of floats do not store.
+
+    Since pandas 3, `from_spmatrix` shows the zeros of a matrix as NaN.
+    """
+    import pandas
+
+    places = [
+        k
+        for k, own in enumerate(frame.dtypes)
+        if isinstance(own, pandas.SparseDtype)
+        and own.subtype.kind == "f"
+        and pandas.isna(own.fill_value)
+    ]
+    filled = frame.copy(deep=False) if places else frame
+    for k in places:
+        own = frame.iloc[:, k].array
+        column = pandas.arrays.SparseArray(
+            own.sp_values, sparse_index=own.sp_index, fill_value=0.0
+        )
+        filled.isetitem(k, column)
+    return filled
+
+
 def write_frame(
-    frame: Any, keyword: str, file: Path, *, label: Any = None, decimal: str = "."
+    frame: Any,
+    keyword: str,
+    file: Path,
+    *,
+    label: Any = None,
+    decimal: str = ".",
+    keeps_blanks: bool,
 ) -> None:
-    """Raises a ValueError that names a column if its type has no meaning for a model."""
+    """Raises a ValueError that names a column if its type has no meaning for a model.
+
+    With `keeps_blanks`, a blank category gets a name. Otherwise it is a missing value.
+    """
     import pandas
 
     if frame.columns.nlevels > 1:
@@ -56,7 +89,7 @@ def write_frame(
             declared = declaration(np.asarray(column.dropna().drop_duplicates()))
             of_labels = ":" + base64.b64encode(json.dumps(declared).encode()).decode()
         if str(column.dtype).startswith(("category", "dictionary", "interval")):
-            columns[k] = _category_names(column, place)
+            columns[k] = _category_names(column, keeps_blanks=keeps_blanks)
             letters += "c"
         else:
             columns[k] = _values(column, place, is_label=name == str(label))
@@ -69,15 +102,13 @@ def write_frame(
         table.to_csv(stream, index=False, header=False, decimal=decimal)
 
 
-def _category_names(column: Any, place: str) -> Any:
+def _category_names(column: Any, *, keeps_blanks: bool) -> Any:
     if str(column.dtype).startswith("dictionary"):
         column = column.astype(object)
     column = column.astype("category")
     names = list(column.cat.categories.astype(str))
-    lost = [name for name in names if name.strip().lower() in _MISSING_WORDS]
-    # A model learns the meaning of "missing", so a single such category keeps its own.
-    if len(lost) + column.hasnans > 1:
-        warn(f"{place} has the category {lost[0]!r}, which is read as a missing value")
+    if keeps_blanks:
+        names = [name if name.strip() else _BLANK for name in names]
     # A missing value has the code -1.
     return np.array([*names, None], object)[column.cat.codes.to_numpy()]
 

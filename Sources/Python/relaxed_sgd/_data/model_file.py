@@ -57,6 +57,17 @@ class ModelFile:
     def decimal(self) -> str:
         return "," if self.reading.get("table", {}).get("hasDecimalComma") else "."
 
+    @property
+    def keeps_categories(self) -> bool:
+        """Whether all declared categories stay apart from missing values."""
+        return "literalColumns" in self.reading.get("table", {})
+
+    @property
+    def fills_gaps(self) -> bool:
+        """Whether the entries that a sparse column does not store are 0."""
+        table = self.reading.get("table")
+        return table is None or bool(table.get("fillsGapsWithZeros"))
+
     def names_for(self, count: int) -> list[str] | None:
         """The training table's names for the columns of an array of this width."""
         table = self.reading.get("table", {})

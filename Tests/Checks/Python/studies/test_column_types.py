@@ -157,7 +157,46 @@ def test_labels_keep_their_type(as_pair):
     )
 
 
-def test_categories_that_merge_as_missing_values_get_a_warning():
-    countries = VALUES.map({0: "NA", 1: "DE", 2: "FR"}).astype("category")
-    with pytest.warns(UserWarning, match="column 'country' has the category 'NA'"):
-        rs.train((pandas.DataFrame({"country": countries}), Y), **OPTIONS)
+def former(model, rule, path):
+    """The model as a version without this rule has saved it."""
+    content = model._content.read()
+    path.write_bytes(content.replace(rule.encode(), rule.upper().encode()))
+    assert path.read_bytes() != content
+    return rs.Model(path)
+
+
+@pytest.mark.parametrize("sparse", [False, True])
+@pytest.mark.parametrize("word", ["NA", "null", ""])
+def test_a_declared_category_is_no_missing_value(word, sparse, tmp_path):
+    countries = VALUES.map({0: word, 1: "DE", 2: "?"}).astype("category")
+    frame = pandas.DataFrame({"country": countries})
+    options = {**OPTIONS, "epochs": 300, "sparse": sparse, "test": (frame, Y)}
+    (run,) = rs.train((frame, Y), **options)
+    assert run.predict(frame) == pytest.approx(Y, abs=0.05) and run.loss < 1e-3
+    if word:
+        frame.assign(other=1).to_csv(tmp_path / "rows.csv", index=False)
+        assert (run.predict(tmp_path / "rows.csv") == run.predict(frame)).all()
+    old = former(run.model, "literalColumns", tmp_path / "model").predict(frame)
+    assert len({*old[CODES != 1]}) == 1
+
+
+def test_a_declared_label_is_no_missing_value():
+    labels = VALUES.map({0: "NA", 1: "DE", 2: "DE", 3: "FR"}).astype("category")
+    (run,) = rs.train((pandas.DataFrame({"x": VALUES}), labels), **OPTIONS)
+    assert run.model.classes.tolist() == ["DE", "FR", "NA"]
+
+
+def test_the_zeros_of_a_sparse_frame_stay_zeros(tmp_path):
+    values = np.stack([CODES * 1.5, np.roll(CODES, 1) % 2], axis=1)
+    dense = pandas.DataFrame(values, columns=["a", "b"])
+    gaps = dense.where(dense != 0).astype(pandas.SparseDtype(float, np.nan))
+    (wanted,) = rs.train(dense.assign(y=Y), label="y", **OPTIONS)
+    predictions = wanted.predict(dense)
+    for train in WAYS.values():
+        (run,) = train(gaps)
+        assert run.predict(gaps) == pytest.approx(predictions)
+    (of_array,) = rs.train((values, Y.to_numpy()), **OPTIONS)
+    assert of_array.predict(gaps) == pytest.approx(predictions)
+    old = former(wanted.model, "fillsGapsWithZeros", tmp_path / "model")
+    assert (old.predict(gaps) == wanted.predict(gaps.sparse.to_dense())).all()
+    assert gaps.isna().any().all()

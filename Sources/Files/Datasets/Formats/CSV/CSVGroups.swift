@@ -71,7 +71,7 @@ struct CSVGroups {
 
     private func value(of field: CSVField) -> Field? {
         let syntax = layout.syntax
-        if unsafe syntax.isMissing(field) { return nil }
+        if unsafe syntax.isMissing(field, in: column) { return nil }
         guard let value = unsafe syntax.number(field), value.isFinite,
             let remainder = unsafe Decimal.remainder(of: field.text, from: value)
         else { return unsafe Field(text: field.string, number: nil) }

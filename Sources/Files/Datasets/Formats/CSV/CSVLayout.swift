@@ -5,7 +5,7 @@ internal import Platform
 
 /// The columns of a CSV file and how each is used.
 struct CSVLayout {
-    let syntax: CSVSyntax
+    var syntax: CSVSyntax
     /// The names of all columns. A column without a name is called by its number, from 1.
     let names: [String]
     /// Where the rows begin in the text.

@@ -37,6 +37,8 @@ struct CSVReader {
         let table = unsafe try Table(file, name: name, options: known)
         defer { withExtendedLifetime(table) {} }
         var layout = try CSVLayout(table, name: name, options: options)
+        let literal = literalColumns(of: table, layout)
+        layout.syntax.literalColumns = literal ?? []
         var notes = table.form.notes + layout.notes
         var (chunks, room) = try table.chunks(ofBytes: chunkBytes, team: team)
         let width = layout.features.count
@@ -53,14 +55,7 @@ struct CSVReader {
         {
             let edited = unsafe try EditedText(table.text, blanking: again)
             defer { withExtendedLifetime(edited) {} }
-            let found = unsafe try read(edited.text, decimal: decimal, make)
-            return (
-                found.rows,
-                [
-                    "left out: "
-                        + (unsafe EditedText.describe(again, lacking: "values, only the column names", in: table.text))
-                ] + found.notes
-            )
+            return unsafe try read(edited.text, decimal: decimal, make)
         }
         notes += try table.checkStrayQuotes(in: chunks)
         let unlabelled = chunks.flatMap(\.unlabelled)
@@ -92,6 +87,7 @@ struct CSVReader {
             spelling.categoricalLabel = layout.names[label]
         }
         spelling.labels = table.form.declared?.labels
+        spelling.fillsGapsWithZeros = options.earlier?.table == nil ? true : options.earlier?.table?.fillsGapsWithZeros
         for column in table.form.declared?.strings ?? [] where options.like == nil {
             guard layout.features.contains(column) || layout.label == column, !textColumns[column] else { continue }
             notes.append(
@@ -101,7 +97,7 @@ struct CSVReader {
         if textColumns.contains(true) {
             unsafe try categorise(text, &chunks, layout, target, textColumns)
             texts = TextColumn.merging(chunks, columns: slots.indices.filter { textColumns[$0] }, team: team)
-            let marks = unsafe try decimalMarks(of: &chunks, in: text, layout, texts, &notes)
+            let marks = unsafe try decimalMarks(of: &chunks, in: text, layout, texts)
             if !table.form.isDecimalKnown && marks.contains(.comma) {
                 // The file turns out to use decimal commas. So `1.234` in another column means 1234, and the text must
                 // be parsed again.
@@ -111,6 +107,11 @@ struct CSVReader {
             texts = texts.filter { marks[$0.key] == nil }
             let others = marks.indices.filter { marks[$0] == spelling.decimal.other }.map { layout.names[$0] }
             if !others.isEmpty { spelling.otherDecimalColumns = others }
+        }
+        if let literal {
+            let used = literal.filter { unsafe texts[$0]?.table.contains { unsafe $0.isMissing } == true }
+            let earlier = options.earlier?.table?.literalColumns ?? []
+            spelling.literalColumns = Set(earlier + used.map { layout.names[$0] }).sorted()
         }
         let groups = try layout.group.map { column throws(InputError) in
             unsafe try CSVGroups(layout: layout, column: column).read(text, chunks, name: name, team: team)
@@ -134,14 +135,8 @@ struct CSVReader {
         _ unlabelled: [Range<Int>], in text: UnsafeBufferPointer<UInt8>, rowCount: Int, _ layout: inout CSVLayout,
         _ notes: inout [String]
     ) throws(InputError) -> EditedText? {
-        if unlabelled.isEmpty { return nil }
-        guard let label = layout.label else {
-            notes.append(unsafe "kept: " + EditedText.describe(unlabelled, lacking: "values", in: text))
-            return nil
-        }
-        let rows = unsafe EditedText.describe(unlabelled, lacking: "label", in: text)
+        guard !unlabelled.isEmpty, let label = layout.label else { return nil }
         if options.needsEveryRow {
-            notes.append("kept: \(rows)")
             layout.removeLabel()
             return nil
         }
@@ -149,7 +144,7 @@ struct CSVReader {
             throw InputError(
                 at: name, found: "only missing values in column \"\(layout.names[label])\"", expected: "labels")
         }
-        notes.append("left out: \(rows)")
+        notes.append(unsafe "left out: " + EditedText.describe(unlabelled, lacking: "label", in: text))
         return unsafe try EditedText(text, blanking: unlabelled)
     }
 
@@ -157,6 +152,16 @@ struct CSVReader {
     private var categoricalColumns: [String] {
         guard let like = options.like else { return options.categories }
         return like.compactMap { if case .indicator(let source, _) = $0.kind { source } else { nil } }
+    }
+
+    /// The categorical columns in which words such as `NA` are categories: those that the table declares, and those
+    /// that had such a category in training. Nil if the rules for these data know no such columns.
+    private func literalColumns(of table: Table, _ layout: CSVLayout) -> Set<Int>? {
+        let declared = table.form.declared?.categories
+        guard let earlier = options.earlier else { return declared.map { Set($0) } }
+        guard let names = earlier.table?.literalColumns else { return nil }
+        let remembered = layout.names.indices.filter { names.contains(layout.names[$0]) }
+        return layout.named.union(givenCategories(layout).keys).intersection(remembered + (declared ?? []))
     }
 
     /// The categories that the training data (`options.like`) prescribe, by column number.
@@ -230,8 +235,7 @@ struct CSVReader {
     /// column.
     private func decimalMarks(
         of chunks: inout [CSVChunk], in text: UnsafeBufferPointer<UInt8>, _ layout: CSVLayout,
-        _ texts: [Int: TextColumn],
-        _ notes: inout [String]
+        _ texts: [Int: TextColumn]
     ) throws(InputError) -> [DecimalMark?] {
         var marks = [DecimalMark?](repeating: nil, count: layout.names.count)
         var faults: [CSVFault] = []
@@ -276,9 +280,8 @@ struct CSVReader {
                     CSVFault(
                         position: odd.position, found: quoted(odd.text),
                         expected: "a number with the decimal mark of the other rows (\(remedy))"))
-            } else if case .numbers(let mark, let note) = verdict {
+            } else if case .numbers(let mark) = verdict {
                 marks[column] = mark
-                notes.append(note)
             } else if options.like != nil {
                 if column != layout.label, let odd = tally.odd(usual: usual) {
                     faults.append(

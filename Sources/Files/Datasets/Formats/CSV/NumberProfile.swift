@@ -27,8 +27,6 @@ struct NumberProfile {
     /// 100. The last condition excludes grades and ages.
     var mayBeIdentifiers: Bool { hasSeveralWholeNumbers && least >= 0 && greatest > 100 && isCentred }
 
-    var isEmpty: Bool { count == 0 }
-
     /// The range of the numbers; nil unless there are at least two different ones.
     var range: ClosedRange<Double>? { least < greatest ? least...greatest : nil }
 
@@ -55,7 +53,7 @@ struct NumberProfile {
         hasSmallCount = hasSmallCount || other.hasSmallCount
     }
 
-    /// The profile of each feature. A column of strings has an empty profile.
+    /// The profile of each feature in the training rows. A column of strings has an empty profile.
     static func all(of fields: TableFields) -> [NumberProfile] {
         fields.reduceNumbers(NumberProfile()) { own, _, x in
             own.add(x)
@@ -115,8 +113,8 @@ struct NumberProfile {
 }
 
 extension TableFields {
-    /// Reduces the numbers of each feature, skipping missing values and strings. The result does not depend on the
-    /// number of workers.
+    /// Reduces the numbers of each feature, skipping held-out rows, missing values and strings. The result does not
+    /// depend on the number of workers.
     @inline(__always) func reduceNumbers<Result: Sendable>(
         _ empty: Result, _ add: @Sendable (inout Result, _ feature: Int, Double) -> Void,
         joining join: (inout Result, Result) -> Void
@@ -124,6 +122,7 @@ extension TableFields {
         let width = width
         let rows = rowCount
         let length = 4_096
+        let isHeldOut = isHeldOut
         let features = (0..<width).filter { texts(ofFeature: $0) == nil }
         var total = Array(repeating: empty, count: width)
         var blocks = Array(repeating: total, count: (rows + length - 1) / length)
@@ -131,7 +130,7 @@ extension TableFields {
         nonisolated(unsafe) let values = unsafe values.pointer
         team.share(&blocks) { block, results in
             var own = results
-            for row in block * length..<min(rows, (block + 1) * length) {
+            for row in block * length..<min(rows, (block + 1) * length) where isHeldOut?[row] != true {
                 for k in features {
                     let x = unsafe values[row * width + k]
                     if !x.isNaN { add(&own[k], k, x) }

@@ -33,18 +33,16 @@ extension TableFields {
         }
         let codes = (0..<width).reduce(0) { $0 + (texts(ofFeature: $1)?.table.count ?? 0) }
         let hashed = hashing ?? (codes > mostCodes ? mostCodes : nil)
-        if let hashed {
+        if let hashed, hashing == nil {
             notes.append("\(codes) codes are hashed into \(hashed) features; \(Setting.hash) sets their number")
         }
         let profiles = NumberProfile.all(of: self)
-        let heavy = (0..<width).filter { profiles[$0].hasHeavyTail }.map(name(ofFeature:))
-        if scaling == .logarithmic { notes += ColumnScaling.note(onLogarithmsOf: heavy) }
         noteIntegerCodes(isLog: true, profiles: profiles)
         let columns = NumberProfile.scales(profiles, of: self, scaling).enumerated().map { k, scale in
             // A column without any value becomes categorical with no categories, so that later files may have anything
             // in it.
             let table = texts(ofFeature: k)?.table ?? CategoryTable()
-            let codes = profiles[k].isEmpty ? TableEncoding.Codes(table.codes) : nil
+            let codes = hasNumbers(feature: k) ? nil : TableEncoding.Codes(table.codes)
             // With hashing, later files may have integer categories even if this file has none.
             let mayBeWhole = codes != nil && (hashed != nil || texts(ofFeature: k)?.hasWholeNumbers == true)
             return TableEncoding.Column(

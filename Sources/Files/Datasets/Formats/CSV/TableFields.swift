@@ -16,6 +16,8 @@ final class TableFields {
     let chunks: [Range<Int>]
     /// Notes for the user.
     var notes: [String] = []
+    /// Tells for each row whether it will be held out for testing; nil if none will.
+    var isHeldOut: [Bool]?
     /// `width` numbers for each row.
     private(set) var values: PageBuffer<Double>
     private var texts: [Int: TextColumn]
@@ -91,7 +93,7 @@ final class TableFields {
         }
         renumber(dates.map { $0?.days })
         for case (let k, let own?) in dates.enumerated() {
-            notes.append("column \"\(name(ofFeature: k))\" \(own.remark)")
+            if let doubt = own.doubt { notes.append("column \"\(name(ofFeature: k))\" \(doubt)") }
             layout.isDayFirst[layout.features[k]] = own.isDayFirst
             layout.years[layout.features[k]] = own.years
             layout.dateColumns.insert(layout.features[k])
@@ -102,14 +104,19 @@ final class TableFields {
     /// Adds a note on each column that had dates in training and has numbers here. A spreadsheet saves a date as a
     /// number if the cell loses its format.
     private func noteNumbersForDates() {
-        let values = unsafe values.pointer
-        let width = width
-        for k in 0..<width where hasDates(feature: k) && texts(ofFeature: k) == nil {
-            if Blocks.firstIndex(of: rowCount, where: { unsafe !values[$0 * width + k].isNaN }) == nil { continue }
+        for k in 0..<width where hasDates(feature: k) && hasNumbers(feature: k) {
             notes.append(
                 "column \"\(name(ofFeature: k))\" had dates or times in training; its numbers are read as days since "
                     + "1970, but spreadsheets count from 1900")
         }
+    }
+
+    /// Whether feature k is numeric, and any row has a value for it.
+    func hasNumbers(feature k: Int) -> Bool {
+        guard texts(ofFeature: k) == nil else { return false }
+        let values = unsafe values.pointer
+        let width = width
+        return Blocks.firstIndex(of: rowCount) { unsafe !values[$0 * width + k].isNaN } != nil
     }
 
     /// Whether `1005.0` and `1005` are the same category in feature k.

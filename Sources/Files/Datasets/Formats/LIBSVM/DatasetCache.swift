@@ -1,6 +1,6 @@
 // Reads and writes the binary cache of a data set. The reading thread writes it; all workers load it.
 //
-// Layout, little-endian: `CacheHeader` (18 words of 8 bytes), 8-byte row offsets (rows + 1), 4-byte indices, float
+// Layout, little-endian: `CacheHeader` (20 words of 8 bytes), 8-byte row offsets (rows + 1), 4-byte indices, float
 // values, float labels. If floats cannot represent all labels exactly, the labels follow again as 8-byte floats. If
 // these are not exact either, their 2-byte remainders follow.
 
@@ -10,11 +10,16 @@ internal import Platform
 /// A cache file.
 struct DatasetCache {
     let path: String
+    /// The file whose rows the cache holds. The cache is no more readable than that file.
+    let source: String
+    /// The fields of libffm that the reader is to keep apart; nil if the rows decide.
+    let fieldCount: Int?
 
     /// Replaces the cache. Other processes read either the old one or the new one, never a part.
-    func write(_ dataset: SparseDataset, textBytes: Int, stamp: SourceStamp) throws {
-        var file = try AtomicFile(replacing: path, option: "\(Setting.cache)")
-        var header = CacheHeader(dataset, textBytes: textBytes, stamp: stamp)
+    func write(_ rows: ParsedRows, stamp: SourceStamp) throws {
+        let dataset = rows.dataset
+        var file = try AtomicFile(replacing: path, option: "\(Setting.cache)", copying: [source])
+        var header = CacheHeader(rows, stamp: stamp, rowsChoseFields: fieldCount == nil)
         let sections = unsafe CacheSection.all(
             header, dataset.rows, dataset.labels.doubles, dataset.labels.remainders.baseAddress)
         for k in unsafe sections.indices { header.checksums[k] = unsafe Checksum.of(sections[k].content) }
@@ -27,16 +32,14 @@ struct DatasetCache {
     }
 
     /// Loads the data set. Returns nil if there is no cache, if the source has changed since, or if the cache has
-    /// another format version.
+    /// another format version or other fields.
     ///
     /// Throws if the file is not a cache, or if it is truncated or damaged.
-    func load(
-        name: String, stamp: SourceStamp, team: WorkerTeam
-    ) throws(InputError) -> (dataset: SparseDataset, textBytes: Int)? {
+    func load(stamp: SourceStamp, team: WorkerTeam) throws(InputError) -> ParsedRows? {
         // Opening a pipe must not wait for a writer.
         let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-        // A name that is too long for the file system also means that there is no cache.
-        if descriptor < 0 && (errno == ENOENT || errno == ENAMETOOLONG) { return nil }
+        // A name that is too long for the file system, or another user's private cache, counts as no cache.
+        if descriptor < 0 && (errno == ENOENT || errno == ENAMETOOLONG || errno == EACCES) { return nil }
         defer { if descriptor >= 0 { close(descriptor) } }
         var status = stat()
         guard unsafe descriptor >= 0 && fstat(descriptor, &status) == 0 else {
@@ -52,7 +55,9 @@ struct DatasetCache {
         else {
             throw refusal("a truncated or damaged cache")
         }
-        if header.stamp != stamp { return nil }
+        guard header.stamp == stamp, header.suits(fieldCount: fieldCount) else { return nil }
+        // The source may have become private since the cache was written.
+        CopyPermissions(of: [source]).restrict(descriptor)
 
         let rowOffsets = try PageBuffer<Int>(count: header.rowCount + 1)
         let indices = try PageBuffer<UInt32>(count: header.nonzeroCount, hugePages: true)
@@ -68,11 +73,11 @@ struct DatasetCache {
         guard checksums == header.checksums, unsafe isSound(rows, doubles.pointer, header, team)
         else { throw refusal("a damaged cache") }
         let dataset = SparseDataset(
-            name: name, featureCount: header.featureCount, countsFromZero: header.countsFromZero,
+            name: source, featureCount: header.featureCount, countsFromZero: header.countsFromZero,
             nonzeros: NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values),
             labels: header.doubleCount == 0
                 ? LabelPages(labels) : LabelPages(labels, ExactLabels(values: doubles, remainders: remainders)))
-        return (dataset, header.textBytes)
+        return ParsedRows(dataset: dataset, textBytes: header.textBytes, fieldCount: header.fieldCount)
     }
 
     /// Reads all sections. Each worker reads a share of every section. Returns their checksums, or nil if the file
@@ -160,8 +165,8 @@ struct DatasetCache {
 private struct CacheHeader {
     static let magic = UInt64(littleEndian: 0x3152_5343_4152_4C52)  // "RLRACSR1"
     /// The format versions for 1-based and for 0-based features, in that order. Both have the same layout.
-    static let versions: [UInt64] = [3, 4]
-    static let wordCount = 18
+    static let versions: [UInt64] = [5, 6]
+    static let wordCount = 20
     static let byteCount = wordCount * 8
     /// An upper limit for the counts in a header. No real data set reaches it, and sizes computed from it cannot
     /// overflow.
@@ -176,16 +181,23 @@ private struct CacheHeader {
     /// The number of labels stored as 8-byte floats, and of their remainders. Each is either 0 or the number of rows.
     let doubleCount: Int
     let remainderCount: Int
+    /// See `ParsedRows`.
+    let fieldCount: Int?
+    /// Whether the rows have decided `fieldCount`, rather than a model or a training file.
+    let rowsChoseFields: Bool
     /// The checksum of each section, in the order of the file.
     var checksums: [UInt64] = [0, 0, 0, 0, 0, 0]
 
-    init(_ dataset: SparseDataset, textBytes: Int, stamp: SourceStamp) {
+    init(_ rows: ParsedRows, stamp: SourceStamp, rowsChoseFields: Bool) {
+        let dataset = rows.dataset
         self.stamp = stamp
+        self.rowsChoseFields = rowsChoseFields
+        fieldCount = rows.fieldCount
         countsFromZero = dataset.countsFromZero
         rowCount = dataset.rowCount
         nonzeroCount = dataset.nonzeroCount
         featureCount = dataset.featureCount
-        self.textBytes = textBytes
+        textBytes = rows.textBytes
         doubleCount = unsafe dataset.labels.doubles == nil ? 0 : dataset.rowCount
         remainderCount = unsafe dataset.labels.remainders.count
     }
@@ -204,14 +216,21 @@ private struct CacheHeader {
         textBytes = count(words[8])
         doubleCount = words[9] == 0 ? 0 : rowCount
         remainderCount = words[10] == 0 ? 0 : rowCount
-        checksums = Array(words[11..<17])
+        fieldCount = words[11] == 0 ? nil : count(words[11])
+        rowsChoseFields = words[12] != 0
+        checksums = Array(words[13..<19])
+    }
+
+    /// Whether the text would give these rows if it were read with the fields `wanted`.
+    func suits(fieldCount wanted: Int?) -> Bool {
+        fieldCount == nil || fieldCount == wanted || wanted == nil && rowsChoseFields
     }
 
     /// The header as stored in the file. Its own checksum is the last word.
     var words: [UInt64] {
         let numbers = [
             stamp.bytes, stamp.seconds, stamp.nanoseconds, rowCount, nonzeroCount, featureCount, textBytes, doubleCount,
-            remainderCount,
+            remainderCount, fieldCount ?? 0, rowsChoseFields ? 1 : 0,
         ]
         let words =
             [Self.magic, Self.versions[countsFromZero ? 1 : 0]] + numbers.map { UInt64(truncatingIfNeeded: $0) }

@@ -24,11 +24,8 @@ public struct DatasetFile: Sendable {
         public let isFromCache: Bool
         /// Why the cache next to the source could not be written; nil if it was written or is not used.
         public let cacheFailure: String?
-
-        /// Notes for the user on how the rows were read, a sentence each.
-        public var notes: [String] {
-            dataset.countsFromZero ? ["\(dataset.name) counts its features from 0, and test rows must do so, too"] : []
-        }
+        /// The F of `FieldNumbering` with which the rows were read; nil if they have no fields.
+        package var fieldCount: Int?
     }
 
     /// The path, or `-` for standard input.
@@ -39,6 +36,8 @@ public struct DatasetFile: Sendable {
     public let countsFromZero: Bool
     /// The label file for a SciPy sparse matrix, which stores no labels.
     public let labels: String?
+    /// The fields of libffm to keep apart, as in `FieldNumbering`. If it is nil, the rows decide.
+    package var fieldCount: Int?
 
     public init(_ path: String, cache: Cache = .none, countsFromZero: Bool = false, labels: String? = nil) {
         self.labels = labels
@@ -60,25 +59,24 @@ public struct DatasetFile: Sendable {
     public func load(team: WorkerTeam, from input: DataInput? = nil) throws -> Loaded {
         let start = monotonicNanoseconds()
         func loaded(
-            _ result: (dataset: SparseDataset, textBytes: Int), seconds: Double? = nil, isFromCache: Bool = false,
-            cacheFailure: String? = nil
+            _ rows: ParsedRows, seconds: Double? = nil, isFromCache: Bool = false, cacheFailure: String? = nil
         ) -> Loaded {
             Loaded(
-                dataset: result.dataset, textBytes: result.textBytes,
+                dataset: rows.dataset, textBytes: rows.textBytes,
                 seconds: seconds ?? Double(monotonicNanoseconds() - start) / 1e9, isFromCache: isFromCache,
-                cacheFailure: cacheFailure)
+                cacheFailure: cacheFailure, fieldCount: rows.fieldCount)
         }
         let cacheFile = try cacheFile()
-        func read() throws(InputError) -> (dataset: SparseDataset, textBytes: Int) {
+        func read() throws(InputError) -> ParsedRows {
             var reader = LIBSVMReader(team: team)
             reader.countsFromZero = countsFromZero
             reader.labels = labels
-            if let input { return try reader.read(input) }
-            return try reader.read(path)
+            if let input { return try reader.read(input, fieldCount: fieldCount) }
+            return try reader.read(DataInput(path, format: .libsvm), fieldCount: fieldCount)
         }
         guard let cache = cacheFile else { return loaded(try read()) }
         let stamp = try TextFile(path).stamp
-        if let result = try cache.load(name: path, stamp: stamp, team: team) {
+        if let result = try cache.load(stamp: stamp, team: team) {
             return loaded(result, isFromCache: true)
         }
         // Checks a cache path from the user now, because reading the source may take a long time.
@@ -86,7 +84,7 @@ public struct DatasetFile: Sendable {
         let result = try read()
         let seconds = Double(monotonicNanoseconds() - start) / 1e9
         do {
-            try cache.write(result.dataset, textBytes: result.textBytes, stamp: stamp)
+            try cache.write(result, stamp: stamp)
         } catch  where self.cache == .besideSource {
             return loaded(result, seconds: seconds, cacheFailure: "\(error)")
         }
@@ -101,8 +99,8 @@ public struct DatasetFile: Sendable {
                 found: path == "-" ? "standard input" : "\(path), which is not a regular file",
                 expected: "a regular file, so that the cache can detect changes")
         }
-        if case .at(let path) = cache { return DatasetCache(path: path) }
-        return DatasetCache(path: path + ".csr")
+        let place = if case .at(let given) = cache { given } else { path + ".csr" }
+        return DatasetCache(path: place, source: path, fieldCount: fieldCount)
     }
 
     /// Whether the path is a regular file. This does not open it, because opening a pipe would wait for a writer. A

@@ -36,17 +36,23 @@ public struct LIBSVMReader: Sendable {
 
     /// Reads the rows of an opened input. Throws the same errors as the overload that takes a path.
     public func read(_ input: DataInput) throws(InputError) -> (dataset: SparseDataset, textBytes: Int) {
+        let rows = try read(input, fieldCount: 1)
+        return (rows.dataset, rows.textBytes)
+    }
+
+    /// Reads rows, and keeps `fieldCount` fields of libffm apart. If it is nil, the rows decide.
+    func read(_ input: DataInput, fieldCount: Int?) throws(InputError) -> ParsedRows {
         try input.unchanged { () throws(InputError) in
             if input.isSparseMatrix, let zip = input.zip {
                 let rows = try SparseArchive.read(zip, labels: labels, fromZero: countsFromZero, team: team)
-                return (rows, rows.byteCount)
+                return ParsedRows(dataset: rows, textBytes: rows.byteCount)
             }
             let source = try input.source(roundBytes: roundBytes)
             var rounds = try RowRounds(name: input.name, team: team, chunkBytes: chunkBytes)
             while let text = unsafe try source.nextRound() {
                 unsafe try rounds.append(text, from: source)
             }
-            return try rounds.finish(fromZero: countsFromZero)
+            return try rounds.finish(fromZero: countsFromZero, fieldCount: fieldCount)
         }
     }
 }

@@ -9,6 +9,8 @@ internal import Glibc
     let indices: UnsafeMutablePointer<UInt32>
     let values: UnsafeMutablePointer<Float>
     let labels: UnsafeMutablePointer<Double>
+    /// The field of each nonzero. It is written only for libffm's rows.
+    let fields: UnsafeMutablePointer<UInt32>
 }
 
 /// An error in a line.
@@ -36,7 +38,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
     /// The end of the chunk: the position after a newline, or the end of the text. The parser reads ahead, so 32 bytes
     /// from here must be readable, and no digit may follow the end of the text.
     let end: UnsafePointer<UInt8>
-    /// Whether the rows have libffm's `FIELD:INDEX:VALUE`. The field is skipped, and the indices may have any order.
+    /// Whether the rows have libffm's `FIELD:INDEX:VALUE`. Their indices may have any order.
     var hasFields = false
 
     /// Whether the text's first feature has libffm's form `FIELD:INDEX:VALUE`; nil if there is no feature.
@@ -96,6 +98,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
                         throw unsafe fault(
                             at: p, found: quoted(token(at: p)), expected: "FIELD:INDEX:VALUE, as in the first row")
                     }
+                    if n < nonzeroEnd { unsafe target.fields[n] = field.index }
                     unsafe p += field.length
                     greatest = max(greatest, previous)
                     previous = 0

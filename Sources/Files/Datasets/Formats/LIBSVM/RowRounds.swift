@@ -4,6 +4,14 @@
 internal import Glibc
 internal import Platform
 
+/// The rows of LIBSVM text.
+struct ParsedRows {
+    let dataset: SparseDataset
+    let textBytes: Int
+    /// The F of `FieldNumbering` with which the rows were read; nil if they have no fields.
+    var fieldCount: Int?
+}
+
 /// Converts LIBSVM text to compressed sparse rows, one portion (round) at a time.
 struct RowRounds: ~Copyable {
     private let name: String
@@ -13,6 +21,8 @@ struct RowRounds: ~Copyable {
     private var indices: PageBuffer<UInt32>
     private var values: PageBuffer<Float>
     private var labels: PageBuffer<Double>
+    /// Empty unless the text is in libffm's format.
+    private var fields: PageBuffer<UInt32>
     private var remainders: [LabelRemainder] = []
     private var greatestIndex = 0
     private var hasZero = false
@@ -27,6 +37,7 @@ struct RowRounds: ~Copyable {
         let indices = try PageBuffer<UInt32>(count: 0, hugePages: true)
         let values = try PageBuffer<Float>(count: 0, hugePages: true)
         let labels = try PageBuffer<Double>(count: 0)
+        let fields = try PageBuffer<UInt32>(count: 0)
         self.name = name
         self.team = team
         self.chunkBytes = chunkBytes
@@ -34,6 +45,7 @@ struct RowRounds: ~Copyable {
         self.indices = indices
         self.values = values
         self.labels = labels
+        self.fields = fields
     }
 
     /// Appends the rows of a round. Meanwhile, one worker prepares the next round.
@@ -48,7 +60,8 @@ struct RowRounds: ~Copyable {
         unsafe count(text, &chunks)
         try makeRoom(&chunks)
         let target = unsafe RowTarget(
-            rowOffsets: rowOffsets.pointer, indices: indices.pointer, values: values.pointer, labels: labels.pointer)
+            rowOffsets: rowOffsets.pointer, indices: indices.pointer, values: values.pointer, labels: labels.pointer,
+            fields: fields.pointer)
         if let (k, fault) = unsafe parse(text, &chunks, target, meanwhile: source) {
             let line = chunks[..<k].reduce(lines + fault.line + 1) { $0 + $1.counts.newlines }
             throw InputError(at: "\(name):\(line)", found: fault.found, expected: fault.expected)
@@ -60,22 +73,33 @@ struct RowRounds: ~Copyable {
         textBytes += text.count
     }
 
-    /// The data set, and the size of its text in bytes. Features count from 0 if the file has a feature 0, or if
-    /// `fromZero` is set.
-    consuming func finish(fromZero: Bool = false) throws(InputError) -> (dataset: SparseDataset, textBytes: Int) {
+    /// The rows. Features count from 0 if the file has a feature 0, or if `fromZero` is set. If `fieldCount` is nil,
+    /// the rows decide whether their fields are kept apart.
+    consuming func finish(fromZero: Bool, fieldCount: Int?) throws(InputError) -> ParsedRows {
         if labels.count == 0 {
             let found = textBytes == 0 ? "no text" : "no rows"
             throw InputError(at: name, found: found, expected: "rows LABEL INDEX:VALUE …")
         }
         let labels = try LabelPages(labels, remainders: remainders)
-        let countsFromZero = hasZero || fromZero
-        if countsFromZero {
+        let pairs = unsafe FieldNumbering(
+            fields: fields.pointer, indices: indices.pointer, values: values.pointer, count: fields.count,
+            greatestIndex: greatestIndex)
+        var usedFieldCount = hasFields == true ? fieldCount : nil
+        if hasFields == true, fieldCount == nil { usedFieldCount = try pairs.neededFieldCount() }
+        var countsFromZero = hasZero || fromZero
+        var featureCount = greatestIndex + (countsFromZero ? 1 : 0)
+        if let usedFieldCount, usedFieldCount > 1 {
+            featureCount = try pairs.keepApart(fieldCount: usedFieldCount, in: name)
+            // These features do not depend on whether the file has an index 0.
+            countsFromZero = fromZero
+        } else if countsFromZero {
             // The parser has subtracted 1 from each index.
             let first = unsafe indices.pointer
             Blocks.forEach(of: indices.count, length: NonzeroPages.blockValues) { block in
                 for k in block { unsafe first[k] = first[k] &+ 1 }
             }
         }
+        try fields.resize(to: 0)
         let nonzeros: NonzeroPages
         if hasFields == true {
             nonzeros = try .sorting(rowOffsets: rowOffsets, indices: indices, values: values, team: team)
@@ -83,9 +107,9 @@ struct RowRounds: ~Copyable {
             nonzeros = NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values)
         }
         let dataset = SparseDataset(
-            name: name, featureCount: greatestIndex + (countsFromZero ? 1 : 0), countsFromZero: countsFromZero,
+            name: name, featureCount: featureCount, countsFromZero: countsFromZero,
             nonzeros: nonzeros, labels: labels)
-        return (dataset, textBytes)
+        return ParsedRows(dataset: dataset, textBytes: textBytes, fieldCount: usedFieldCount)
     }
 
     // MARK: The passes
@@ -119,6 +143,7 @@ struct RowRounds: ~Copyable {
         try labels.resize(to: rows)
         try indices.resize(to: nonzeros)
         try values.resize(to: nonzeros)
+        if hasFields == true { try fields.resize(to: nonzeros) }
     }
 
     /// Pass 2: parses all chunks. Returns the error in the earliest bad line, with the number of its chunk.

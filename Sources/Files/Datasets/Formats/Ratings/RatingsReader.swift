@@ -99,7 +99,6 @@ public struct RatingsReader: Sendable {
         var result = unsafe try read(Table(whole?.text ?? text, name: name, options: known), name: name)
         result.spelling = nil
         try header.check(entries: result.dataset.rowCount + result.leftOut - half.count)
-        if half.count > 0 { result.notes.append("the file lists one half of its matrix; the other half is added") }
         return result
     }
 
@@ -116,8 +115,6 @@ public struct RatingsReader: Sendable {
         let unrated = chunks.flatMap(\.text.unlabelled)
         var notes = try table.notes + layout.notes + table.checkStrayQuotes(in: chunks.map(\.text))
         if !unrated.isEmpty && options.needsEveryRow {
-            let rows = unsafe EditedText.describe(unrated, lacking: layout.hasRatings ? "rating" : "values", in: text)
-            notes.append("kept: \(rows)")
             layout.removeRatings()
             chunks = chunks.map { Chunk(text: $0.text) }
             unsafe try parse(text, &chunks, layout, into: ratings.pointer, name)
