@@ -57,6 +57,26 @@ import Testing
         #expect(table.rendered(width: 1).split(separator: "\n\n").count == 3)
     }
 
+    @Test func `each block of a table repeats all columns that tell its rows apart`() {
+        let columns: [TextTable.Column] = [.text("name"), .number("N"), .number("time"), .number("loss")]
+        var table = TextTable(columns)
+        var running = RunningTable(columns, width: 13)
+        for cells in [["sgd", "1", "12.5", "0.31"], ["sgd", "2", "12.5", "0.32"], ["asgd", "1", "11.0", "0.33"]] {
+            table.append(cells)
+            _ = running.line(cells)
+        }
+        let rest = """
+
+            name  N  loss
+            ----  -  ----
+            sgd   1  0.31
+            sgd   2  0.32
+            asgd  1  0.33
+
+            """
+        #expect(table.rendered(width: 13).hasSuffix(rest) && running.rest == rest)
+    }
+
     @Test func `a table without rows is its header`() {
         #expect(TextTable([.text("a"), .number("b")]).rendered() == "a  b\n-  -\n")
     }

@@ -45,9 +45,11 @@ public struct RowTable<Row> {
     }
 
     /// The columns that did not fit on the terminal, to print after the last row. As in `TextTable`, each block repeats
-    /// the first column. Empty if all columns fit.
+    /// the columns that tell the rows apart. Empty if all columns fit.
     public var rest: String {
-        rows.isEmpty ? "" : "\n" + RowTable([fields[0]] + fields[shown...], width: width).rendered(rows)
+        if rows.isEmpty { return "" }
+        let keys = fields[..<min(shown, TextTable(rows, fields).keyCount)]
+        return "\n" + RowTable(Array(keys + fields[shown...]), width: width).rendered(rows)
     }
 
     /// The table of all `rows`, in columns as wide as their widest cells.

@@ -48,29 +48,37 @@ public struct TextTable: Sendable {
     /// The lines of the table, without trailing spaces. Each ends with a newline.
     ///
     /// If the table is wider than `width`, it is split into blocks of columns, one below the other. Each block repeats
-    /// the first column. Default: the terminal's width, or no limit if standard output is not a terminal.
+    /// the leading columns that tell the rows apart. Default: the terminal's width, or no limit if standard output is not
+    /// a terminal.
     public func rendered(width: Int? = Terminal.width) -> String {
         let headers = columns.map(\.header)
         let widths = columns.indices.map { column in
             ([headers] + rows).map { $0[column].terminalWidth }.max() ?? 0
         }
         let rule = columns.indices.map { String(repeating: "-", count: headers[$0].isEmpty ? 0 : widths[$0]) }
-        return Self.bands(of: widths, within: width ?? .max).map { band in
+        let keys = Self.bands(of: widths, within: width ?? .max).count > 1 ? keyCount : 1
+        return Self.bands(of: widths, keys: keys, within: width ?? .max).map { band in
             ([headers, rule] + rows).map { Self.line($0, columns, widths, band) }.joined()
         }.joined(separator: "\n")
     }
 
-    /// Divides the columns into blocks that fit into `width`. Every block after the first repeats column 0.
+    /// The number of leading columns that tell the rows apart, at least 1.
+    var keyCount: Int {
+        let different = Set(rows).count
+        return (1..<max(1, columns.count)).first { count in Set(rows.map { $0[..<count] }).count == different } ?? 1
+    }
+
+    /// Divides the columns into blocks that fit into `width`. Every block begins with the first `keys` columns.
     ///
-    /// A block has at least two columns, even if these are too wide, unless the whole table has only one.
-    static func bands(of widths: [Int], within width: Int) -> [[Int]] {
+    /// A block has at least one more column, even if it is then too wide, unless the table has no other.
+    static func bands(of widths: [Int], keys: Int = 1, within width: Int) -> [[Int]] {
         var bands: [[Int]] = [[]]
         var taken = 0
         for column in widths.indices {
-            let isFirstOfBand = bands[bands.count - 1].count < 2
+            let isFirstOfBand = bands[bands.count - 1].count <= keys
             if !isFirstOfBand, taken + 2 + widths[column] > width {
-                bands.append([0])
-                taken = widths[0]
+                bands.append(Array(0..<keys))
+                taken = widths[..<keys].reduce(-2) { $0 + 2 + $1 }
             }
             taken += bands[bands.count - 1].isEmpty ? widths[column] : 2 + widths[column]
             bands[bands.count - 1].append(column)
