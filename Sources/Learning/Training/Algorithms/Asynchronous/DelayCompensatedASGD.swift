@@ -23,11 +23,13 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
         section: "4; Zheng et al. 2017", theorem: .asynchrony,
         settings: [
             SettingFacts("lambda", default: "2", "strength of the correction"),
-            SettingFacts("limit", default: "yes", "with `no`, the correction may overshoot, as in the paper"),
+            SettingFacts(
+                "limit", default: "yes", "with `no`, the factor is lambda g g without the min, as in the paper"),
             SettingFacts("adaptive", default: "no", "with `yes`, lambda is divided by the root mean square of g"),
             DelayedStep.setting,
         ], options: Set<AlgorithmOption>.optimizer.union([.recordOrder])
-    ).with(rule: "g = g(x_read); x -= gamma (g + lambda g g (x - x_read)), element by element")
+    ).with(
+        rule: "g = g(x_read); x -= gamma (g + min(lambda g g, 1 / (gamma (1 + tau))) (x - x_read)), element by element")
 
     // The first case is the default.
     private enum Adaptive: String, CaseIterable { case no, yes }
