@@ -1,6 +1,7 @@
 // Makes the figures of benchmarks, which show time and bandwidth against the size of a vector.
 
 import Platform
+internal import SwitchModel
 
 extension ReportFigures {
     /// The non-empty figures for `bench collectives`, `bench codecs` and `bench mailboxes`.
@@ -60,16 +61,20 @@ extension ReportFigures {
         let largest = all.flatMap { sweep in sweep.rows.map { (file: sweep.file, row: $0) } }
             .filter { $0.row.workers == workers && $0.row.bytes == bytes }
         let hasFiles = largest.grouped { "\($0.row.contestant) \($0.row.bitsPerSecond ?? 0)" }.contains { $0.count > 1 }
-        let coded = largest.filter { $0.row.codec != nil }
+        let coded = largest.filter { $0.row.isAllReduce && $0.row.codec != nil }
         let namesCollectives = hasCodecOnSeveralCollectives(all)
-        // Codecs are compared with the fastest plain exchange at each bandwidth.
-        let plain = largest.filter { $0.row.codec == nil }.grouped { "\($0.file) \($0.row.bitsPerSecond ?? 0)" }
-            .compactMap { $0.min { $0.row.time ?? .infinity < $1.row.time ?? .infinity } }
+        // Codecs are compared with the fastest plain AllReduce at each bandwidth.
+        let plain = largest.filter { $0.row.isAllReduce && $0.row.codec == nil }.grouped {
+            "\($0.file) \($0.row.bitsPerSecond ?? 0)"
+        }
+        .compactMap { $0.min { $0.row.time ?? .infinity < $1.row.time ?? .infinity } }
         func name(_ own: (file: String, row: StoredRecord.BenchRow)) -> String {
             let codec = namesCollectives && own.row.codec != nil ? own.row.contestant : own.row.codec
-            return (coded.isEmpty ? own.row.contestant : codec ?? "no codec") + (hasFiles ? " (\(own.file))" : "")
+            let isNamedByCodec = !coded.isEmpty && own.row.isAllReduce
+            return (isNamedByCodec ? codec ?? "no codec" : own.row.contestant) + (hasFiles ? " (\(own.file))" : "")
         }
-        let contestants = (coded.isEmpty ? largest : plain + coded).grouped(by: name)
+        let others = largest.filter { !$0.row.isAllReduce }
+        let contestants = (coded.isEmpty ? largest : plain + coded + others).grouped(by: name)
         let curves = contestants.enumerated().compactMap { index, own -> Figure.Curve? in
             let points = own.compactMap { _, row in
                 row.time.map { Figure.Point((row.bitsPerSecond ?? 0) / 1e9, $0) }
@@ -80,7 +85,9 @@ extension ReportFigures {
             var curve = Figure.Curve(
                 name(own[0]) + first.markOfError, points.sorted { $0.x < $1.x },
                 color: Figure.Curve.color(ofSeries: index))
-            let isBaseline = first.codec.map { $0.hasPrefix("bf16") || $0.hasPrefix("fp16") } ?? !coded.isEmpty
+            let isBaseline =
+                first.codec.map { $0.hasPrefix("bf16") || $0.hasPrefix("fp16") }
+                ?? (!coded.isEmpty && first.isAllReduce)
             curve.isMinor = isExcluded || !isBaseline && !own.contains { $0.row.relativeTime ?? .infinity <= 1.05 }
             if isExcluded { curve.minorGroup = ("error too large", dash: 2) }
             return curve
@@ -115,7 +122,7 @@ extension ReportFigures {
         // The plain AllReduce that codecs must beat depends on N.
         let hasRivals = rates != [nil] && !namesCollectives && timed.contains { $0.rows[0].isWithinErrorLimit != nil }
         func isPlainRival(_ sweep: BenchSweep) -> Bool {
-            hasRivals && sweep.rows[0].codec == nil && sweep.rows[0].rho == nil
+            hasRivals && sweep.rows[0].codec == nil && sweep.rows[0].isAllReduce
         }
         func name(_ sweep: BenchSweep) -> String {
             let row = sweep.rows[0]
@@ -238,6 +245,15 @@ private struct BenchSweep {
 extension StoredRecord.BenchRow {
     /// The collective, mailbox or codec. A codec's full name may change with the size, so this has the given one.
     var contestant: String { [algorithm, mailbox, givenCodec ?? codec].compactMap(\.self).joined(separator: " ") }
+
+    /// Whether every worker ends with the sum of all vectors, unlike in gossip or in a broadcast.
+    fileprivate var isAllReduce: Bool {
+        guard let name = algorithm.map({ SettingTree(parsing: $0).name }) else { return false }
+        // With a codec, an all-gather gives each worker all terms of the sum.
+        if name == Pattern.allGather.rawValue { return codec != nil }
+        let patterns: [Pattern] = [.reduceScatter, .broadcast, .ringExchange]
+        return rho == nil && !(patterns.map(\.rawValue) + ["gossip", "barrier", "pairs"]).contains(name)
+    }
 
     /// What follows the name of a codec that cannot win; otherwise empty.
     fileprivate var markOfError: String { isWithinErrorLimit == false ? " (error too large)" : "" }
